@@ -18,7 +18,8 @@ use std::{
 };
 
 use campana_core::{
-    AlertBatch, Call, Done, Event, Input, Labels, Node, Options, Output, Saved, Seed, Start, Work,
+    AlertBatch, Call, Event, Input, Labels, Node, Options, Output, Saved, Seed, Start, Work,
+    WorkResult,
     drive::{self, Execute},
     id::CallId,
     load_config,
@@ -57,7 +58,7 @@ impl Execute for Executor {
         self.inputs.send(input).expect("the event loop is running");
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         work.run()
     }
 }

@@ -8,9 +8,9 @@ use std::{env, fs, time::Duration};
 
 use campana_core::{
     AlertBatch, Call, Input, Labels, Options,
-    foresee::{Question, foresee},
     id::CallId,
     load_config,
+    simulation::{Simulation, simulate},
     time::{Stamp, Timestamp},
 };
 
@@ -48,10 +48,10 @@ fn main() {
     batch.push_labels(&labels, &Labels::empty(), "", (None, Some(end)));
 
     println!("{labels} fires for {FIRING_FOR:?}");
-    for notification in foresee(Question {
+    for notification in simulate(Simulation {
         happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
         lasts: FIRING_FOR + Duration::from_secs(3600),
-        ..Question::new(config, start)
+        ..Simulation::new(config, start)
     }) {
         let after = notification.at.since(start);
         println!(

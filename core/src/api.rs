@@ -61,23 +61,26 @@ use self::{
     route::{Endpoint, Operation, Target, route},
 };
 pub use self::{
-    eviction::{Place, Places},
-    guard::{Checked, Guard, Proof},
+    eviction::{ConnectionState, EvictionQueue},
+    guard::{Checked, Guard, PasswordCheck},
     head::Head,
     query::Query,
     refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
-    side::{Ahead, Foresee, Side},
+    side::{ForecastFn, ForecastSubject, QueryContext},
     site::Site,
-    stream::Rest,
+    stream::ResponseStream,
 };
-pub use crate::call::{Call, Drill, Drilled, NoDrill, Reply, Tried, WhatIfAsk};
+pub use crate::call::{
+    Call, IntegrationTestResult, ReceiverTest, ReceiverTestError, Reply, TestNotificationResult,
+    WhatIfRequest,
+};
 use crate::{
     event::Event,
     label::quote::quote,
     limits::{ALERTS_BODY_MAX, OTHER_BODY_MAX, SILENCE_BODY_MAX, SILENCES_BODY_MAX},
     silence::{Id, SetError},
-    time::duration::format_go_span,
+    time::duration::format_go_duration,
     wire::json::{Escape, Json},
 };
 
@@ -265,7 +268,7 @@ impl Site {
 
     /// Returns the response for a request that timed out.
     pub fn timed_out(&self) -> Response {
-        let timeout = format_go_span(self.timeout.unwrap_or_default());
+        let timeout = format_go_duration(self.timeout.unwrap_or_default());
         Response::empty(503)
             .header("Content-Type", "text/plain; charset=utf-8")
             .body(format!("Exceeded configured timeout of {timeout}.\n"))
@@ -328,18 +331,18 @@ impl Site {
                 return Ok(Action::Call(Call::PutSilences(drafts)));
             }
             Operation::TestReceiver => {
-                return Ok(Action::Call(Call::Drill(Box::new(Drill::read(&params)?))));
+                return Ok(Action::Call(Call::Drill(Box::new(ReceiverTest::read(&params)?))));
             }
             Operation::AskWhatIf if self.storage.is_empty() => return Err(no_history()),
             Operation::AskWhatIf => {
                 return Ok(Action::Call(Call::WhatIf(what_if::read(&params, body)?)));
             }
             Operation::WhatIf => {
-                let request = WhatIfAsk::Look(what_if::number(&target.id)?);
+                let request = WhatIfRequest::Look(what_if::number(&target.id)?);
                 return Ok(Action::Call(Call::WhatIf(request)));
             }
             Operation::CancelWhatIf => {
-                let request = WhatIfAsk::Cancel(what_if::number(&target.id)?);
+                let request = WhatIfRequest::Cancel(what_if::number(&target.id)?);
                 return Ok(Action::Call(Call::WhatIf(request)));
             }
             Operation::Forecast => {
@@ -447,3 +450,13 @@ fn not_json(head: &Head<'_>) -> Response {
     let text = format!("unsupported media type {media}, only [application/json] are allowed");
     Response::error(415, 415, &text)
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    ConnectionState as Place, EvictionQueue as Places, ForecastFn as Foresee,
+    ForecastSubject as Ahead, IntegrationTestResult as Drilled, PasswordCheck as Proof,
+    QueryContext as Side, ReceiverTest as Drill, ReceiverTestError as NoDrill,
+    ResponseStream as Rest, TestNotificationResult as Tried, WhatIfRequest as WhatIfAsk,
+};

@@ -3,13 +3,13 @@
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use crate::{alert::AlertBatch, label::Labels, silence, view::compared::Question};
+use crate::{alert::AlertBatch, label::Labels, silence, view::compared::WhatIfJob};
 
 /// A requested state change, decoded and validated as far as possible without the node's state.
 #[derive(Clone, Debug)]
 pub enum Call {
     /// `POST /api/v2/receivers/test`
-    Drill(Box<Drill>),
+    Drill(Box<ReceiverTest>),
     /// `DELETE /api/v2/silence/{id}`
     ExpireSilence(silence::Id),
     /// `POST /api/v2/alerts`
@@ -24,7 +24,7 @@ pub enum Call {
         dry_run: bool,
     },
     /// `/api/v2/what-if`
-    WhatIf(WhatIfAsk),
+    WhatIf(WhatIfRequest),
 }
 
 /// The node's reply to a [`Call`].
@@ -33,7 +33,7 @@ pub enum Reply {
     /// The valid alerts were stored. Holds one error message per rejected alert, in request order.
     AlertsPosted(Vec<String>),
     /// The results of a receiver test, or the reason why it did not run.
-    Drilled(Result<Vec<Drilled>, NoDrill>),
+    Drilled(Result<Vec<IntegrationTestResult>, ReceiverTestError>),
     /// The result of a reload dry run: the changes as JSON, or the error.
     Rehearsed(Result<String, String>),
     /// The change was applied but could not be written to disk. Holds the error message.
@@ -53,13 +53,13 @@ pub enum Reply {
     Stopping,
     /// The status of a what-if job (`None` if its ID is unknown), or the reason why the request was
     /// rejected.
-    WhatIf(Result<Option<Question>, String>),
+    WhatIf(Result<Option<WhatIfJob>, String>),
 }
 
 /// A receiver test request. Each integration of the receiver sends a firing notification for a
 /// synthetic alert, and then a resolved one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Drill {
+pub struct ReceiverTest {
     /// The receiver's name.
     pub receiver: String,
     /// The alert's labels, in addition to those that mark it as a test.
@@ -68,19 +68,19 @@ pub struct Drill {
 
 /// The test result of one integration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Drilled {
+pub struct IntegrationTestResult {
     /// The integration's name and index, such as `slack[0]`.
     pub integration: Arc<str>,
     /// The result of the firing notification.
-    pub firing: Tried,
+    pub firing: TestNotificationResult,
     /// The result of the resolved notification. `None` if the integration does not send resolved
     /// notifications, or if the firing one was not delivered.
-    pub resolved: Option<Tried>,
+    pub resolved: Option<TestNotificationResult>,
 }
 
 /// The result of one test notification.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tried {
+pub struct TestNotificationResult {
     /// The elapsed time.
     pub took: Duration,
     /// The number of attempts.
@@ -93,7 +93,7 @@ pub struct Tried {
 
 /// The reason why a receiver test did not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NoDrill {
+pub enum ReceiverTestError {
     /// The receiver does not exist. Holds the names of those that do.
     Unknown(Vec<Arc<str>>),
     /// The maximum number of tests is already in progress.
@@ -102,7 +102,7 @@ pub enum NoDrill {
 
 /// A request to the what-if API.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WhatIfAsk {
+pub enum WhatIfRequest {
     /// Start a job.
     Begin {
         /// The configuration to try.

@@ -24,14 +24,14 @@ mod zone;
 
 pub(crate) use self::startup::has_invalid_port;
 pub use self::{
-    activation::handed_over,
+    activation::activation_fds,
     command::{Command, Flag, Kind, Values},
     flags::{FEATURES, server_flags},
     help::version,
     options::{Cluster, Features, Options},
     parse::{Invocation, parse},
-    scan::{Given, ReadFile, Scanned, scan},
-    url::{ExternalUrl, resolve_external_url, unused, welcome},
+    scan::{FlagValues, ReadFile, Scanned, scan},
+    url::{ExternalUrl, resolve_external_url, unused_config_message, welcome},
     value::parse_integer,
 };
 
@@ -78,3 +78,10 @@ pub const ENVIRONMENT: &[&str] = &[
     "https_proxy",
     "no_proxy",
 ];
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    FlagValues as Given, activation_fds as handed_over, unused_config_message as unused,
+};

@@ -30,11 +30,11 @@ pub mod oauth2 {
 pub mod request {
     pub use crate::client::{
         files::Files,
-        hidden::{Hidden, shorten},
+        redactor::{Hidden, shorten},
         request::title,
     };
     use crate::{
-        client::{self, Answer, Exchange, Outcome, Request, Secret},
+        client::{self, Exchange, HttpResponse, Outcome, Request, Secret, redactor::Redactor},
         notify::Job,
     };
 
@@ -47,7 +47,7 @@ pub mod request {
         job: &Job,
         files: &Files,
         token: Option<&Secret>,
-        hidden: &mut Hidden,
+        hidden: &mut Redactor,
     ) -> Result<Exchange, Outcome> {
         client::request::exchange(request, &job.sender(), files, token, hidden)
     }
@@ -55,11 +55,17 @@ pub mod request {
     /// Classifies a response.
     pub fn judge(
         job: &Job,
-        response: &Answer,
-        hidden: &Hidden,
+        response: &HttpResponse,
+        hidden: &Redactor,
         also_retry: &[u16],
         detail: &str,
     ) -> Outcome {
-        client::request::judge(job.notification.tick, response, hidden, also_retry, detail)
+        client::request::classify_response(
+            job.notification.tick,
+            response,
+            hidden,
+            also_retry,
+            detail,
+        )
     }
 }

@@ -5,13 +5,13 @@
 //! the configuration that the node runs on. A file that needs a feature which this version lacks is
 //! rejected, never partly applied.
 
-mod advice;
 mod client;
 mod declarations;
 mod dump;
 mod error;
 pub mod glob;
 mod invisible;
+mod lint;
 mod load;
 mod location;
 pub mod parts;
@@ -34,13 +34,13 @@ use alloc::{
 use core::time::Duration;
 
 pub use self::{
-    advice::{advise, real_repeat_interval},
     client::http_client,
     declarations::declarations,
     error::ConfigError,
+    lint::{lint_warnings, real_repeat_interval},
     load::{load, refuse},
     share::shareable,
-    templates::{Needs, TemplateFile, is_undefined_template},
+    templates::{RequiredFiles, TemplateFile, is_undefined_template},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},
 };
@@ -82,7 +82,7 @@ pub struct Config {
     pub event_recorder: Option<raw::recorder::EventRecorder>,
     /// Warnings about valid but suspicious settings, to be logged.
     pub warnings: Vec<Warning>,
-    /// The warnings and [lint warnings](advise) which mean that a notification will not be sent, or
+    /// The warnings and [lint warnings](lint_warnings) which mean that a notification will not be sent, or
     /// not as configured.
     pub untold: Vec<Warning>,
     /// How many templates of receivers in use are certain to fail.
@@ -121,9 +121,15 @@ impl Config {
 
     /// Formats [`untold`](Self::untold) like a [`ConfigError`]: one line per warning, with the file
     /// name. The result is empty if there is no such warning.
-    pub fn untold_text(&self, file: &str) -> String {
+    pub fn missed_notifications_text(&self, file: &str) -> String {
         let problems = self.untold.iter().map(|Warning(problem)| problem.clone()).collect();
         ConfigError { file: file.to_owned(), problems }.to_string()
+    }
+
+    #[deprecated(note = "renamed to `missed_notifications_text`")]
+    #[doc(hidden)]
+    pub fn untold_text(&self, file: &str) -> String {
+        self.missed_notifications_text(file)
     }
 }
 
@@ -164,7 +170,7 @@ pub struct Origin<'a> {
 
 /// The flags that affect how a configuration is loaded.
 #[derive(Clone, Copy, Debug)]
-pub struct Rules {
+pub struct LoadOptions {
     /// How label names and matchers are parsed.
     pub mode: Mode,
     /// How long alerts and notification log entries are retained.
@@ -192,3 +198,8 @@ receivers:
 
 #[cfg(test)]
 mod tests;
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{LoadOptions as Rules, RequiredFiles as Needs, lint_warnings as advise};

@@ -36,16 +36,19 @@ pub(crate) use self::{
 };
 pub use self::{
     effect::{Attempted, Effect, End, Finished, Ids, StepDone, StepWork},
-    plan::{Basis, Errand, Hashes, Plan},
+    plan::{Basis, DeliveryPurpose, Hashes, Plan},
 };
 use crate::{
-    client::{Answer, Cause, Environment, Fed, Outcome, SendError, SendErrorKind, memory::Memory},
-    id::{Asker, Counter, DeliveryId, ReadId, SendId, WorkId},
+    client::{
+        Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
+        secret_cache::SecretCache,
+    },
+    id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId},
     map::Map,
     nflog,
     notify::{
         Attempt, Integration, Job, Notification, Step,
-        service::{DEFERRED, Keep},
+        service::{DEFERRED, SavedState},
     },
     rng::Rng,
     template,
@@ -80,7 +83,7 @@ pub struct Deliveries {
     hostname: Arc<str>,
     templates: template::Set,
     /// The state that integrations cache between attempts.
-    memories: BTreeMap<IntegrationKey, Arc<Memory>>,
+    memories: BTreeMap<IntegrationKey, Arc<SecretCache>>,
     accounts: Accounts,
 }
 
@@ -291,7 +294,7 @@ impl Deliveries {
                 delivery.plan.basis = basis;
                 delivery.decided = now;
                 let plan = &delivery.plan;
-                if plan.integration.told(&plan.notification).next().is_none() {
+                if plan.integration.sent_alerts(&plan.notification).next().is_none() {
                     return self.finish(now, id, End::Delivered(reason));
                 }
                 delivery.decision = Some(Decided { reason, stored });
@@ -347,7 +350,7 @@ impl Deliveries {
                 self.expire(now, id);
             }
             Step::Done(outcome) => {
-                let Keep { store, memory } = done.attempt.kept().clone();
+                let SavedState { store, memory } = done.attempt.kept().clone();
                 delivery.store = store.or(delivery.store.take());
                 if let Some(memory) = memory {
                     self.memories
@@ -356,7 +359,7 @@ impl Deliveries {
                 self.on_outcome(now, id, outcome);
             }
             Step::Mail(session) => {
-                let send = SendId::of(Asker::Deliveries, ids.send.next());
+                let send = SendId::of(Requester::Deliveries, ids.send.next());
                 let deadline = delivery.plan.deadline;
                 delivery.state = State::Sending(done.attempt, send);
                 self.by_send.insert(send, id);
@@ -367,13 +370,13 @@ impl Deliveries {
                 self.on_outcome(now, id, Outcome::Delivered);
             }
             Step::Read(path) => {
-                let read = ReadId::of(Asker::Deliveries, ids.read.next());
+                let read = ReadId::of(Requester::Deliveries, ids.read.next());
                 delivery.state = State::Reading(done.attempt, read);
                 self.by_read.insert(read, id);
                 self.emit(Effect::Read(read, path));
             }
             Step::Send(exchange) => {
-                let send = SendId::of(Asker::Deliveries, ids.send.next());
+                let send = SendId::of(Requester::Deliveries, ids.send.next());
                 let deadline = match exchange.timeout {
                     Some(timeout) => (now + timeout).min(delivery.plan.deadline),
                     None => delivery.plan.deadline,
@@ -415,7 +418,7 @@ impl Deliveries {
         else {
             unreachable!("a read is registered while its delivery is reading");
         };
-        self.step(ids, id, attempt, Fed::File(content));
+        self.step(ids, id, attempt, SessionInput::File(content));
         true
     }
 
@@ -426,7 +429,7 @@ impl Deliveries {
         &mut self,
         ids: &mut Ids,
         send: SendId,
-        result: Result<Answer, SendError>,
+        result: Result<HttpResponse, SendError>,
     ) -> bool {
         let Some(id) = self.by_send.remove(&send) else { return false };
         let Some(delivery) = self.table.get_mut(&id) else { return false };
@@ -442,7 +445,7 @@ impl Deliveries {
         else {
             unreachable!("an exchange is registered while its delivery is sending");
         };
-        self.step(ids, id, attempt, Fed::Sent(result));
+        self.step(ids, id, attempt, SessionInput::Sent(result));
         true
     }
 
@@ -623,10 +626,10 @@ impl Deliveries {
         let wall = delivery.plan.basis.wall + now.since(delivery.decided);
         let memory = self.memory_for(id);
         let attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
-        self.step(ids, id, attempt, Fed::Start);
+        self.step(ids, id, attempt, SessionInput::Start);
     }
 
-    fn step(&mut self, ids: &mut Ids, id: DeliveryId, attempt: Box<Attempt>, fed: Fed) {
+    fn step(&mut self, ids: &mut Ids, id: DeliveryId, attempt: Box<Attempt>, fed: SessionInput) {
         let delivery = self.table.get_mut(&id).expect("the caller saw it");
         delivery.state = State::Working;
         let work = WorkId(ids.work.next());
@@ -727,3 +730,8 @@ impl Deliveries {
         }
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::DeliveryPurpose as Errand;

@@ -5,7 +5,7 @@
 
 use crate::{
     limits::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
-    node::{Done, Input, Node, Output, Work},
+    node::{Input, Node, Output, Work, WorkResult},
     time::{Deadline, Now},
 };
 
@@ -15,7 +15,7 @@ pub trait Execute {
     fn execute(&mut self, output: Output);
 
     /// Runs a light job on the calling thread, and catches its panic.
-    fn run(&mut self, work: Work) -> Done;
+    fn run(&mut self, work: Work) -> WorkResult;
 }
 
 /// Runs one iteration of the event loop: handles the available inputs, executes the node's outputs,

@@ -10,7 +10,7 @@ pub use self::{
     table::{Groups, Placed},
 };
 use crate::{
-    id::{AlertId, FlightId, GroupId, RouteId},
+    id::{AlertId, FlushId, GroupId, RouteId},
     label::Labels,
     time::{Instant, Timestamp},
 };
@@ -35,7 +35,7 @@ pub struct Group {
     /// The number of flushes started.
     pub flushes: u64,
     /// The flush in progress.
-    pub flight: Option<FlightId>,
+    pub flight: Option<FlushId>,
     /// How its ticks relate to those of an Alertmanager that restarted with this process.
     phase: Phase,
     /// The next group whose route and labels have the same hash.
@@ -68,7 +68,7 @@ impl Group {
 
 /// A flush that waits for its deliveries: at most one per group.
 #[derive(Clone, Debug)]
-pub struct Flight {
+pub struct FlushInProgress {
     /// The group.
     pub group: GroupId,
     /// The number of unfinished deliveries.
@@ -90,11 +90,16 @@ pub struct Flight {
 
 /// The result of a finished flush.
 #[derive(Clone, Debug)]
-pub struct Landed {
+pub struct FlushResult {
     /// The flush.
-    pub flight: Flight,
+    pub flight: FlushInProgress,
     /// Alerts that left the group, ascending.
     pub left: Vec<AlertId>,
     /// The group, if it was removed.
     pub gone: Option<Group>,
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{FlushInProgress as Flight, FlushResult as Landed};

@@ -11,15 +11,17 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{instrument::Histogram, limits::FAILING_ATTEMPTS, time::Timestamp, trail::Who};
+use crate::{
+    decision_log::IntegrationId, instrument::Histogram, limits::FAILING_ATTEMPTS, time::Timestamp,
+};
 
 /// One integration of a receiver.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Slot {
+pub struct IntegrationKey {
     /// The receiver's name.
     pub receiver: Arc<str>,
     /// The integration.
-    pub integration: Who,
+    pub integration: IntegrationId,
 }
 
 /// Whether an integration accepts notifications.
@@ -163,7 +165,7 @@ impl Waits {
 
 /// The part of an integration's health that is stored across restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Kept {
+pub struct StoredHealth {
     receiver: String,
     integration: String,
     state: State,
@@ -173,16 +175,16 @@ pub struct Kept {
 }
 
 /// The health of each integration. Clones are cheap: they share the map until one of them writes.
-pub type Table = Arc<BTreeMap<Slot, Health>>;
+pub type Table = Arc<BTreeMap<IntegrationKey, Health>>;
 
 /// The health of all receivers.
 #[derive(Clone, Debug, Default)]
-pub struct Healths {
+pub struct HealthTracker {
     table: Table,
-    waits: BTreeMap<Slot, Waits>,
+    waits: BTreeMap<IntegrationKey, Waits>,
 }
 
-impl Healths {
+impl HealthTracker {
     /// Returns the state for readers.
     pub fn table(&self) -> Table {
         self.table.clone()
@@ -192,7 +194,7 @@ impl Healths {
     /// returns whether a group remains.
     pub fn configure(
         &mut self,
-        slots: impl IntoIterator<Item = Slot>,
+        slots: impl IntoIterator<Item = IntegrationKey>,
         exists: impl Fn(&str) -> bool,
     ) {
         let mut old = core::mem::take(Arc::make_mut(&mut self.table));
@@ -214,7 +216,7 @@ impl Healths {
     }
 
     /// Restores the stored health of the integrations that still exist.
-    pub fn restore(&mut self, kept: Vec<Kept>) {
+    pub fn restore(&mut self, kept: Vec<StoredHealth>) {
         let table = Arc::make_mut(&mut self.table);
         for kept in kept {
             let slot = table.iter_mut().find(|(slot, _)| {
@@ -234,7 +236,7 @@ impl Healths {
     }
 
     /// Records that a group has had a pending notification to an integration since the given time.
-    pub fn wanted(&mut self, slot: &Slot, group_key: &Arc<str>, since: Timestamp) {
+    pub fn wanted(&mut self, slot: &IntegrationKey, group_key: &Arc<str>, since: Timestamp) {
         let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) else { return };
         let waits = self.waits.entry(slot.clone()).or_default();
         waits.insert(group_key, since.parts().0);
@@ -247,7 +249,7 @@ impl Healths {
     }
 
     /// Records that a group no longer has a pending notification to an integration.
-    pub fn settled(&mut self, slot: &Slot, group_key: &str) {
+    pub fn settled(&mut self, slot: &IntegrationKey, group_key: &str) {
         if let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) {
             settle(&mut self.waits, health, slot, group_key);
         }
@@ -256,7 +258,7 @@ impl Healths {
     /// Records that a group's notification was delivered, `delay` after it became due.
     pub fn delivered(
         &mut self,
-        slot: &Slot,
+        slot: &IntegrationKey,
         group_key: &str,
         now: Timestamp,
         delay: Duration,
@@ -277,7 +279,7 @@ impl Healths {
     /// Records that an attempt has failed or, with `is_given_up`, a whole delivery.
     pub fn failed(
         &mut self,
-        slot: &Slot,
+        slot: &IntegrationKey,
         now: Timestamp,
         error: &Arc<str>,
         pause: Option<Duration>,
@@ -304,16 +306,28 @@ impl Healths {
 
     /// Returns the groups that have been pending at all of a receiver's integrations since `since`
     /// or earlier.
-    pub fn untold(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
+    pub fn pending(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
         let since = since.parts().0;
         let old = self.all_undelivered(receiver).filter(|(_, begun)| *begun <= since);
         old.map(|(key, _)| key.clone()).collect()
     }
 
+    #[deprecated(note = "renamed to `pending`")]
+    #[doc(hidden)]
+    pub fn untold(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
+        self.pending(receiver, since)
+    }
+
     /// Returns since when the oldest group has been pending at all of a receiver's integrations.
-    pub fn oldest_untold(&self, receiver: &str) -> Option<Timestamp> {
+    pub fn oldest_pending(&self, receiver: &str) -> Option<Timestamp> {
         let ages = self.all_undelivered(receiver).map(|(_, begun)| begun);
         ages.min().map(|begun| Timestamp::from_parts(begun, 0))
+    }
+
+    #[deprecated(note = "renamed to `oldest_pending`")]
+    #[doc(hidden)]
+    pub fn oldest_untold(&self, receiver: &str) -> Option<Timestamp> {
+        self.oldest_pending(receiver)
     }
 
     /// Returns the groups that are pending at all integrations of a receiver, and since when.
@@ -350,7 +364,12 @@ impl Healths {
 }
 
 /// Removes a group's pending notification.
-fn settle(waits: &mut BTreeMap<Slot, Waits>, health: &mut Health, slot: &Slot, group_key: &str) {
+fn settle(
+    waits: &mut BTreeMap<IntegrationKey, Waits>,
+    health: &mut Health,
+    slot: &IntegrationKey,
+    group_key: &str,
+) {
     let Some(own) = waits.get_mut(slot) else { return };
     if own.remove(group_key).is_some() {
         (health.waiting, health.oldest) = (own.groups.len(), own.oldest());
@@ -361,10 +380,10 @@ fn settle(waits: &mut BTreeMap<Slot, Waits>, health: &mut Health, slot: &Slot, g
 }
 
 /// Returns the health records to store across a restart.
-pub fn kept(table: &Table) -> Vec<Kept> {
+pub fn kept(table: &Table) -> Vec<StoredHealth> {
     let tried = table.iter().filter(|(_, health)| health.state != State::Untried);
     tried
-        .map(|(slot, health)| Kept {
+        .map(|(slot, health)| StoredHealth {
             receiver: slot.receiver.to_string(),
             integration: slot.integration.to_string(),
             state: health.state.clone(),
@@ -375,22 +394,30 @@ pub fn kept(table: &Table) -> Vec<Kept> {
         .collect()
 }
 
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{HealthTracker as Healths, IntegrationKey as Slot, StoredHealth as Kept};
+
 #[cfg(test)]
 mod tests {
     use alloc::vec;
 
     use super::*;
 
-    fn slot(index: u32) -> Slot {
-        Slot { receiver: "team".into(), integration: Who { name: "webhook", index } }
+    fn slot(index: u32) -> IntegrationKey {
+        IntegrationKey {
+            receiver: "team".into(),
+            integration: IntegrationId { name: "webhook", index },
+        }
     }
 
     fn at(seconds: i64) -> Timestamp {
         Timestamp::from_parts(1_700_000_000 + seconds, 0)
     }
 
-    fn healths(count: u32) -> Healths {
-        let mut healths = Healths::default();
+    fn healths(count: u32) -> HealthTracker {
+        let mut healths = HealthTracker::default();
         healths.configure((0..count).map(slot), |_| true);
         healths
     }
@@ -432,15 +459,15 @@ mod tests {
             all.wanted(&slot(index), &b, at(9));
             all.wanted(&slot(index), &a, at(20));
         }
-        assert_eq!(all.oldest_untold("team"), Some(at(5)));
+        assert_eq!(all.oldest_pending("team"), Some(at(5)));
         assert!(!all.is_failing("team"));
-        assert_eq!(all.untold("team", at(8)).len(), 1);
-        assert_eq!(all.untold("team", at(9)), [a.clone(), b.clone()]);
+        assert_eq!(all.pending("team", at(8)).len(), 1);
+        assert_eq!(all.pending("team", at(9)), [a.clone(), b.clone()]);
         all.settled(&slot(1), "a");
-        assert_eq!(all.untold("team", at(9)), [b]);
+        assert_eq!(all.pending("team", at(9)), [b]);
         let table = all.table();
         assert_eq!((table[&slot(0)].waiting, table[&slot(1)].waiting), (2, 1));
         all.configure(vec![slot(0)], |key| key == "a");
-        assert_eq!(all.untold("team", at(9)), [a]);
+        assert_eq!(all.pending("team", at(9)), [a]);
     }
 }

@@ -12,7 +12,6 @@
 //! ```
 
 pub mod bundle;
-mod course;
 mod coverage;
 pub(crate) mod detail;
 mod filter;
@@ -21,6 +20,7 @@ mod print;
 mod query;
 mod read;
 mod recent;
+mod replay_input;
 pub(crate) mod script;
 mod search;
 mod write;
@@ -30,22 +30,22 @@ use alloc::{format, string::String};
 use crate::persist::HistoryFile;
 
 pub(crate) use self::{
-    course::local_zone,
     coverage::{FileSpan, gaps},
     format::TICK,
     print::{gaps_json, time_json},
     read::Record,
+    replay_input::local_zone,
 };
 pub use self::{
-    course::{Course, Delivery, Outage, Step, Timed},
     coverage::{Gap, GapCause},
-    format::{Change, End, HEADER, Life, VERSION, header},
-    print::{event_json, problem_json},
-    query::Asked,
-    read::{Event, Past, Text, Told, What},
-    script::course,
-    search::{KINDS, Problem},
-    write::{Words, Writer},
+    format::{Change, HEADER, Lifecycle, Resolution, VERSION, header},
+    print::{episode_json, event_json},
+    query::HistoryFilter,
+    read::{Event, EventKind, NotificationRecord, RecordedHistory, Text},
+    replay_input::{Delivery, Outage, ReplayInput, Step, TimedStep},
+    script::replay_input,
+    search::{Episode, KINDS},
+    write::{NotificationFields, Writer},
 };
 
 const NAME: &str = "campana.history.";
@@ -63,7 +63,17 @@ pub fn number_of(name: &str) -> Option<u64> {
 
 /// Identifies a history file by its name, its length and its first [`HEADER`] bytes. Returns `None`
 /// if it is not a history file that this version supports.
-pub fn look(name: &str, bytes: u64, head: &[u8]) -> Option<HistoryFile> {
+pub fn identify_file(name: &str, bytes: u64, head: &[u8]) -> Option<HistoryFile> {
     let began = format::began(head).ok()?;
     Some(HistoryFile { number: number_of(name)?, bytes, began })
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    Episode as Problem, EventKind as What, HistoryFilter as Asked, Lifecycle as Life,
+    NotificationFields as Words, NotificationRecord as Told, RecordedHistory as Past,
+    ReplayInput as Course, Resolution as End, TimedStep as Timed, episode_json as problem_json,
+    identify_file as look, replay_input as course,
+};

@@ -11,11 +11,11 @@
 //! |---|---|
 //! | Create a node | [`Start`], [`Options`], [`Config`], [`load_config`], [`Saved`], [`Seed`] |
 //! | Run it | [`Node`], [`Input`], [`Output`], [`drive`], [`time`], [`id`] |
-//! | Run long computations on another thread | [`Work`], [`Done`] |
+//! | Run long computations on another thread | [`Work`], [`WorkResult`] |
 //! | Post alerts and change silences | [`Call`], [`Reply`], [`AlertBatch`], [`label`] |
-//! | Execute outputs | [`Exchange`], [`Answer`], [`SendError`], [`Append`], [`Event`] |
+//! | Execute outputs | [`Exchange`], [`HttpResponse`], [`SendError`], [`Append`], [`Event`] |
 //! | Read the state | [`View`] |
-//! | Forecast notifications in virtual time | [`foresee`](mod@foresee) |
+//! | Forecast notifications in virtual time | [`simulation`] |
 //!
 //! The other public modules are hidden from this documentation. They serve campana's own programs,
 //! and their released paths keep compiling.
@@ -62,7 +62,7 @@ extern crate alloc;
 // The documented API.
 
 pub mod drive;
-pub mod foresee;
+pub mod simulation;
 
 #[doc(inline)]
 pub use campana_base::{id, time};
@@ -75,14 +75,14 @@ pub use self::{
     call::{Call, Reply},
     cli::Options,
     client::{
-        Answer, Exchange, Secret, SendError, SendErrorKind, grpc::Call as GrpcCall,
+        Exchange, HttpResponse, Secret, SendError, SendErrorKind, grpc::Call as GrpcCall,
         smtp::Session as SmtpSession,
     },
     cluster::{Settings as GossipSettings, StreamCommand, StreamEvent},
-    config::{Config, ConfigError, Needs, TemplateFile},
+    config::{Config, ConfigError, RequiredFiles, TemplateFile},
     event::Event,
     label::Labels,
-    node::{Done, Input, Node, Output, Served, Start, Work, gossip_settings, load_config},
+    node::{Input, Node, Output, Served, Start, Work, WorkResult, gossip_settings, load_config},
     persist::{Append, Saved},
     rng::Seed,
     silence::Silence,
@@ -100,6 +100,8 @@ pub mod api;
 pub mod cli;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod config;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod decision_log;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod delivery;
 #[cfg_attr(not(clippy), doc(hidden))]
@@ -126,8 +128,6 @@ pub mod persist;
 pub mod route;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod silence;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod trail;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod ui;
 #[cfg_attr(not(clippy), doc(hidden))]
@@ -160,3 +160,8 @@ mod compat;
 mod work;
 
 use campana_base::{instrument, word};
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{decision_log as trail, simulation as foresee};

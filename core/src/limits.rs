@@ -98,7 +98,7 @@ pub const MAILBOX_MAX: usize = 1024;
 
 /// Maximum pairs of sibling routes that the configuration linter compares; later routes get no
 /// reachability warnings. Enough for 600 siblings.
-pub const ADVICE_PAIRS_MAX: usize = 200_000;
+pub const LINT_PAIRS_MAX: usize = 200_000;
 
 /// Maximum bytes of a file that a receiver or the configuration references; a larger file is an
 /// error. Fits the largest configuration.
@@ -107,7 +107,7 @@ pub const FILE_BYTES_MAX: usize = CONFIG_BYTES_MAX;
 /// How long a file read may block, as on an unreachable file server, before further reads of that
 /// file fail immediately. Each blocked read holds a thread, and one per flush would exhaust the
 /// pool.
-pub const FILE_PATIENCE: Duration = Duration::from_secs(10);
+pub const FILE_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum open client connections. At the limit, the connection that has been idle longest is
 /// evicted for a new client; if all have requests in flight, the new one is closed immediately.
@@ -142,7 +142,7 @@ pub const HEADER_WAIT: Duration = Duration::from_secs(10);
 /// How long a request head may take to arrive before its connection may be evicted for a new
 /// client, if none is idle. Heads normally arrive at once; only a client that sends byte by byte
 /// takes longer.
-pub const HEAD_PATIENCE: Duration = Duration::from_secs(1);
+pub const HEAD_GRACE: Duration = Duration::from_secs(1);
 
 /// Idle timeout between requests. Prometheus keeps idle connections for five minutes and does not
 /// retry a POST on a connection that was just closed, so the server's timeout must be longer.
@@ -159,11 +159,11 @@ pub const WRITE_WAIT: Duration = Duration::from_secs(30);
 
 /// Chunk size of a streamed list response in bytes. Small enough to stay in the CPU cache between
 /// serialization and the socket, and large enough to make switching between the two cheap.
-pub const ANSWER_PIECE_BYTES: usize = 64 * 1024;
+pub const RESPONSE_CHUNK_BYTES: usize = 64 * 1024;
 
 /// Response chunks that a thread with several connections writes before it yields to the others:
 /// about half a millisecond.
-pub const ANSWER_TURN_PIECES: usize = 8;
+pub const RESPONSE_TURN_CHUNKS: usize = 8;
 
 /// How long the rest of a rejected body is drained, so that the client sees the response instead of
 /// a broken connection.
@@ -180,7 +180,7 @@ pub const USUAL_BODY_BYTES: usize = 64 * 1024;
 pub const LARGE_BODIES_MAX: usize = 8;
 
 /// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
-pub const ANSWER_DRAIN_MAX: usize = 256 * 1024;
+pub const RESPONSE_DRAIN_MAX: usize = 256 * 1024;
 
 /// Timeout for connecting to one address of a receiver, and for the TLS handshake.
 pub const CONNECT_WAIT: Duration = Duration::from_secs(10);
@@ -216,7 +216,7 @@ pub const LIGHT_WORK_PER_TURN_MAX: usize = 64;
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
-pub const CHORE_HELPING: usize = 256;
+pub const TASK_BATCH_SIZE: usize = 256;
 
 /// Maximum groups flushed per call. Remaining groups make the deadline "now", so that inputs are
 /// handled between the batches of a burst.
@@ -232,7 +232,7 @@ pub const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timeout of one append, after which the journal counts as broken, so that responses do not wait
 /// forever for a hung disk.
-pub const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
+pub const JOURNAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
 /// after the other, so a longer wait would hold back their next alerts. With the time to handle the
@@ -244,7 +244,7 @@ pub(crate) const POST_SLOW_DISK_WAIT: Duration = Duration::from_millis(50);
 
 /// How long a notification waits for its intent to be written. A write takes less than a
 /// millisecond; if the disk hangs, the page matters more than its record.
-pub const INTENT_PATIENCE: Duration = Duration::from_millis(100);
+pub const INTENT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Delay before a checkpoint starts after a failed append. The buffered changes are not on disk,
 /// and only a checkpoint restores the journal.
@@ -284,7 +284,7 @@ pub const FIRST_ATTEMPT_TIME_MIN: Duration = Duration::from_secs(2);
 /// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
 /// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
 /// ahead. A later `endsAt` is taken as deliberate.
-pub const END_SAID_AHEAD: Duration = Duration::from_secs(3600);
+pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
 
 /// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
 /// while the process was down.
@@ -339,24 +339,24 @@ pub const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
 
 /// Maximum leases of peers that are stored. Further ones are ignored, which at worst causes a
 /// duplicate notification.
-pub const CLAIMS_MAX: usize = 100_000;
+pub const LEASES_MAX: usize = 100_000;
 
 /// Maximum peers whose leases on one delivery are stored; only the first few matter.
-pub const CLAIMANTS_MAX: usize = 32;
+pub const LEASE_HOLDERS_MAX: usize = 32;
 
 /// Delay before the first member in the cluster order announces a lease on an unfinished delivery.
 /// Most deliveries finish earlier and need no announcement.
-pub const CLAIM_DELAY: Duration = Duration::from_millis(100);
+pub const LEASE_DELAY: Duration = Duration::from_millis(100);
 
 /// How long every other member waits between announcing a lease and its first attempt. Long enough
 /// to learn of a delivery that the first member started before it received the lease, which takes
-/// [`CLAIM_DELAY`] plus two gossip ticks of 200 ms on a slow but working network.
-pub const CLAIM_PAUSE: Duration = Duration::from_secs(1);
+/// [`LEASE_DELAY`] plus two gossip ticks of 200 ms on a slow but working network.
+pub const LEASE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Maximum alerts that have left a group and that its record keeps as unconfirmed (possibly
 /// notified as firing), 17 bytes each. Beyond that, an alert that returns and resolves immediately
 /// may be treated as never notified.
-pub const DOUBTS_GONE_MAX: usize = 256;
+pub const UNCONFIRMED_DEPARTED_MAX: usize = 256;
 
 /// How far a peer's clock may be ahead for its timestamps to be compared with local ones. Beyond
 /// that, its updates are accepted but their order is unknown.
@@ -374,16 +374,16 @@ pub const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 pub const RETENTION_OF_ZERO: Duration = Duration::from_secs(24 * 3600);
 
 /// Maximum duration of a peer's lease, regardless of the announced one.
-pub const CLAIM_LIFE_MAX: Duration = Duration::from_secs(120);
+pub const LEASE_DURATION_MAX: Duration = Duration::from_secs(120);
 
 /// How long a node that shuts down waits for its peers to learn that it leaves. Alertmanager's
 /// value.
 pub const LEAVE_WAIT: Duration = Duration::from_secs(10);
 
 /// Maximum concurrent receiver tests.
-pub const DRILLS_MAX: usize = 16;
+pub const RECEIVER_TESTS_MAX: usize = 16;
 /// Timeout of each notification of a receiver test.
-pub const DRILL_TIME: Duration = Duration::from_secs(10);
+pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The same as [`REFUSED_LOGIN_PAUSE_MAX`]: the pause does not grow.
 pub const REFUSED_LOGIN_PAUSE_MIN: Duration = REFUSED_LOGIN_PAUSE_MAX;
@@ -392,7 +392,7 @@ pub const REFUSED_LOGIN_PAUSE_MIN: Duration = REFUSED_LOGIN_PAUSE_MAX;
 pub(crate) const ACCOUNT_ENTRIES_MAX: usize = 8192;
 
 /// Maximum entries in each list of groups or notifications in the response to a reload dry run.
-pub const REHEARSAL_ITEMS_MAX: usize = 1000;
+pub const DRY_RUN_ITEMS_MAX: usize = 1000;
 
 /// Maximum users in the web configuration, which is a hand-written file.
 pub const WEB_USERS_MAX: usize = 1000;
@@ -401,15 +401,15 @@ pub const WEB_USERS_MAX: usize = 1000;
 pub const WEB_RATE_BURST_MAX: u64 = 1_000_000;
 
 /// Maximum verified basic auth passwords that are cached.
-pub const WEB_PROOFS_MAX: usize = 100;
+pub const WEB_PASSWORDS_CACHED_MAX: usize = 100;
 
 /// Maximum basic auth passwords queued for verification, which is sequential; further requests get
 /// status 503. At the usual bcrypt cost, the last one waits five seconds.
-pub const WEB_PROOFS_OPEN_MAX: usize = 64;
+pub const WEB_PASSWORDS_QUEUED_MAX: usize = 64;
 
 /// Minimum interval between reloads of the web configuration and the files that it references. Only
 /// a request or a new connection triggers a reload.
-pub const WEB_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+pub const WEB_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum concurrent requests per HTTP/2 connection; further ones wait.
 pub const HTTP2_STREAMS_MAX: u32 = 100;
@@ -419,10 +419,10 @@ pub const HTTP2_STREAMS_MAX: u32 = 100;
 pub const HTTP2_WINDOW_BYTES: u32 = 256 << 10;
 
 /// Maximum sockets that a service manager may pass by socket activation.
-pub const HANDED_SOCKETS_MAX: u32 = 64;
+pub const ACTIVATED_SOCKETS_MAX: u32 = 64;
 
 /// Maximum records in the decision log, which explanations are based on: about 150 bytes each.
-pub const TRAIL_RECORDS_MAX: usize = 4096;
+pub const DECISION_LOG_RECORDS_MAX: usize = 4096;
 
 /// Maximum alert groups on one page of the web UI.
 pub const PAGE_GROUPS_MAX: usize = 30;
@@ -469,7 +469,7 @@ pub const PREVIEW_ALERTS_MAX: usize = 20;
 pub const COMPLETIONS_MAX: usize = 20;
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
-pub const PICTURE_ROUTES_MAX: usize = 500;
+pub const DIAGRAM_ROUTES_MAX: usize = 500;
 
 /// Maximum decisions shown for one alert.
 pub const EXPLAINED_RECORDS_MAX: usize = 200;
@@ -531,11 +531,11 @@ pub const RATE_PAUSE_MAX: Duration = Duration::from_secs(60);
 pub const ATTEMPT_TIME_MIN: Duration = Duration::from_secs(30);
 
 /// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
-pub const STAND_IN_AFTER: Duration = Duration::from_secs(300);
+pub const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 
 /// Interval between digests to a fallback receiver. Alerts that become undeliverable in between are
 /// batched into the next digest.
-pub const STAND_IN_INTERVAL: Duration = Duration::from_secs(60);
+pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Consecutive failed attempts after which a receiver counts as failing. An abandoned delivery has
 /// that effect immediately.
@@ -547,7 +547,7 @@ pub const HEALTH_SERIES_MAX: usize = 1000;
 
 /// History records that are buffered before they are compressed and written, unless
 /// [`HISTORY_WAIT`] passes first. Each alert of a notification counts as one.
-pub const HISTORY_NOTES: usize = 4096;
+pub const HISTORY_BUFFER_RECORDS: usize = 4096;
 /// How long history is buffered before it is written. A crash loses that much history, and nothing
 /// else.
 pub const HISTORY_WAIT: Duration = Duration::from_secs(2);
@@ -555,7 +555,7 @@ pub const HISTORY_WAIT: Duration = Duration::from_secs(2);
 /// a larger snapshot may grow by the size of that snapshot.
 pub const HISTORY_FILE_BYTES: u64 = 8 << 20;
 /// Maximum period covered by one history file, since expired history is deleted file by file.
-pub const HISTORY_FILE_LASTS: Duration = Duration::from_secs(86_400);
+pub const HISTORY_FILE_PERIOD: Duration = Duration::from_secs(86_400);
 /// How long history writes pause after a failure, to leave disk space for more important data.
 pub const HISTORY_PAUSE: Duration = Duration::from_secs(600);
 /// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
@@ -584,7 +584,7 @@ pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 
 /// How far the forecast of an alert looks ahead.
-pub const FORECAST_SPAN: Duration = Duration::from_secs(86_400);
+pub const FORECAST_HORIZON: Duration = Duration::from_secs(86_400);
 /// The maximum number of notifications in each list of a forecast.
 pub const FORECAST_ITEMS_MAX: usize = 100;
 /// The maximum number of timer events that a forecast simulates per group.
@@ -593,4 +593,25 @@ pub const FORECAST_STOPS: usize = 2000;
 pub const FORECAST_ALERTS_MAX: usize = 20_000;
 
 /// Tolerance for times when two runs are compared, which allows for request latency.
-pub const SAME_TIME: Duration = Duration::from_secs(5);
+pub const REPLAY_TOLERANCE: Duration = Duration::from_secs(5);
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    ACTIVATED_SOCKETS_MAX as HANDED_SOCKETS_MAX, DECISION_LOG_RECORDS_MAX as TRAIL_RECORDS_MAX,
+    DIAGRAM_ROUTES_MAX as PICTURE_ROUTES_MAX, DRY_RUN_ITEMS_MAX as REHEARSAL_ITEMS_MAX,
+    FALLBACK_AFTER as STAND_IN_AFTER, FALLBACK_INTERVAL as STAND_IN_INTERVAL,
+    FILE_READ_TIMEOUT as FILE_PATIENCE, FORECAST_HORIZON as FORECAST_SPAN,
+    HEAD_GRACE as HEAD_PATIENCE, HISTORY_BUFFER_RECORDS as HISTORY_NOTES,
+    HISTORY_FILE_PERIOD as HISTORY_FILE_LASTS, INTENT_TIMEOUT as INTENT_PATIENCE,
+    JOURNAL_TIMEOUT as JOURNAL_PATIENCE, LEASE_DELAY as CLAIM_DELAY,
+    LEASE_DURATION_MAX as CLAIM_LIFE_MAX, LEASE_HOLDERS_MAX as CLAIMANTS_MAX,
+    LEASE_PAUSE as CLAIM_PAUSE, LEASES_MAX as CLAIMS_MAX, LINT_PAIRS_MAX as ADVICE_PAIRS_MAX,
+    RECEIVER_TEST_TIMEOUT as DRILL_TIME, RECEIVER_TESTS_MAX as DRILLS_MAX,
+    RENEWABLE_EXPIRY_MAX as END_SAID_AHEAD, REPLAY_TOLERANCE as SAME_TIME,
+    RESPONSE_CHUNK_BYTES as ANSWER_PIECE_BYTES, RESPONSE_DRAIN_MAX as ANSWER_DRAIN_MAX,
+    RESPONSE_TURN_CHUNKS as ANSWER_TURN_PIECES, TASK_BATCH_SIZE as CHORE_HELPING,
+    UNCONFIRMED_DEPARTED_MAX as DOUBTS_GONE_MAX, WEB_PASSWORDS_CACHED_MAX as WEB_PROOFS_MAX,
+    WEB_PASSWORDS_QUEUED_MAX as WEB_PROOFS_OPEN_MAX, WEB_RELOAD_INTERVAL as WEB_LOOK_INTERVAL,
+};

@@ -28,7 +28,7 @@ pub use self::{
     process::Process,
     recorder::Recorder,
     text::{Family, Kind, Label, Page},
-    traffic::{GateFull, Traffic, handler_label, scrape},
+    traffic::{ConcurrencyLimitReached, Traffic, handler_label, scrape},
 };
 use crate::{limits::METRIC_LABEL_VALUES_MAX, time::Timestamp};
 
@@ -376,3 +376,8 @@ impl Metrics {
         page.write_text(&[], out);
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::ConcurrencyLimitReached as GateFull;

@@ -5,10 +5,10 @@
 //! [`belief`] tracks the alerts whose state at the receiver is unconfirmed, and [`intent`] holds
 //! the entry that applies if a notification is interrupted.
 
-pub mod belief;
 pub mod dedup;
 pub mod intent;
 pub mod log;
+pub mod notified;
 mod pending;
 pub mod wire;
 
@@ -18,3 +18,8 @@ pub use self::{
     intent::Intent,
     log::{Entry, Key, Log, Value},
 };
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::notified as belief;

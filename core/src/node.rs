@@ -63,13 +63,13 @@ use self::{
 };
 use crate::{
     alert,
-    call::{Call, Drill, Reply},
+    call::{Call, ReceiverTest, Reply},
     cli::Options,
     cluster::Cluster,
     event::{self, Event},
     history::detail::Detail,
-    id::{AppendId, Asker, CallId, GroupId, ReadId, SaveId, WorkId},
-    limits::{CHORE_HELPING, EVENT_DRAIN, GOSSIP_INLINE_BYTES_MAX, LEAVE_WAIT},
+    id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId},
+    limits::{EVENT_DRAIN, GOSSIP_INLINE_BYTES_MAX, LEAVE_WAIT, TASK_BATCH_SIZE},
     nflog::{self, Log},
     persist::{Image, Round},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
@@ -81,7 +81,7 @@ pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},
     history::{Packed, Packing},
-    io::{Done, Garbage, Input, Output, Part, Parted, Rehearsal, WhatIf, Work},
+    io::{Garbage, Input, Output, Part, PartResult, ReloadDryRun, WhatIf, Work, WorkResult},
     pipeline::{Decision, Stage},
     regroup::{Regroup, Regrouped},
     resume::Checkpoint,
@@ -249,7 +249,7 @@ impl Node {
     /// requests; it may report their results in any order.
     ///
     /// Because writes are then fast, a notification waits until its intent is written, for at most
-    /// [`INTENT_PATIENCE`](crate::limits::INTENT_PATIENCE). Without this call it is sent at once.
+    /// [`INTENT_TIMEOUT`](crate::limits::INTENT_TIMEOUT). Without this call it is sent at once.
     pub fn let_writes_overtake_syncs(&mut self) {
         self.storage.allow_overtaking();
     }
@@ -267,12 +267,19 @@ impl Node {
     /// Sets the maximum number of items that an incremental task visits per call, and scales the
     /// size limit for decoding peer messages inline to match. Simulations use it so that a few
     /// alerts exercise the same code as many.
-    pub fn set_helping(&mut self, batch_size: usize) {
+    pub fn set_batch_size(&mut self, batch_size: usize) {
         self.tasks.set_batch_size(batch_size);
         if let Some(cluster) = self.replication.cluster_mut() {
-            cluster
-                .set_inline_max(batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / CHORE_HELPING));
+            cluster.set_inline_max(
+                batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / TASK_BATCH_SIZE),
+            );
         }
+    }
+
+    #[deprecated(note = "renamed to `set_batch_size`")]
+    #[doc(hidden)]
+    pub fn set_helping(&mut self, batch_size: usize) {
+        self.set_batch_size(batch_size)
     }
 }
 
@@ -310,7 +317,7 @@ impl Node {
             Input::Saved(id, result) => self.on_saved(now, id, result),
             Input::Sent(id, result) => {
                 let is_awaited = match id.asker() {
-                    Asker::Tracer => {
+                    Requester::Tracer => {
                         let is_shutting_down = self.shutdown.has_begun();
                         self.observers.on_spans_exported(
                             now,
@@ -320,11 +327,11 @@ impl Node {
                             &mut self.effects,
                         )
                     }
-                    Asker::Recorder => self
+                    Requester::Recorder => self
                         .observers
                         .recorder_mut()
                         .is_some_and(|it| it.on_sent(now, id, &result, &mut self.effects)),
-                    Asker::Deliveries | Asker::Reload | Asker::WhatIf => {
+                    Requester::Deliveries | Requester::Reload | Requester::WhatIf => {
                         self.observers.trace_response(now, id, &result);
                         self.notifier.deliveries_mut().on_sent(self.effects.ids(), id, result)
                     }
@@ -382,7 +389,7 @@ impl Node {
         }
     }
 
-    fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &Drill) {
+    fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &ReceiverTest) {
         let deliveries = self.notifier.deliveries_mut();
         match self.receiver_tests.begin(now, call, request, self.state.config(), deliveries) {
             Ok(()) => {
@@ -433,21 +440,21 @@ impl Node {
 
     fn on_read(&mut self, now: Now, id: ReadId, content: Result<Vec<u8>, String>) {
         let is_awaited = match id.asker() {
-            Asker::Reload => {
+            Requester::Reload => {
                 let loading =
                     self.reloads.on_config_read(id, content, &self.options, &mut self.effects);
                 self.on_loading(now, loading, ("file", id.0));
                 true
             }
-            Asker::Recorder => self
+            Requester::Recorder => self
                 .observers
                 .recorder_mut()
                 .is_some_and(|it| it.on_read(now, id, &content, &mut self.effects)),
-            Asker::WhatIf => {
+            Requester::WhatIf => {
                 self.what_ifs.on_read(id, content, self.observers.history(), &mut self.effects);
                 true
             }
-            Asker::Deliveries | Asker::Tracer => {
+            Requester::Deliveries | Requester::Tracer => {
                 self.notifier.deliveries_mut().on_read(self.effects.ids(), id, content)
             }
         };
@@ -457,9 +464,9 @@ impl Node {
         self.pump(now);
     }
 
-    fn on_worked(&mut self, now: Now, id: WorkId, done: Done) {
+    fn on_worked(&mut self, now: Now, id: WorkId, done: WorkResult) {
         match done {
-            Done::Step(mut step) => {
+            WorkResult::Step(mut step) => {
                 let replaced = step.attempt.take_replaced();
                 if let Some(replaced) = &replaced {
                     self.report(now, &Observation::TemplatesFailed(replaced));
@@ -471,7 +478,11 @@ impl Node {
                     && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)
                 {
                     let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
-                    self.receiver_tests.record_step(delivery, step.attempt.last_answer(), failures);
+                    self.receiver_tests.record_step(
+                        delivery,
+                        step.attempt.last_response(),
+                        failures,
+                    );
                 }
                 if !self.notifier.deliveries_mut().on_worked(
                     now.instant,
@@ -484,36 +495,36 @@ impl Node {
                 self.storage.save_tokens(self.notifier.deliveries_mut(), &mut self.effects);
                 self.pump(now);
             }
-            Done::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
-            Done::Config(result) => {
+            WorkResult::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
+            WorkResult::Config(result) => {
                 let loading = self.reloads.on_parsed(id, *result, &mut self.effects);
                 self.on_loading(now, loading, ("configuration", id.0));
             }
-            Done::Rehearsed(report) => {
+            WorkResult::Rehearsed(report) => {
                 if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
                     self.ignore("rehearsal", id.0);
                 }
             }
-            Done::Regrouped(next) => {
+            WorkResult::Regrouped(next) => {
                 if !self.regrouper.on_regrouped(id, next) {
                     self.ignore("groups", id.0);
                 }
             }
-            Done::Freed => {}
-            Done::HistoryPacked(packed) => {
+            WorkResult::Freed => {}
+            WorkResult::HistoryPacked(packed) => {
                 self.record(now, |history, _| history.on_packed(now, *packed))
             }
-            Done::Records(records, source) => {
+            WorkResult::Records(records, source) => {
                 self.begin_task(now, Task::Merge { records, source, work: id });
             }
-            Done::State(state) => {
+            WorkResult::State(state) => {
                 self.with_cluster(now, |cluster, at| cluster.give_state(at, state.0));
             }
-            Done::StreamRead(read) => {
+            WorkResult::StreamRead(read) => {
                 self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
             }
-            Done::Panicked(text) => self.on_panicked(now, id, text),
-            Done::Part(parted) => self.what_ifs.on_part(now, id, parted, &mut self.effects),
+            WorkResult::Panicked(text) => self.on_panicked(now, id, text),
+            WorkResult::Part(parted) => self.what_ifs.on_part(now, id, parted, &mut self.effects),
         }
     }
 
@@ -944,3 +955,8 @@ impl Node {
         self.effects.push(Output::Stopped);
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{PartResult as Parted, ReloadDryRun as Rehearsal, WorkResult as Done};

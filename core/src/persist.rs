@@ -32,9 +32,9 @@ use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 pub use self::{
-    directory::{Found, Recovery, Step},
+    directory::{DataFile, Recovery, Step},
     import::{Exported, export},
-    journal::{Append, Journal, Promise, Sync, Urgency},
+    journal::{AckCondition, Append, Journal, Sync, Urgency},
     record::{GroupMark, GroupState, Record, Refreshed},
     recover::{is_state, recover},
     schedule::{Round, Schedule},
@@ -77,7 +77,7 @@ pub struct Saved {
     pub journal: u64,
     /// The health of the receivers. It is encoded after the rest, where earlier versions ignore it.
     #[serde(skip)]
-    pub health: Vec<health::Kept>,
+    pub health: Vec<health::StoredHealth>,
     /// The existing history files; `None` if history is disabled.
     #[serde(skip)]
     pub history: Option<Vec<HistoryFile>>,
@@ -172,7 +172,7 @@ pub fn encode(saved: &Saved) -> Vec<u8> {
 }
 
 /// Encodes a checkpoint file. `state` serializes like [`Saved`] and has about `records` records.
-fn file(state: &impl Serialize, records: usize, health: &[health::Kept]) -> Vec<u8> {
+fn file(state: &impl Serialize, records: usize, health: &[health::StoredHealth]) -> Vec<u8> {
     // Preallocate: the allocator may copy a large buffer that grows while other threads wait for
     // memory.
     let mut file = Vec::with_capacity(HEADER + records * RECORD_BYTES);
@@ -218,7 +218,7 @@ impl<'a> SavedRef<'a> {
     }
 
     /// Encodes the file.
-    fn encode(&self, health: &[health::Kept]) -> Vec<u8> {
+    fn encode(&self, health: &[health::StoredHealth]) -> Vec<u8> {
         file(self, self.alerts.len() + self.silences.len() + self.nflog.len(), health)
     }
 }
@@ -278,3 +278,8 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     };
     saved.map_err(|e| format!("cannot decode the checkpoint: {e}"))
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{AckCondition as Promise, DataFile as Found};

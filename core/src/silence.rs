@@ -23,7 +23,7 @@ pub use self::{
     table::{Counts, Scratch, States, Table},
 };
 use crate::{
-    label::{Labels, Matchers, read_shared},
+    label::{Labels, Matchers, deserialize_shared_str},
     time::Timestamp,
 };
 
@@ -64,10 +64,10 @@ pub struct Silence {
     /// When it was last written; of two versions, the later one wins.
     pub updated_at: Timestamp,
     /// Its author.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub created_by: Arc<str>,
     /// The reason for the silence.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub comment: Arc<str>,
     /// Arbitrary key-value pairs that other tools store with it.
     pub annotations: BTreeMap<Arc<str>, Arc<str>>,

@@ -36,10 +36,10 @@ pub use self::{
     rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
 };
 use crate::{
-    history::{Asked, Past},
+    history::{HistoryFilter, RecordedHistory},
     id::AlertId,
     time::Timestamp,
-    view::{View, ahead::Forecast},
+    view::{View, forecast::Forecast},
 };
 
 /// The `Content-Security-Policy` of every page.
@@ -96,7 +96,7 @@ pub struct Asset {
 
 /// The inputs for rendering a page, other than the view.
 #[derive(Default)]
-pub struct Beside<'a> {
+pub struct RenderInputs<'a> {
     /// The user's UTC offset in minutes.
     pub offset: i16,
     /// Whether history is enabled.
@@ -107,7 +107,7 @@ pub struct Beside<'a> {
     pub foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
 
-impl fmt::Debug for Beside<'_> {
+impl fmt::Debug for RenderInputs<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Beside").field("offset", &self.offset).finish_non_exhaustive()
     }
@@ -194,7 +194,7 @@ impl Page {
 
     /// Renders the page from a view alone, at wall-clock time `now`.
     pub fn render(&self, about: About<'_>, view: &View, now: Timestamp) -> Rendered {
-        self.render_with(about, view, now, Beside::default())
+        self.render_with(about, view, now, RenderInputs::default())
     }
 
     /// Renders the page at wall-clock time `now`.
@@ -203,9 +203,9 @@ impl Page {
         about: About<'_>,
         view: &View,
         now: Timestamp,
-        beside: Beside<'_>,
+        beside: RenderInputs<'_>,
     ) -> Rendered {
-        let Beside { offset, remembers, files, foresee } = beside;
+        let RenderInputs { offset, remembers, files, foresee } = beside;
         let cx = Context { about, view, now, offset, has_history: remembers, forecast: foresee };
         match self {
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
@@ -249,8 +249,13 @@ pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String>
 }
 
 /// Reads the history of one alert.
-fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Past> {
+fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<RecordedHistory> {
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
-    let asked = Asked { fingerprint, ..Asked::default() };
-    (!files.is_empty() && fingerprint.is_some()).then(|| Past::read_about(files, &asked))
+    let asked = HistoryFilter { fingerprint, ..HistoryFilter::default() };
+    (!files.is_empty() && fingerprint.is_some()).then(|| RecordedHistory::read_about(files, &asked))
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::RenderInputs as Beside;

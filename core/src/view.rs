@@ -1,31 +1,32 @@
 //! Immutable snapshots of the node's state, and the queries that run on them outside the event
 //! loop.
 
-pub mod ahead;
 pub mod compared;
 pub mod disk;
 pub(crate) mod explain;
+pub mod explanation;
+pub mod forecast;
 mod gauges;
-mod glance;
 mod gossip;
 mod list;
 pub mod noise;
-pub mod why;
+mod summaries;
 
 use alloc::{borrow::Cow, sync::Arc, vec::Vec};
 use core::net::SocketAddr;
 
 pub use self::{
-    glance::{Glance, Glimpse},
     list::{
         AlertFilter, Listed, ListedGroup, ListedGroups, Row, Rows, Scratch, cmp_listed, selects,
     },
+    summaries::{AlertSummaries, AlertSummary},
 };
 use crate::{
     alert::Entry,
     cluster,
     config::Config,
     cow::Snapshot,
+    decision_log::DecisionLog,
     group::Group,
     health,
     id::{AlertId, RouteId},
@@ -33,7 +34,6 @@ use crate::{
     metrics::Metrics,
     nflog, silence,
     time::{Instant, Now, Timestamp},
-    trail::Trail,
 };
 
 /// A snapshot of a node's state. It is cheap to create, because its parts are shared with the node
@@ -62,9 +62,9 @@ pub struct View {
     /// The health of each integration.
     pub health: health::Table,
     /// The decision log.
-    pub trail: Trail,
+    pub trail: DecisionLog,
     /// The most recent what-if job.
-    pub what_if: Option<compared::Question>,
+    pub what_if: Option<compared::WhatIfJob>,
     /// The storage status.
     pub disk: disk::Disk,
     /// The node's clocks when the view was created. Groups schedule flushes by the monotonic one.
@@ -151,3 +151,10 @@ impl Muting {
         self.inhibited_by.is_some() || !self.silenced_by.is_empty()
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    AlertSummaries as Glance, AlertSummary as Glimpse, explanation as why, forecast as ahead,
+};

@@ -4,36 +4,36 @@
 use alloc::boxed::Box;
 
 use crate::{
-    foresee::{reload, what_if},
-    node::{Done, Records, Work, load_config},
+    node::{Records, Work, WorkResult, load_config},
+    simulation::{reload, what_if},
 };
 
 impl Work {
     /// Runs the job and returns its result.
-    pub fn run(self) -> Done {
+    pub fn run(self) -> WorkResult {
         match self {
             Self::DecodeRecords { key, data, source } => {
-                Done::Records(Box::new(Records::decode(&key, &data).sorted()), source)
+                WorkResult::Records(Box::new(Records::decode(&key, &data).sorted()), source)
             }
             Self::Free(garbage) => {
                 drop(garbage);
-                Done::Freed
+                WorkResult::Freed
             }
-            Self::EncodeState(state) => Done::State(state.encode()),
-            Self::EncodeCheckpoint(state) => Done::Checkpoint(state.encode()),
+            Self::EncodeState(state) => WorkResult::State(state.encode()),
+            Self::EncodeCheckpoint(state) => WorkResult::Checkpoint(state.encode()),
             Self::LoadConfig { text, options } => {
-                Done::Config(Box::new(load_config(&text, &options)))
+                WorkResult::Config(Box::new(load_config(&text, &options)))
             }
             Self::CompleteConfig { config, files } => {
-                Done::Config(Box::new(config.complete(&files)))
+                WorkResult::Config(Box::new(config.complete(&files)))
             }
-            Self::PackHistory(job) => Done::HistoryPacked(Box::new(job.run())),
-            Self::Part(part) => Done::Part(part.go_on()),
-            Self::ReadStream(unread) => Done::StreamRead(Box::new(unread.read())),
-            Self::Regroup(job) => Done::Regrouped(Box::new(job.run())),
-            Self::Rehearse(rehearsal) => Done::Rehearsed(reload::answer(*rehearsal)),
-            Self::Step(work) => Done::Step(Box::new(work.run())),
-            Self::WhatIf(asked) => Done::Part(what_if::begin(*asked)),
+            Self::PackHistory(job) => WorkResult::HistoryPacked(Box::new(job.run())),
+            Self::Part(part) => WorkResult::Part(part.go_on()),
+            Self::ReadStream(unread) => WorkResult::StreamRead(Box::new(unread.read())),
+            Self::Regroup(job) => WorkResult::Regrouped(Box::new(job.run())),
+            Self::Rehearse(rehearsal) => WorkResult::Rehearsed(reload::dry_run_report(*rehearsal)),
+            Self::Step(work) => WorkResult::Step(Box::new(work.run())),
+            Self::WhatIf(asked) => WorkResult::Part(what_if::begin(*asked)),
         }
     }
 }

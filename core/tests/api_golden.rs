@@ -16,17 +16,17 @@ use std::{
 
 use campana_core::{
     alert::{Mark, RouteLists, Store, Upserted, times},
-    api::{Action, Admit, Call, Head, Response, Side, Site},
+    api::{Action, Admit, Call, Head, QueryContext, Response, Site},
     cli::{Options, resolve_external_url},
-    config::{Origin, Rules, load},
+    config::{LoadOptions, Origin, load},
     cow::Snapshot,
-    foresee::forecast,
     group::{Groups, Placed},
     id::GroupId,
     inhibit::Inhibitor,
     label::{Matcher, Matchers, Mode, Op},
     metrics::{Metrics, Process, Traffic},
     silence::{Id, Limits, Silence, Silences},
+    simulation::forecast,
     time::{Instant, Now, Timestamp},
     view::{AlertFilter, Scratch, View},
 };
@@ -144,7 +144,7 @@ fn view() -> View {
 fn view_of(alerts: &str) -> View {
     let site = site();
     let origin = Origin { file: "test.yml", directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(1 << 20) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(1 << 20) };
     let config = load(CONFIG.as_bytes(), &origin, &rules).expect("a valid configuration");
     let now = Now { instant: Instant::from_nanos(0), wall: WALL };
     let Call::PostAlerts(batch) = post(&site, "/api/v2/alerts", alerts) else { panic!("alerts") };
@@ -199,13 +199,13 @@ fn view_of(alerts: &str) -> View {
     }
 }
 
-fn side(traffic: &Traffic) -> Side<'_> {
-    Side {
+fn side(traffic: &Traffic) -> QueryContext<'_> {
+    QueryContext {
         traffic,
         process: Process::default(),
         packets_dropped: 0,
         give_way: || (),
-        foresee: forecast::look,
+        foresee: forecast::make_forecast,
     }
 }
 

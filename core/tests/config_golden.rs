@@ -9,14 +9,14 @@
 use std::{env, fmt::Write as _, fs, path::Path, time::Duration};
 
 use campana_core::{
-    config::{Config, ConfigError, Origin, Rules, advise, load},
+    config::{Config, ConfigError, LoadOptions, Origin, lint_warnings, load},
     label::Mode,
 };
 use proptest::prelude::*;
 
 fn read(text: &[u8], file: &str, mode: Mode) -> Result<Config, ConfigError> {
     let origin = Origin { file, directory: "/etc/alertmanager" };
-    load(text, &origin, &Rules { mode, retention: Duration::from_secs(120 * 3600) })
+    load(text, &origin, &LoadOptions { mode, retention: Duration::from_secs(120 * 3600) })
 }
 
 /// Returns the matcher mode named by the first word of a file name, or the default.
@@ -110,7 +110,7 @@ fn ordinary_files_get_no_false_lint_warnings() {
                 continue;
             }
         };
-        let advice = advise(&config, document.as_bytes());
+        let advice = lint_warnings(&config, document.as_bytes());
         let messages: Vec<String> =
             config.warnings.iter().chain(&advice).map(ToString::to_string).collect();
         let is_right = match right {

@@ -7,11 +7,13 @@ use std::{sync::Arc, time::Duration};
 
 use campana_core::{
     alert::Alert,
-    client::{Answer, Fed, Outcome},
-    config::{Config, Origin, Rules, load},
+    client::{HttpResponse, Outcome, SessionInput},
+    config::{Config, LoadOptions, Origin, load},
     label::{Labels, Mode},
     nflog::Reason,
-    notify::{Attempt, Integration, Job, Notification, Step, Told, integration::LISTS},
+    notify::{
+        Attempt, Integration, Job, Notification, NotificationAlert, Step, integration::LISTS,
+    },
     time::{Stamp, Timestamp},
 };
 
@@ -72,7 +74,7 @@ const REQUIRED: &[(&str, &[&str])] = &[
 
 fn read(text: &str) -> Config {
     let origin = Origin { file: "f.yml", directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
@@ -83,7 +85,7 @@ fn config(list: &str, settings: &str) -> String {
 fn job(config: &Config, integration: &Arc<Integration>) -> Job {
     let labels = Labels::from_pairs([("alertname", "Down"), ("severity", "critical")]);
     let now = Timestamp::from_parts(1_709_251_200, 0);
-    let entry = Told {
+    let entry = NotificationAlert {
         fingerprint: labels.fingerprint(),
         hash: labels.nflog_hash(),
         resolved: false,
@@ -136,7 +138,7 @@ struct Transcript {
 fn run_attempt(job: &Job) -> Transcript {
     let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
     let mut transcript = Transcript { seen: format!("{job:?}"), ..Transcript::default() };
-    let mut fed = Fed::Start;
+    let mut fed = SessionInput::Start;
     loop {
         let step = attempt.step(job, fed);
         transcript.seen += &format!("{step:?}{attempt:?}");
@@ -144,7 +146,7 @@ fn run_attempt(job: &Job) -> Transcript {
         transcript.replaced.extend(replaced.map(|text| text.field));
         transcript.warnings.extend(attempt.take_remarks().into_iter().flat_map(|it| it.texts));
         fed = match step {
-            Step::Read(_) => Fed::File(Ok("s3cret".into())),
+            Step::Read(_) => SessionInput::File(Ok("s3cret".into())),
             Step::Done(outcome) => {
                 transcript.end = Some(outcome);
                 return transcript;
@@ -154,7 +156,7 @@ fn run_attempt(job: &Job) -> Transcript {
                 body.extend(b" ");
                 body.extend(&*exchange.body);
                 transcript.sent += &String::from_utf8_lossy(&body);
-                Fed::Sent(Ok(Answer { status: 400, headers: Vec::new(), body }))
+                SessionInput::Sent(Ok(HttpResponse { status: 400, headers: Vec::new(), body }))
             }
             Step::Mail(session) => {
                 transcript.sent += &String::from_utf8_lossy(&session.mail().content);

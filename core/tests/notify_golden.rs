@@ -30,11 +30,14 @@ use std::{
 
 use campana_core::{
     alert::Alert,
-    client::{Answer, Environment, Exchange, Fed, Outcome, Secret, SendError, SendErrorKind},
-    config::{Origin, Rules, load},
+    client::{
+        Environment, Exchange, HttpResponse, Outcome, Secret, SendError, SendErrorKind,
+        SessionInput,
+    },
+    config::{LoadOptions, Origin, load},
     label::{Labels, Mode},
     nflog::{self, Reason},
-    notify::{Attempt, Integration, Job, Notification, Step, Told},
+    notify::{Attempt, Integration, Job, Notification, NotificationAlert, Step},
     template,
     time::{Stamp, Timestamp, rfc3339::parse_api},
 };
@@ -44,12 +47,12 @@ const NOW: i64 = 1_709_251_200;
 
 #[derive(Default)]
 struct Case {
-    alerts: Vec<Told>,
+    alerts: Vec<NotificationAlert>,
     group: Labels,
     reason: String,
     files: BTreeMap<String, String>,
     environment: Environment,
-    responses: Vec<Result<Answer, String>>,
+    responses: Vec<Result<HttpResponse, String>>,
     after: Vec<i64>,
     stored: BTreeMap<String, nflog::Value>,
     secrets: Vec<String>,
@@ -60,12 +63,12 @@ fn labels(value: &Value) -> Labels {
     Labels::from_pairs(pairs.map(|(name, value)| (name.as_str(), value.as_str().unwrap())))
 }
 
-fn parse_alert(value: &Value) -> Told {
+fn parse_alert(value: &Value) -> NotificationAlert {
     let stamp = |key: &str, or: &str| parse_api(value[key].as_str().unwrap_or(or)).unwrap();
     let labels = labels(&value["labels"]);
     let resolved = !value["endsAt"].is_null();
     let ends_at = if resolved { stamp("endsAt", "") } else { Stamp::ZERO };
-    Told {
+    NotificationAlert {
         fingerprint: labels.fingerprint(),
         hash: labels.nflog_hash(),
         resolved,
@@ -104,7 +107,7 @@ impl Case {
                 "environment" => {
                     drop(case.environment.insert(first.into(), Secret::new(second)));
                 }
-                "answer" => case.responses.push(Ok(Answer {
+                "answer" => case.responses.push(Ok(HttpResponse {
                     status: first.parse().unwrap(),
                     headers: Vec::new(),
                     body: second.into(),
@@ -170,7 +173,7 @@ impl Case {
             }
             let mut attempt =
                 Attempt::new(Timestamp::from_parts(now, 5_000_000), 7, Arc::clone(&memory));
-            let mut fed = Fed::Start;
+            let mut fed = SessionInput::Start;
             loop {
                 let step = attempt.step(&job, fed);
                 write!(seen, "{step:?}{attempt:?}").unwrap();
@@ -187,15 +190,15 @@ impl Case {
                         let mail = session.mail();
                         writeln!(out, "> MAIL {} {:?}", mail.from, mail.to).unwrap();
                         writeln!(out, "{}", String::from_utf8_lossy(&mail.content)).unwrap();
-                        Fed::Sent(response(out, responses.pop_front()))
+                        SessionInput::Sent(response(out, responses.pop_front()))
                     }
-                    Step::Read(path) => Fed::File(match self.files.get(&*path) {
+                    Step::Read(path) => SessionInput::File(match self.files.get(&*path) {
                         Some(text) => Ok(text.clone().into()),
                         None => Err(format!("open {path}: no such file or directory")),
                     }),
                     Step::Send(exchange) => {
                         request(out, &exchange);
-                        Fed::Sent(response(out, responses.pop_front()))
+                        SessionInput::Sent(response(out, responses.pop_front()))
                     }
                 };
             }
@@ -231,14 +234,14 @@ fn request(out: &mut String, exchange: &Exchange) {
 
 fn response(
     out: &mut String,
-    response: Option<Result<Answer, String>>,
-) -> Result<Answer, SendError> {
+    response: Option<Result<HttpResponse, String>>,
+) -> Result<HttpResponse, SendError> {
     match response {
         Some(Err(message)) => Err(SendError { kind: SendErrorKind::Connection, message }),
         response => {
             let response = response
                 .and_then(Result::ok)
-                .unwrap_or_else(|| Answer { status: 200, ..Answer::default() });
+                .unwrap_or_else(|| HttpResponse { status: 200, ..HttpResponse::default() });
             writeln!(out, "< {}", response.status).unwrap();
             Ok(response)
         }
@@ -263,7 +266,7 @@ fn end(out: &mut String, outcome: &Outcome) {
 
 fn transcript(text: &str, name: &str) -> String {
     let origin = Origin { file: name, directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     let config = load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}"));
     // Complete the configuration without reading any file from disk.
     let config = config.complete(&[]).unwrap();

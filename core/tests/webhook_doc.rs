@@ -6,11 +6,11 @@ use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use campana_core::{
     alert::Alert,
-    client::{Exchange, Fed},
-    config::{Config, Origin, Rules, load},
+    client::{Exchange, SessionInput},
+    config::{Config, LoadOptions, Origin, load},
     label::{Labels, Mode},
     nflog::Reason,
-    notify::{Attempt, Job, Notification, Step, Told},
+    notify::{Attempt, Job, Notification, NotificationAlert, Step},
     time::{Stamp, Timestamp},
 };
 
@@ -22,15 +22,15 @@ fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
 
 fn read(text: &str) -> Config {
     let origin = Origin { file: "WEBHOOK.md", directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
-fn sample_alert() -> Told {
+fn sample_alert() -> NotificationAlert {
     let labels = [("alertname", "DiskFull"), ("instance", "db1"), ("severity", "critical")];
     let labels = Labels::from_pairs(labels);
     let now = Timestamp::from_parts(1_709_251_200, 0);
-    Told {
+    NotificationAlert {
         fingerprint: labels.fingerprint(),
         hash: labels.nflog_hash(),
         resolved: false,
@@ -68,10 +68,10 @@ fn post(config: &Config) -> Exchange {
         stored: Default::default(),
     };
     let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
-    let mut fed = Fed::Start;
+    let mut fed = SessionInput::Start;
     loop {
         fed = match attempt.step(&job, fed) {
-            Step::Read(path) => Fed::File(Ok(format!("https://h.example{path}\n").into())),
+            Step::Read(path) => SessionInput::File(Ok(format!("https://h.example{path}\n").into())),
             Step::Send(exchange) => return exchange,
             step => panic!("{step:?}"),
         };

@@ -12,8 +12,8 @@ use std::{
 };
 
 use campana_core::{
-    api::{Response, Rest},
-    limits::{ANSWER_PIECE_BYTES, ANSWER_TURN_PIECES},
+    api::{Response, ResponseStream},
+    limits::{RESPONSE_CHUNK_BYTES, RESPONSE_TURN_CHUNKS},
     metrics::Traffic,
 };
 use campana_host::unwind::catch_panic;
@@ -53,7 +53,7 @@ pub(crate) struct ResponseBody {
 /// The part of a response that is not generated yet. The client applies backpressure: hyper asks
 /// for no more chunks while its buffer is full.
 pub(crate) struct Tail {
-    rest: Box<Rest>,
+    rest: Box<ResponseStream>,
     /// The number of chunks generated since the task last yielded.
     chunks: usize,
     buffer_pool: &'static BufferPool,
@@ -64,7 +64,7 @@ pub(crate) struct Tail {
 impl Tail {
     /// Creates the tail that generates `rest` into buffers of a pool.
     pub(crate) fn new(
-        rest: Rest,
+        rest: ResponseStream,
         metrics_guard: MetricsGuard,
         buffer_pool: &'static BufferPool,
     ) -> Self {
@@ -97,7 +97,7 @@ impl Body for ResponseBody {
             return Poll::Ready(Some(Ok(Frame::data(next))));
         }
         let Some(tail) = &mut self.tail else { return Poll::Ready(None) };
-        if tail.chunks == ANSWER_TURN_PIECES {
+        if tail.chunks == RESPONSE_TURN_CHUNKS {
             // Yield, so that hyper flushes its buffer and the thread serves other connections.
             tail.chunks = 0;
             cx.waker().wake_by_ref();
@@ -107,7 +107,7 @@ impl Body for ResponseBody {
         // Otherwise, threads that were woken on this core would wait for milliseconds.
         thread::yield_now();
         let mut chunk = PooledBuffer::new(tail.buffer_pool);
-        match catch_panic(|| tail.rest.write(&mut chunk.bytes, ANSWER_PIECE_BYTES)) {
+        match catch_panic(|| tail.rest.write(&mut chunk.bytes, RESPONSE_CHUNK_BYTES)) {
             Ok(true) => {}
             Ok(false) => self.tail = None,
             Err(_) => {
@@ -136,13 +136,13 @@ pub(crate) struct BufferPool(Mutex<Vec<Vec<u8>>>);
 impl BufferPool {
     fn take(&self) -> Vec<u8> {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        kept.unwrap_or_else(|| Vec::with_capacity(ANSWER_PIECE_BYTES + SLACK_BYTES))
+        kept.unwrap_or_else(|| Vec::with_capacity(RESPONSE_CHUNK_BYTES + SLACK_BYTES))
     }
 
     fn give_back(&self, mut bytes: Vec<u8>) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // Do not keep a buffer that a huge alert has enlarged.
-        if kept.len() < POOLED_MAX && bytes.capacity() <= 2 * ANSWER_PIECE_BYTES {
+        if kept.len() < POOLED_MAX && bytes.capacity() <= 2 * RESPONSE_CHUNK_BYTES {
             bytes.clear();
             kept.push(bytes);
         }

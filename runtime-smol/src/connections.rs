@@ -8,7 +8,7 @@ use std::{
 
 use async_io::Timer;
 use campana_core::{
-    api::Places,
+    api::EvictionQueue,
     limits::{CONNECTIONS_LEAVING_SHARE, LEAVE_NOTICE},
 };
 use campana_host::clock::Clock;
@@ -32,7 +32,7 @@ struct Open {
     connections: BTreeMap<u64, Phase>,
     /// The number of evicted connections that are still open.
     evicted: usize,
-    places: Places<u64>,
+    places: EvictionQueue<u64>,
 }
 
 impl Connections {

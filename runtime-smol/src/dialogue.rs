@@ -1,5 +1,5 @@
 //! Runs stream protocols such as SMTP, each on a dedicated connection: connects to the server and
-//! performs the I/O that the [`Dialogue`] requests.
+//! performs the I/O that the [`StreamProtocol`] requests.
 
 use std::{
     future::Future,
@@ -8,9 +8,9 @@ use std::{
 
 use async_io::Timer;
 use campana_core::client::{
-    Answer, SendError,
-    dialogue::{Dialogue, Want},
+    HttpResponse, SendError,
     http::TlsConfig,
+    stream_protocol::{IoRequest, StreamProtocol},
 };
 use campana_host::{
     compress,
@@ -40,9 +40,9 @@ impl Mailer {
     /// Runs a session until it completes or the deadline `at` passes (`None`: no deadline).
     pub(crate) async fn deliver(
         &'static self,
-        mut session: Box<dyn Dialogue>,
+        mut session: Box<dyn StreamProtocol>,
         at: Option<Instant>,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let over = async {
             match at {
                 Some(at) => Timer::at(at).await,
@@ -59,25 +59,25 @@ impl Mailer {
     }
 
     /// Performs the session's I/O until it is done or an operation fails.
-    async fn run_session(&'static self, session: &mut dyn Dialogue) -> Result<(), SendError> {
+    async fn run_session(&'static self, session: &mut dyn StreamProtocol) -> Result<(), SendError> {
         let (host, port) = session.place();
         let mut stream: Box<dyn Stream> = Box::new(self.dialer.connect(host, port).await?);
         let mut buffer = [0; READ_BYTES];
         loop {
             match session.next() {
-                Want::Done(_) => return Ok(()),
-                Want::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
-                Want::Read(within) => {
+                IoRequest::Done(_) => return Ok(()),
+                IoRequest::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
+                IoRequest::Read(within) => {
                     let read = stream.read(&mut buffer);
                     let count =
                         with_timeout(read, within).await.map_err(|e| connection(io_message(&e)))?;
                     session.feed(&buffer[..count]);
                 }
-                Want::StartTls => {
+                IoRequest::StartTls => {
                     let secured = self.secure(session.tls(), session.protocol(), stream);
                     stream = Box::new(secured.await?);
                 }
-                Want::Write(bytes) => {
+                IoRequest::Write(bytes) => {
                     let write = async {
                         stream.write_all(&bytes).await?;
                         stream.flush().await

@@ -16,10 +16,10 @@ use std::{
 use async_io::Timer;
 use campana_core::{
     client::{
-        Answer, Exchange, Redirects, SendError, SendErrorKind,
-        way::{Peer, Tunnel, TunnelStep, Way},
+        Exchange, HttpResponse, Redirects, SendError, SendErrorKind,
+        connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
     },
-    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, IDLE_SEND_AGE, IDLE_SENDS_MAX},
+    limits::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
 };
 use campana_host::{
     compress,
@@ -63,7 +63,7 @@ pub(crate) struct Client {
 /// request at its deadline.
 struct FailureGuard<'a> {
     client: &'a Client,
-    peer: &'a Peer,
+    peer: &'a PoolKey,
 }
 
 impl Drop for FailureGuard<'_> {
@@ -83,7 +83,7 @@ struct Idle {
 /// What two requests must have in common to share a connection.
 #[derive(Clone)]
 struct Key {
-    peer: Peer,
+    peer: PoolKey,
     tls: Option<Arc<ClientConfig>>,
     server_name: Option<Arc<str>>,
 }
@@ -111,7 +111,7 @@ impl Client {
         &'static self,
         exchange: Exchange,
         at: Option<Instant>,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let own = exchange.timeout.and_then(|timeout| Instant::now().checked_add(timeout));
         let at = campana_core::time::earliest(at, own);
         let mut redirects = Redirects::new(exchange.signed(trust::sign)?.packed(compress::gzip));
@@ -130,7 +130,7 @@ impl Client {
         &'static self,
         exchange: &Exchange,
         at: Option<Instant>,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let way = exchange.way()?;
         self.dialer.egress.check_target(&way)?;
         self.send_over(exchange, &way, at).await.map_err(|e| send_error::at(&way.host, way.port, e))
@@ -139,9 +139,9 @@ impl Client {
     async fn send_over(
         &'static self,
         exchange: &Exchange,
-        way: &Way,
+        way: &ConnectionPlan,
         at: Option<Instant>,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let http = &exchange.http;
         let mut tls = None;
         if way.needs_tls() {
@@ -172,7 +172,7 @@ impl Client {
     async fn begin(
         &self,
         exchange: &Exchange,
-        way: &Way,
+        way: &ConnectionPlan,
         key: &Key,
     ) -> Result<(Link, Response<Incoming>), SendError> {
         let mut request = request(exchange, way)?;
@@ -227,7 +227,7 @@ impl Client {
     }
 }
 
-fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendError> {
+fn request(exchange: &Exchange, way: &ConnectionPlan) -> Result<Request<Full<Bytes>>, SendError> {
     let unusable = |_| invalid("invalid URL");
     let value = |text: &str| HeaderValue::from_bytes(text.as_bytes()).map_err(|_| ());
     let mut request = Request::new(Full::new(Bytes::from_owner(exchange.body.clone())));
@@ -248,7 +248,10 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
 }
 
 /// Converts the request for HTTP/2, which takes the host from the URI instead of the `Host` header.
-fn set_absolute_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
+fn set_absolute_uri(
+    request: &mut Request<Full<Bytes>>,
+    way: &ConnectionPlan,
+) -> Result<(), SendError> {
     let target = format!("https://{}{}", way.authority, way.target());
     *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
     request.headers_mut().remove(header::HOST);
@@ -256,10 +259,10 @@ fn set_absolute_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(),
 }
 
 /// Converts the status and headers of a response, leaving the body empty.
-fn head(response: &Response<Incoming>) -> Answer {
+fn head(response: &Response<Incoming>) -> HttpResponse {
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let headers = response.headers().iter().map(|(n, v)| (n.as_str().into(), text(v))).collect();
-    Answer { status: response.status().as_u16(), headers, body: Vec::new() }
+    HttpResponse { status: response.status().as_u16(), headers, body: Vec::new() }
 }
 
 /// A connection and its request sender.
@@ -341,7 +344,7 @@ impl Link {
         self.drive(response).await.map_err(|mut e| (error_text(e.error()), e.take_message()))
     }
 
-    /// Reads a body, keeps up to `ANSWER_BYTES_MAX` bytes, and returns whether it was read to the
+    /// Reads a body, keeps up to `RESPONSE_BYTES_MAX` bytes, and returns whether it was read to the
     /// end.
     async fn read(
         &mut self,
@@ -354,15 +357,15 @@ impl Link {
             let frame = match frame {
                 Ok(frame) => frame,
                 // Everything that would be kept has already arrived.
-                Err(_) if body.len() == ANSWER_BYTES_MAX => return Ok(false),
+                Err(_) if body.len() == RESPONSE_BYTES_MAX => return Ok(false),
                 Err(e) => return Err(connection(error_text(&e))),
             };
             if let Some(data) = frame.data_ref() {
                 seen += data.len();
-                let room = ANSWER_BYTES_MAX - body.len();
+                let room = RESPONSE_BYTES_MAX - body.len();
                 body.extend_from_slice(&data[..data.len().min(room)]);
             }
-            if seen > ANSWER_DRAIN_MAX {
+            if seen > RESPONSE_DRAIN_MAX {
                 return Ok(false);
             }
         }
@@ -382,7 +385,7 @@ async fn with_deadline<T>(
     .await
 }
 
-async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendError> {
+async fn connect(client: &Client, way: &ConnectionPlan, key: &Key) -> Result<Link, SendError> {
     let (host, port) = way.dial();
     let socket =
         Socket::new(client.dialer.connect(host, port).await.map_err(|e| match e.kind {
@@ -444,7 +447,7 @@ async fn encrypt(
 async fn open_tunnel(
     stream: &mut Box<dyn Stream>,
     mut tunnel: Tunnel,
-    way: &Way,
+    way: &ConnectionPlan,
 ) -> Result<(), SendError> {
     let broken = |e: io::Error| way.broken(&io_message(&e));
     let mut buffer = [0; 512];

@@ -7,7 +7,7 @@ use std::{
 
 use campana_core::{
     api::Reply,
-    client::{Exchange, dialogue::Dialogue},
+    client::{Exchange, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     id::{ResolveId, SendId, StreamId},
     node::{Input, Node},
@@ -91,7 +91,7 @@ impl Backend for Runtime {
     fn start_dialogue(
         &self,
         id: SendId,
-        dialogue: Box<dyn Dialogue>,
+        dialogue: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Task<()> {
         let &Self { senders, mailbox, mailer, clock, .. } = self;

@@ -21,8 +21,8 @@ use std::{
 
 use async_io::{Async, Timer};
 use campana_core::{
-    api::Place,
-    limits::{HEAD_PATIENCE, HEADER_WAIT, IDLE_WAIT, LEAVE_NOTICE, WRITE_WAIT},
+    api::ConnectionState,
+    limits::{HEAD_GRACE, HEADER_WAIT, IDLE_WAIT, LEAVE_NOTICE, WRITE_WAIT},
     time,
 };
 use campana_host::clock::Clock;
@@ -102,16 +102,16 @@ impl Phase {
     }
 
     /// Returns the connection's state for the choice of a connection to evict.
-    pub(crate) fn place(&self) -> Place {
+    pub(crate) fn place(&self) -> ConnectionState {
         if self.0.is_over.load(Relaxed) || self.0.is_writing.load(Relaxed) {
-            return Place::Busy;
+            return ConnectionState::Busy;
         }
         let phase = self.0.phase.load(Acquire);
         let since = self.since();
         match phase {
-            NEW | IDLE => Place::Idle(since),
-            HEAD => Place::Head(since),
-            _ => Place::Busy,
+            NEW | IDLE => ConnectionState::Idle(since),
+            HEAD => ConnectionState::Head(since),
+            _ => ConnectionState::Busy,
         }
     }
 
@@ -206,7 +206,7 @@ impl Phase {
             return false;
         }
         let now = state.clock.now().instant;
-        state.phase.load(Acquire) != HEAD || now.since(self.since()) > HEAD_PATIENCE
+        state.phase.load(Acquire) != HEAD || now.since(self.since()) > HEAD_GRACE
     }
 
     fn since(&self) -> time::Instant {
@@ -370,21 +370,21 @@ mod tests {
         let nearly = |rest: Option<Duration>, whole: Duration| {
             rest.is_some_and(|rest| rest <= whole && rest + Duration::from_secs(5) > whole)
         };
-        assert!(matches!(phase.place(), Place::Idle(_)) && nearly(rest(), HEADER_WAIT));
+        assert!(matches!(phase.place(), ConnectionState::Idle(_)) && nearly(rest(), HEADER_WAIT));
         phase.on_read();
-        assert!(matches!(phase.place(), Place::Head(_)) && nearly(rest(), HEADER_WAIT));
+        assert!(matches!(phase.place(), ConnectionState::Head(_)) && nearly(rest(), HEADER_WAIT));
         let one = phase.begin();
         let two = phase.begin();
         drop(one);
-        assert_eq!((phase.place(), rest()), (Place::Busy, None));
+        assert_eq!((phase.place(), rest()), (ConnectionState::Busy, None));
         // The client has not read the end of the response yet.
         phase.set_writing(true);
         drop(two);
-        assert_eq!((phase.place(), rest()), (Place::Busy, None));
+        assert_eq!((phase.place(), rest()), (ConnectionState::Busy, None));
         phase.set_writing(false);
-        assert!(matches!(phase.place(), Place::Idle(_)) && nearly(rest(), IDLE_WAIT));
+        assert!(matches!(phase.place(), ConnectionState::Idle(_)) && nearly(rest(), IDLE_WAIT));
         phase.evict();
-        assert_eq!(phase.place(), Place::Busy, "it is not evicted twice");
+        assert_eq!(phase.place(), ConnectionState::Busy, "it is not evicted twice");
         smol::block_on(phase.over());
     }
 
@@ -396,7 +396,7 @@ mod tests {
         phase.on_read();
         assert!(!phase.can_close());
         phase.0.since.store(0, Relaxed);
-        std::thread::sleep(HEAD_PATIENCE + Duration::from_millis(10));
+        std::thread::sleep(HEAD_GRACE + Duration::from_millis(10));
         assert!(phase.can_close());
         let _serving = phase.begin();
         assert!(!phase.can_close());

@@ -7,9 +7,9 @@ use std::{
 
 use async_io::Timer;
 use campana_core::{
-    api::{Action, Admit, Checked, Handled, Head, Query, Reply, Response, Rest, Site},
+    api::{Action, Admit, Checked, Handled, Head, Query, Reply, Response, ResponseStream, Site},
     limits::{BODY_WAIT, LARGE_BODY_BYTES, REFUSED_BODY_WAIT, USUAL_BODY_BYTES},
-    metrics::{GateFull, Traffic},
+    metrics::{ConcurrencyLimitReached, Traffic},
     node::{Input, Served},
     view::View,
 };
@@ -136,7 +136,7 @@ async fn dispatch(
     server: &'static Server,
     head: &Arc<OwnedHead>,
     body: Incoming,
-) -> Result<(Response, Option<Rest>), Aborted> {
+) -> Result<(Response, Option<ResponseStream>), Aborted> {
     let Ok(_in_flight) = InFlightGuard::enter(server, head.method.clone()) else {
         return Ok((server.site.gate_full(), None));
     };
@@ -198,7 +198,7 @@ fn run_query(
     head: &OwnedHead,
     query: &Query,
     view: &Arc<View>,
-) -> (Response, Option<Rest>) {
+) -> (Response, Option<ResponseStream>) {
     let packets_dropped = server.mailbox.dropped();
     let traffic = || server.traffic().clone();
     head.with(|head| response::respond(&server.site, head, query, view, packets_dropped, traffic))
@@ -301,7 +301,7 @@ struct InFlightGuard {
 }
 
 impl InFlightGuard {
-    fn enter(server: &'static Server, method: Method) -> Result<Self, GateFull> {
+    fn enter(server: &'static Server, method: Method) -> Result<Self, ConcurrencyLimitReached> {
         server.traffic().begin(method.as_str())?;
         Ok(Self { server, method })
     }

@@ -17,13 +17,13 @@ use std::{
 
 use campana_core::{
     api::{
-        PLAIN_ON_TLS, Place, Places, Response, Rest,
+        ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response, ResponseStream,
         frame::{self, Body, Frame, Refusal},
     },
     event::Event,
     limits::{
-        ACCEPT_PAUSE, ANSWER_PIECE_BYTES, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT,
-        REFUSED_BODY_WAIT,
+        ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, REFUSED_BODY_WAIT,
+        RESPONSE_CHUNK_BYTES,
     },
     time,
 };
@@ -60,21 +60,21 @@ pub(crate) struct FrontEnd {
 struct Open {
     last: u64,
     connections: BTreeMap<u64, Connection>,
-    places: Places<u64>,
+    places: EvictionQueue<u64>,
     is_closing: bool,
     limit_logged_at: Option<Instant>,
 }
 
 struct Connection {
     stream: Arc<TcpStream>,
-    place: Place,
+    place: ConnectionState,
 }
 
 impl Connection {
     /// Returns the connection's state for eviction. Unread input counts as a request.
-    fn place(&self) -> Place {
+    fn place(&self) -> ConnectionState {
         match self.place {
-            Place::Idle(_) if has_arrived(&self.stream) => Place::Busy,
+            ConnectionState::Idle(_) if has_arrived(&self.stream) => ConnectionState::Busy,
             place => place,
         }
     }
@@ -127,7 +127,7 @@ impl FrontEnd {
     pub(crate) fn close(&self) {
         let mut open = self.connections();
         open.is_closing = true;
-        let is_idle = |c: &&Connection| matches!(c.place, Place::Idle(_));
+        let is_idle = |c: &&Connection| matches!(c.place, ConnectionState::Idle(_));
         for connection in open.connections.values().filter(is_idle) {
             // A request that has already arrived can still be read and is served.
             connection.stream.shutdown(Shutdown::Read).ok();
@@ -182,7 +182,7 @@ impl FrontEnd {
         }
         open.last += 1;
         let id = open.last;
-        let place = Place::Idle(self.clock.now().instant);
+        let place = ConnectionState::Idle(self.clock.now().instant);
         let connection = Connection { stream: stream.clone(), place };
         open.connections.insert(id, connection);
         drop(open);
@@ -205,7 +205,7 @@ impl FrontEnd {
         let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
         let Some(chosen) = chosen.and_then(|id| connections.get_mut(&id)) else { return false };
         chosen.stream.shutdown(Shutdown::Read).ok();
-        chosen.place = Place::Busy;
+        chosen.place = ConnectionState::Busy;
         true
     }
 
@@ -225,7 +225,7 @@ impl FrontEnd {
     }
 
     /// Records a connection's state, and returns whether the server is shutting down.
-    fn enter(&self, id: u64, place: fn(time::Instant) -> Place) -> bool {
+    fn enter(&self, id: u64, place: fn(time::Instant) -> ConnectionState) -> bool {
         let mut open = self.connections();
         let is_closing = open.is_closing;
         if let Some(connection) = open.connections.get_mut(&id) {
@@ -242,11 +242,11 @@ impl FrontEnd {
         let mut wait = HEADER_WAIT;
         loop {
             client.deadline = Instant::now() + wait;
-            let is_closing = self.enter(id, Place::Idle);
+            let is_closing = self.enter(id, ConnectionState::Idle);
             if client.read.is_empty() && (is_closing || client.wait().is_err()) {
                 return;
             }
-            self.enter(id, Place::Head);
+            self.enter(id, ConnectionState::Head);
             if client.read.is_empty() && !client.fill().is_ok_and(|n| n > 0) {
                 return;
             }
@@ -278,7 +278,7 @@ impl FrontEnd {
             Client { line, read: Vec::new(), deadline: Instant::now() }.hang_up();
             return None;
         }
-        self.enter(id, Place::Head);
+        self.enter(id, ConnectionState::Head);
         if web.is_due() {
             web.reload();
         }
@@ -294,7 +294,7 @@ impl FrontEnd {
     fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, CloseReason> {
         client.deadline = Instant::now() + HEADER_WAIT;
         let head = client.head()?;
-        self.enter(id, |_| Place::Busy);
+        self.enter(id, |_| ConnectionState::Busy);
         let mut frame = frame::parse(&head)?;
         drop(head);
         let body_max = match frame.with_head(|head| self.server.admit(head)) {
@@ -339,11 +339,11 @@ impl FrontEnd {
     fn stream_rest(
         &self,
         line: &mut ClientStream<'_>,
-        rest: &mut Rest,
+        rest: &mut ResponseStream,
         is_old: bool,
     ) -> io::Result<()> {
         let mut held = Share::new(self.budget.clone());
-        let chunk = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
+        let chunk = if held.grow(RESPONSE_CHUNK_BYTES) { RESPONSE_CHUNK_BYTES } else { 4096 };
         // Space for the chunk-size line, which is filled in once the size is known.
         const ROOM: usize = 16;
         let mut out = Vec::with_capacity(chunk + (8 << 10));

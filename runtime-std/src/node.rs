@@ -12,7 +12,7 @@ use std::{
 
 use campana_core::{
     api::Reply,
-    client::{Answer, Exchange, SendError, dialogue::Dialogue},
+    client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     id::{ResolveId, SendId, StreamId},
     limits::{MAILBOX_MAX, SHUTDOWN_GRACE},
@@ -129,7 +129,7 @@ impl Backend for Runtime {
     fn start_dialogue(
         &self,
         id: SendId,
-        dialogue: Box<dyn Dialogue>,
+        dialogue: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Self::Delivery {
         let mailer = self.mailer.clone();
@@ -175,7 +175,7 @@ impl Runtime {
     fn start_delivery(
         &self,
         id: SendId,
-        deliver: impl FnOnce() -> Result<Answer, SendError> + Send + 'static,
+        deliver: impl FnOnce() -> Result<HttpResponse, SendError> + Send + 'static,
     ) -> Arc<AtomicBool> {
         let flag = Arc::new(AtomicBool::new(false));
         let cancelled = flag.clone();

@@ -10,7 +10,7 @@ use std::{
 
 use campana_core::{
     api::{
-        Action, Admit, Checked, Head, Reply, Response, Rest, Site,
+        Action, Admit, Checked, Head, Reply, Response, ResponseStream, Site,
         frame::{Frame, TICKET},
     },
     event::Event,
@@ -190,7 +190,12 @@ impl Server {
         self.streaming.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn dispatch(&self, head: &Head<'_>, body: &[u8], begun: Instant) -> (Response, Option<Rest>) {
+    fn dispatch(
+        &self,
+        head: &Head<'_>,
+        body: &[u8],
+        begun: Instant,
+    ) -> (Response, Option<ResponseStream>) {
         let Some(_in_flight) = InFlightGuard::new(self, head.method) else {
             return (self.site.gate_full(), None);
         };

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::{
     config::{TemplateFile, glob},
-    persist::Found,
+    persist::DataFile,
 };
 
 use crate::rng::SimRng;
@@ -40,8 +40,8 @@ impl Disk {
     }
 
     /// Returns all files.
-    pub fn all(&self) -> Vec<Found> {
-        let found = |(name, file): (&String, &File)| Found {
+    pub fn all(&self) -> Vec<DataFile> {
+        let found = |(name, file): (&String, &File)| DataFile {
             name: name.clone(),
             bytes: file.bytes.clone(),
         };

@@ -14,15 +14,15 @@ use campana_core::{
     config::Config,
     drive,
     event::Event,
-    foresee::unsendable,
     history,
     id::{AppendId, CallId, SendId},
     metrics::Traffic,
     nflog,
-    node::{Done, Input, Node, Output, Start, Work, gossip_settings, load_config},
+    node::{Input, Node, Output, Start, Work, WorkResult, gossip_settings, load_config},
     persist::{self, Saved, Step},
     rng::Seed,
     silence::Id,
+    simulation::unsendable,
     time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
 };
 
@@ -293,7 +293,7 @@ impl Host {
         let mut node = Node::new(self.now(at), start);
         node.let_writes_overtake_syncs();
         if let Some(batch_size) = self.batch_size {
-            node.set_helping(batch_size);
+            node.set_batch_size(batch_size);
         }
         self.confirmed.is_broken = false;
         let lost = self.confirmed.lost(&node, self.now(at).wall);
@@ -322,8 +322,9 @@ impl Host {
                 Step::Remove(name) => self.disk.remove(&name),
             }
         }
-        let look =
-            |(name, bytes): (&String, &Vec<u8>)| history::look(name, bytes.len() as u64, bytes);
+        let look = |(name, bytes): (&String, &Vec<u8>)| {
+            history::identify_file(name, bytes.len() as u64, bytes)
+        };
         let history = self.history.as_ref().map(|files| files.iter().filter_map(look).collect());
         Ok(Saved { history, ..recovery.saved })
     }
@@ -379,7 +380,7 @@ impl Host {
     }
 
     /// Runs a job that the node offloads to a worker.
-    pub(crate) fn work(&self, work: Work) -> Done {
+    pub(crate) fn work(&self, work: Work) -> WorkResult {
         self.adapter.work(work)
     }
 
@@ -412,7 +413,7 @@ impl Adapter {
         (self.adapt)(config)
     }
 
-    fn work(&self, work: Work) -> Done {
+    fn work(&self, work: Work) -> WorkResult {
         let error = match (&work, self.active.get()) {
             (Work::Step(step), Some(index)) => unsendable::error(&self.originals[index], step),
             _ => None,
@@ -420,7 +421,9 @@ impl Adapter {
         match (work, error) {
             (Work::Step(step), Some(error)) => unsendable::refuse(*step, error),
             (work, _) => match work.run() {
-                Done::Config(loaded) => Done::Config(Box::new((*loaded).map(|it| self.config(it)))),
+                WorkResult::Config(loaded) => {
+                    WorkResult::Config(Box::new((*loaded).map(|it| self.config(it))))
+                }
                 done => done,
             },
         }
@@ -438,7 +441,7 @@ impl drive::Execute for Collect<'_> {
         self.outputs.push(HostOutput { output, run: self.run });
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         self.adapter.work(work)
     }
 }

@@ -1,12 +1,12 @@
 //! A simulated SMTP server that accepts a message and replies with a configured code.
 
-use campana_core::client::{Answer, SendError, dialogue::Want, smtp::Session};
+use campana_core::client::{HttpResponse, SendError, smtp::Session, stream_protocol::IoRequest};
 
 /// The message that the server received, and the client's result.
 pub(crate) struct Submission {
     /// The message as transmitted, with dot-stuffing.
     pub(crate) content: Vec<u8>,
-    pub(crate) result: Result<Answer, SendError>,
+    pub(crate) result: Result<HttpResponse, SendError>,
 }
 
 /// Runs an SMTP session against a server that replies to the message with `code`. STARTTLS is
@@ -15,12 +15,12 @@ pub(crate) fn submit(session: &mut Session, code: u16) -> Submission {
     let mut server = Server { code, reply: "220 mail.sim\r\n".into(), ..Server::default() };
     loop {
         match session.next() {
-            Want::Done(result) => return Submission { content: server.content, result },
+            IoRequest::Done(result) => return Submission { content: server.content, result },
             // If the server has no reply pending, the empty read closes the connection.
-            Want::Pack(bytes) => session.feed(&bytes),
-            Want::Read(_) => session.feed(std::mem::take(&mut server.reply).as_bytes()),
-            Want::StartTls => server.is_secured = true,
-            Want::Write(bytes) => server.receive(&bytes),
+            IoRequest::Pack(bytes) => session.feed(&bytes),
+            IoRequest::Read(_) => session.feed(std::mem::take(&mut server.reply).as_bytes()),
+            IoRequest::StartTls => server.is_secured = true,
+            IoRequest::Write(bytes) => server.receive(&bytes),
         }
     }
 }

@@ -6,7 +6,7 @@ mod behaviour;
 use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::{
-    client::{Answer, Exchange, SendError, SendErrorKind, smtp::Session},
+    client::{Exchange, HttpResponse, SendError, SendErrorKind, smtp::Session},
     time::Instant,
 };
 
@@ -23,7 +23,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) enum Reaction {
     /// This result, after a delay.
-    After(Duration, Result<Answer, SendError>),
+    After(Duration, Result<HttpResponse, SendError>),
     /// No response.
     Nothing,
 }
@@ -97,9 +97,10 @@ impl Receivers {
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
-            Behaviour::Responds { status, headers, after } => {
-                (status, Reaction::After(after, Ok(Answer { status, headers, body: Vec::new() })))
-            }
+            Behaviour::Responds { status, headers, after } => (
+                status,
+                Reaction::After(after, Ok(HttpResponse { status, headers, body: Vec::new() })),
+            ),
         };
         let path = path_of(exchange.url.expose()).to_owned();
         let received = Received { at, from, path, body: exchange.body.clone(), status };

@@ -6,14 +6,14 @@ mod gossip;
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{
-    api::{Action, Admit, Head, Reply, Response, Side},
+    api::{Action, Admit, Head, QueryContext, Reply, Response},
     client::{Exchange, SendError, SendErrorKind, smtp::Session},
     event::{Event, Level},
-    foresee::forecast,
     id::{CallId, SendId},
     metrics::Process,
     node::{Input, Node, Output},
     persist::Append,
+    simulation::forecast,
     time::{Instant, Timestamp},
 };
 
@@ -202,12 +202,12 @@ impl World {
         match handled.action {
             Action::Respond(response) => Ok(response),
             Action::Query(query) => {
-                let side = Side {
+                let side = QueryContext {
                     traffic: &host.traffic,
                     process: Process::default(),
                     packets_dropped: 0,
                     give_way: || (),
-                    foresee: forecast::look,
+                    foresee: forecast::make_forecast,
                 };
                 let query = match &host.history {
                     Some(files) => query.with_history(files.clone().into_iter().collect()),

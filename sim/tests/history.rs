@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 
 use campana_core::{
     cli::Options,
-    foresee::{
+    history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle},
+    limits::REPLAY_TOLERANCE,
+    simulation::{
         compare::verify,
         excerpt::excerpt,
         past::{Repeated, read_config, repeat},
         what_if::{Candidate, Job, Period},
     },
-    history::{Asked, Gap, GapCause, Past, What, bundle},
-    limits::SAME_TIME,
     time::Timestamp,
 };
 use campana_sim::{
@@ -41,15 +41,17 @@ struct Recorded {
 }
 
 impl Recorded {
-    fn all(past: &Past) -> Vec<Self> {
-        let events = past.select(&Asked { limit: usize::MAX, ..Asked::default() }).into_iter();
+    fn all(past: &RecordedHistory) -> Vec<Self> {
+        let events = past
+            .select(&HistoryFilter { limit: usize::MAX, ..HistoryFilter::default() })
+            .into_iter();
         let told = events.filter_map(|event| match event.what {
-            What::Told(index) => Some((event.at, &past.told[index as usize])),
+            EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
             _ => None,
         });
         let read = told.filter(|(_, told)| told.error.is_empty()).map(|(at, told)| {
             let names = |resolved: bool| {
-                let alerts = past.told_alerts(told).iter().filter(|it| it.1 == resolved);
+                let alerts = past.notified_alerts(told).iter().filter(|it| it.1 == resolved);
                 let names = alerts.map(|(alert, _)| {
                     let label = |name| past.alerts[*alert as usize].0.get(name).expect("a label");
                     format!("{}/{}", label("alertname"), label("instance"))
@@ -109,15 +111,15 @@ fn is_in_gap(gaps: &[Gap], at: i64) -> bool {
 }
 
 /// Returns the history of a server, and the period from before its start until now.
-fn past_of(fleet: &mut Fleet, number: usize) -> (Past, (Timestamp, Timestamp)) {
-    let past = Past::read(history(fleet, number).expect("it runs"));
+fn past_of(fleet: &mut Fleet, number: usize) -> (RecordedHistory, (Timestamp, Timestamp)) {
+    let past = RecordedHistory::read(history(fleet, number).expect("it runs"));
     assert_eq!(past.problems, [""; 0]);
     (past, (Timestamp::EPOCH, fleet.world.wall(fleet.host(number))))
 }
 
 fn check_replay(
     what: &str,
-    past: &Past,
+    past: &RecordedHistory,
     period: (Timestamp, Timestamp),
     real: &[Accepted],
 ) -> usize {
@@ -131,7 +133,7 @@ fn check_replay(
             || has_retries && hook.starts_with('a')
     };
     let same = compare(what, &Recorded::all(&replayed), real, is_announced);
-    let differences = verify(past, &replayed, span, SAME_TIME).differences;
+    let differences = verify(past, &replayed, span, REPLAY_TOLERANCE).differences;
     let is_retry = |line: &String| has_retries && line.contains(" a/webhook");
     assert!(differences.iter().all(is_retry), "{what}: {differences:#?}");
     same
@@ -151,7 +153,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
 
         let since =
             past.events[0].time() + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
-        let bundle = Past::read(excerpt(&past, since).expect("valid"));
+        let bundle = RecordedHistory::read(excerpt(&past, since).expect("valid"));
         let what = format!("bundle of seed {seed} since {}", since.as_micros());
         assert_eq!(
             bundle.gaps(since, period.1).iter().filter(|it| it.cause == GapCause::Damaged).count(),
@@ -234,7 +236,7 @@ fn what_if_is_what_a_second_run_sends() {
             firing.collect::<BTreeSet<_>>()
         });
         for (hook, alert) in before.difference(&after) {
-            let is_it = |it: &&campana_core::foresee::compare::Changed| {
+            let is_it = |it: &&campana_core::simulation::compare::Changed| {
                 ["alertname", "instance"]
                     .map(|name| it.labels.get(name).expect("a label"))
                     .join("/")
@@ -256,13 +258,14 @@ fn what_if_is_what_a_second_run_sends() {
 #[test]
 fn a_stored_sample_is_read_and_replayed() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/history-sample.campana");
-    let past =
-        Past::read(bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"));
+    let past = RecordedHistory::read(
+        bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"),
+    );
     let period = (past.events[0].time(), Timestamp::MAX);
     let causes: BTreeSet<&str> =
         past.gaps(period.0, period.1).iter().map(|gap| gap.cause.name()).collect();
     assert!(causes.contains("crashed") && causes.contains("paused"), "{causes:?}");
     let replayed = repeat(&past, period, |_| {}).expect("valid");
-    let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);
+    let verdict = verify(&past, &replayed.past, replayed.span, REPLAY_TOLERANCE);
     assert!(verdict.same > 10 && verdict.differences.is_empty(), "{verdict:?}");
 }

@@ -49,12 +49,12 @@ const FNV_PRIME: u64 = 0x0000_0100_0000_01b3;
 /// Hashes bytes with FNV-1a, 64 bits (offset 14695981039346656037, prime 1099511628211).
 #[inline]
 pub fn fnv1a(bytes: &[u8]) -> u64 {
-    fnv1a_on(FNV_OFFSET, bytes)
+    fnv1a_continue(FNV_OFFSET, bytes)
 }
 
 /// Continues an FNV-1a hash with more bytes.
 #[inline]
-pub fn fnv1a_on(hash: u64, bytes: &[u8]) -> u64 {
+pub fn fnv1a_continue(hash: u64, bytes: &[u8]) -> u64 {
     bytes.iter().fold(hash, |hash, &byte| (hash ^ u64::from(byte)).wrapping_mul(FNV_PRIME))
 }
 
@@ -73,7 +73,7 @@ pub fn fnv1a_each<const N: usize>(texts: [&[u8]; N]) -> [u64; N] {
         }
     }
     for (hash, text) in hashes.iter_mut().zip(&texts) {
-        *hash = fnv1a_on(*hash, &text[common..]);
+        *hash = fnv1a_continue(*hash, &text[common..]);
     }
     hashes
 }
@@ -114,6 +114,11 @@ pub fn config_hash(text: &[u8]) -> u64 {
     first[..6].copy_from_slice(&digest[..6]);
     u64::from_le_bytes(first)
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::fnv1a_continue as fnv1a_on;
 
 #[cfg(test)]
 mod tests {

@@ -28,7 +28,7 @@ ids! {
     /// One notification in flight to one integration.
     DeliveryId(u64);
     /// One flush of one group. Never reused.
-    FlightId(u64);
+    FlushId(u64);
     /// A slot of the group table. Reused after the group is gone.
     GroupId(u32);
     /// One file read.
@@ -52,7 +52,7 @@ ids! {
 
 /// The components of a node that read files and send requests. Each id encodes its requester.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asker {
+pub enum Requester {
     /// Notification delivery.
     Deliveries,
     /// The event recorder.
@@ -65,7 +65,7 @@ pub enum Asker {
     WhatIf,
 }
 
-impl Asker {
+impl Requester {
     const ALL: [Self; 5] =
         [Self::Deliveries, Self::Recorder, Self::Reload, Self::Tracer, Self::WhatIf];
 
@@ -81,28 +81,28 @@ impl Asker {
 impl ReadId {
     /// Creates the id of a component's `n`th file read.
     #[inline]
-    pub const fn of(asker: Asker, n: u64) -> Self {
+    pub const fn of(asker: Requester, n: u64) -> Self {
         Self(asker.mark(n))
     }
 
     /// Returns the component that requested the read.
     #[inline]
-    pub const fn asker(self) -> Asker {
-        Asker::of(self.0)
+    pub const fn asker(self) -> Requester {
+        Requester::of(self.0)
     }
 }
 
 impl SendId {
     /// Creates the id of a component's `n`th request.
     #[inline]
-    pub const fn of(asker: Asker, n: u64) -> Self {
+    pub const fn of(asker: Requester, n: u64) -> Self {
         Self(asker.mark(n))
     }
 
     /// Returns the component that issued the request.
     #[inline]
-    pub const fn asker(self) -> Asker {
-        Asker::of(self.0)
+    pub const fn asker(self) -> Requester {
+        Requester::of(self.0)
     }
 }
 
@@ -130,3 +130,8 @@ impl Counter {
         self.0
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{FlushId as FlightId, Requester as Asker};

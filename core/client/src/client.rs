@@ -3,36 +3,45 @@
 //!
 //! This module is independent of message content and recipients: the integrations in
 //! `campana-integrations`, the event recorder and the tracer all use it. Runtimes perform the
-//! I/O for an [`Exchange`], or for a [`Dialogue`](dialogue::Dialogue) on a dedicated connection.
+//! I/O for an [`Exchange`], or for a [`Dialogue`](stream_protocol::Dialogue) on a dedicated connection.
 
-pub mod conversation;
-pub mod dialogue;
+pub mod connection_plan;
 pub mod egress;
 pub mod exchange;
 pub mod files;
 pub mod grpc;
 #[doc(hidden)]
 pub mod header;
-pub mod hidden;
 pub mod http;
-pub mod memory;
 pub mod oauth2;
 pub mod outcome;
 pub mod proxy;
+pub mod redactor;
 mod redirect;
 pub mod request;
 pub mod secret;
+pub mod secret_cache;
+pub mod session;
 pub mod smtp;
+pub mod stream_protocol;
 #[doc(hidden)]
 pub mod url;
-pub mod way;
 
 pub use self::{
-    conversation::{Conversation, Fed},
-    exchange::{Answer, Exchange, SendError, SendErrorKind},
+    exchange::{Exchange, HttpResponse, SendError, SendErrorKind},
     http::HttpConfig,
     outcome::{Cause, Outcome},
     redirect::Redirects,
     request::{Request, Sender},
     secret::{Environment, Secret, SecretSource},
+    session::{HttpSession, SessionInput},
+};
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    HttpResponse as Answer, HttpSession as Conversation, SessionInput as Fed,
+    connection_plan as way, redactor as hidden, secret_cache as memory, session as conversation,
+    stream_protocol as dialogue,
 };

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 /// Maximum bytes of a receiver's response that are kept for error messages and classification. The
 /// rest is read and discarded, so that the connection can be reused.
-pub const ANSWER_BYTES_MAX: usize = 64 * 1024;
+pub const RESPONSE_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
 /// Responses usually state the cause first, and the message is stored per delivery and logged.
@@ -25,7 +25,7 @@ pub(crate) const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
 pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
 
 /// Maximum bytes of a receiver's response that the event loop processes inline.
-pub const LIGHT_ANSWER_BYTES_MAX: usize = 16 << 10;
+pub const LIGHT_RESPONSE_BYTES_MAX: usize = 16 << 10;
 
 /// How long an attempt waits for another one that tests the login of the same mail account or
 /// fetches its access token. Then it proceeds, so that a hanging connection does not block it.
@@ -52,14 +52,22 @@ pub const SMTP_REPLY_WAIT: Duration = Duration::from_secs(300);
 pub const SMTP_ACCEPT_WAIT: Duration = Duration::from_secs(600);
 
 /// Timeout for the reply to `QUIT` after a message was accepted; the result does not depend on it.
-pub const SMTP_FAREWELL_WAIT: Duration = Duration::from_secs(2);
+pub const SMTP_QUIT_WAIT: Duration = Duration::from_secs(2);
 
 /// Maximum bytes received during one gRPC call, whose response is empty on success; more aborts the
 /// call.
-pub const GRPC_ANSWER_MAX: usize = 1 << 20;
+pub const GRPC_RESPONSE_MAX: usize = 1 << 20;
 
 /// Maximum header bytes of a gRPC response; more aborts the call.
 pub const GRPC_HEADERS_MAX: usize = 32 << 10;
 
 /// Read timeout of a gRPC call. The call's own deadline is shorter.
 pub const GRPC_WAIT: Duration = Duration::from_secs(120);
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    GRPC_RESPONSE_MAX as GRPC_ANSWER_MAX, LIGHT_RESPONSE_BYTES_MAX as LIGHT_ANSWER_BYTES_MAX,
+    RESPONSE_BYTES_MAX as ANSWER_BYTES_MAX, SMTP_QUIT_WAIT as SMTP_FAREWELL_WAIT,
+};

@@ -24,7 +24,7 @@ pub use self::{
     any::{Any, retype},
     describe::{Declarations, DeclaredKey},
     field::Field,
-    span::{GoSpan, Span, TextSpan, read_span},
+    span::{GoDuration, GoDurationString, PromDuration, read_duration},
     url::{Smarthost, Url},
 };
 #[doc(hidden)]
@@ -34,7 +34,7 @@ pub use self::{
 };
 use crate::{
     label::Mode,
-    yaml::{At, Problem},
+    yaml::{Cursor, Problem},
 };
 
 /// The context for decoding a document.
@@ -58,15 +58,21 @@ impl<'a> Context<'a> {
     }
 
     /// Records a warning.
-    pub fn warn(&self, at: &At<'_>, text: impl Into<String>) {
+    pub fn warn(&self, at: &Cursor<'_>, text: impl Into<String>) {
         self.warnings.borrow_mut().push(Warning(at.problem(text)));
     }
 
     /// Records a warning about a setting that causes missed notifications.
-    pub fn warn_untold(&self, at: &At<'_>, text: impl Into<String>) {
+    pub fn warn_missed_notifications(&self, at: &Cursor<'_>, text: impl Into<String>) {
         let warning = Warning(at.problem(text));
         self.untold.borrow_mut().push(warning.clone());
         self.warnings.borrow_mut().push(warning);
+    }
+
+    #[deprecated(note = "renamed to `warn_missed_notifications`")]
+    #[doc(hidden)]
+    pub fn warn_untold(&self, at: &Cursor<'_>, text: impl Into<String>) {
+        self.warn_missed_notifications(at, text)
     }
 
     /// Resolves a path relative to the configuration's directory.
@@ -108,3 +114,11 @@ pub fn join(directory: &str, path: &str) -> String {
         (false, path) => path,
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    GoDuration as GoSpan, GoDurationString as TextSpan, PromDuration as Span,
+    read_duration as read_span,
+};

@@ -82,16 +82,16 @@ use self::{
 pub use self::{
     advertise::{Advertised, advertised, local_addresses, own_addresses},
     inbound::{Read, Unread},
-    state::{Given, Listed, Record, Wanted},
+    state::{Record, RecordInfo, StateChunk, StateRequest},
     types::{
-        Effect, Oversized, Peer, Secured, Settings, Source, Stats, Status, StreamCommand,
-        StreamEvent, Traffic,
+        Effect, Oversized, Peer, Settings, Source, Stats, Status, StreamCommand, StreamEvent,
+        TlsStats, Traffic,
     },
 };
 use crate::{
     event::Event,
     id::{Counter, ResolveId, StreamId, WorkId},
-    limits::{GOSSIP_NAMES_TOLD_MAX, GOSSIP_QUEUE_MAX},
+    limits::{GOSSIP_LOG_TOPICS_MAX, GOSSIP_QUEUE_MAX},
     rng::Rng,
     time::{Deadline, Instant, Now, Reason},
     timer::Timers,
@@ -265,7 +265,7 @@ impl Cluster {
             settle: Settle::default(),
             rejoin: Rejoin::default(),
             leaving: Leaving::No,
-            stats: Stats { secured: settings.tls.then(Secured::default), ..Stats::default() },
+            stats: Stats { secured: settings.tls.then(TlsStats::default), ..Stats::default() },
             logged_topics: BTreeSet::new(),
             settings,
             rng,
@@ -321,17 +321,17 @@ impl Cluster {
     }
 
     /// Returns the selection of records that [`Effect::WantState`] requests, or `None` if the
-    /// stream has ended. [`Wanted::give`] selects them, on any thread, for
+    /// stream has ended. [`StateRequest::give`] selects them, on any thread, for
     /// [`give_state`](Self::give_state).
     ///
     /// Unlike [`provide_state`](Self::provide_state), this sends each peer only the records it
     /// lacks, up to the size it accepts, and the remainder later.
-    pub fn wanted(&self, id: StreamId) -> Option<Wanted> {
+    pub fn wanted(&self, id: StreamId) -> Option<StateRequest> {
         self.state_wanted(id)
     }
 
     /// Sends the records that were [`wanted`](Self::wanted). Poll afterwards.
-    pub fn give_state(&mut self, now: Instant, given: Given) {
+    pub fn give_state(&mut self, now: Instant, given: StateChunk) {
         self.now = now;
         self.send_selection(now, given);
         self.finish(now);
@@ -556,7 +556,7 @@ impl Cluster {
 
     /// Logs an event unless one of the same topic was logged in the last minutes.
     fn log_once(&mut self, topic: String, event: Event) {
-        if self.logged_topics.len() < GOSSIP_NAMES_TOLD_MAX && self.logged_topics.insert(topic) {
+        if self.logged_topics.len() < GOSSIP_LOG_TOPICS_MAX && self.logged_topics.insert(topic) {
             self.log(event);
         }
     }
@@ -582,3 +582,10 @@ fn ulid(now: Now, rng: &mut Rng) -> String {
     let number = (millis << 80) | random;
     (0..26).rev().map(|i| char::from(DIGITS[(number >> (5 * i)) as usize & 31])).collect()
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    RecordInfo as Listed, StateChunk as Given, StateRequest as Wanted, TlsStats as Secured,
+};

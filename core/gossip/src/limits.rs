@@ -49,19 +49,19 @@ pub const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
 
 /// Bytes of records per chunk of a state transfer, between members that request chunks one by one.
 /// Large enough to outweigh the cost of the request, and small enough for a slow link.
-pub const GOSSIP_PIECE_BYTES: usize = 2 << 20;
+pub const GOSSIP_CHUNK_BYTES: usize = 2 << 20;
 
 /// Chunk bytes per record of the state, if that gives larger chunks, up to
-/// [`GOSSIP_PIECE_BYTES_MAX`]. Chunks grow with the state because both sides scan all their records
+/// [`GOSSIP_CHUNK_BYTES_MAX`]. Chunks grow with the state because both sides scan all their records
 /// for each chunk.
-pub const GOSSIP_PIECE_BYTES_PER_RECORD: usize = 8;
+pub const GOSSIP_CHUNK_BYTES_PER_RECORD: usize = 8;
 
 /// Maximum bytes of records per chunk: at 10 Mbit/s it arrives within the usual stream timeout.
-pub const GOSSIP_PIECE_BYTES_MAX: usize = 8 << 20;
+pub const GOSSIP_CHUNK_BYTES_MAX: usize = 8 << 20;
 
 /// Maximum digests by which members compare their records, 8 bytes each. Beyond a million records
 /// each digest covers more of them, so more are transferred per missing record.
-pub const GOSSIP_SUMS_MAX: usize = 1 << 16;
+pub const GOSSIP_DIGESTS_MAX: usize = 1 << 16;
 
 /// Maximum total time that a joining node waits for its peers' state, even while the transfer makes
 /// progress, before it notifies without it. A gigabyte takes two minutes on a typical network.
@@ -114,7 +114,7 @@ pub const GOSSIP_RELAYS_MAX: usize = 4096;
 
 /// Maximum cluster size at which each record is sent directly to every member, which covers most
 /// Alertmanager clusters. In larger ones, a few random members get it and pass it on.
-pub const GOSSIP_TELLS_ALL_MAX: usize = 8;
+pub const GOSSIP_FULL_FANOUT_MAX: usize = 8;
 
 /// Maximum records queued for gossip packets. The queue is pruned to this size every 15 minutes, as
 /// in Alertmanager; other members' records beyond it are not relayed, and arrive by full exchange.
@@ -142,11 +142,11 @@ pub const GOSSIP_DIALS_MAX: usize = 16;
 pub const GOSSIP_STREAMS_MAX: usize = 512;
 
 /// Maximum concurrent inbound full exchanges, as in memberlist; further ones are closed.
-pub const GOSSIP_ANSWERS_MAX: usize = 128;
+pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;
 
 /// Maximum gossip log topics that are remembered to suppress repeated lines for some minutes.
 /// Further topics are only counted.
-pub const GOSSIP_NAMES_TOLD_MAX: usize = 256;
+pub const GOSSIP_LOG_TOPICS_MAX: usize = 256;
 
 /// Maximum TLS connections for gossip packets in each direction, as in Alertmanager. With more
 /// peers, the least recently written connection is closed.
@@ -154,3 +154,13 @@ pub const GOSSIP_PIPES_MAX: usize = 1024;
 
 /// Maximum packets queued while a TLS connection opens; further ones are dropped, as with UDP.
 pub const GOSSIP_PIPE_PACKETS_MAX: usize = 64;
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    GOSSIP_CHUNK_BYTES as GOSSIP_PIECE_BYTES, GOSSIP_CHUNK_BYTES_MAX as GOSSIP_PIECE_BYTES_MAX,
+    GOSSIP_CHUNK_BYTES_PER_RECORD as GOSSIP_PIECE_BYTES_PER_RECORD,
+    GOSSIP_DIGESTS_MAX as GOSSIP_SUMS_MAX, GOSSIP_FULL_FANOUT_MAX as GOSSIP_TELLS_ALL_MAX,
+    GOSSIP_INBOUND_SYNCS_MAX as GOSSIP_ANSWERS_MAX, GOSSIP_LOG_TOPICS_MAX as GOSSIP_NAMES_TOLD_MAX,
+};

@@ -31,16 +31,16 @@ pub const ROUTE_LABEL_DEPTH_MAX: usize = 8;
 
 /// Maximum bytes of the fallback message that replaces a failed template. It is meant to be read at
 /// a glance; the rest is truncated.
-pub const FACTS_BYTES_MAX: usize = 4000;
+pub const FALLBACK_BYTES_MAX: usize = 4000;
 
-/// As [`FACTS_BYTES_MAX`], for the fallback of a secondary field such as a footer.
-pub const FACTS_ASIDE_BYTES_MAX: usize = 200;
+/// As [`FALLBACK_BYTES_MAX`], for the fallback of a secondary field such as a footer.
+pub const FALLBACK_SECONDARY_BYTES_MAX: usize = 200;
 
 /// Maximum alerts listed in a fallback message; an ellipsis replaces the others.
-pub const FACTS_ALERTS_MAX: usize = 10;
+pub const FALLBACK_ALERTS_MAX: usize = 10;
 
 /// Maximum bytes of one alert's summary in a fallback message; the rest is truncated.
-pub const FACTS_SAYING_BYTES_MAX: usize = 300;
+pub const FALLBACK_SUMMARY_BYTES_MAX: usize = 300;
 
 /// The pause after a mail server refused a login. Servers lock accounts after some wrong passwords,
 /// and a longer pause would delay mail once the account works again.
@@ -56,3 +56,12 @@ pub const MAIL_ADDRESSES_MAX: usize = 1000;
 /// Maximum nesting of comments in a mail address. The parser only counts levels, but legitimate
 /// addresses do not nest comments.
 pub const MAIL_COMMENTS_MAX: usize = 50;
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    FALLBACK_ALERTS_MAX as FACTS_ALERTS_MAX, FALLBACK_BYTES_MAX as FACTS_BYTES_MAX,
+    FALLBACK_SECONDARY_BYTES_MAX as FACTS_ASIDE_BYTES_MAX,
+    FALLBACK_SUMMARY_BYTES_MAX as FACTS_SAYING_BYTES_MAX,
+};

@@ -5,19 +5,19 @@ use core::{cmp::Ordering, fmt};
 
 use serde::{Deserialize, Serialize};
 
-use crate::label::read_shared;
+use crate::label::deserialize_shared_str;
 
 /// Identifies an entry: one integration of one receiver, for one aggregation group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Key {
     /// The group's key, as `{}/{team="a"}:{alertname="B"}`.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub group_key: Arc<str>,
     /// The receiver's name.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub receiver: Arc<str>,
     /// The integration's kind, as `webhook`.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub integration: Arc<str>,
     /// The position among the receiver's integrations of that kind.
     pub index: u32,

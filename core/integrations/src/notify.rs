@@ -8,7 +8,7 @@ pub mod data;
 mod destination;
 #[doc(hidden)]
 pub mod dry_run;
-pub mod facts;
+pub mod fallback_message;
 #[doc(hidden)]
 pub mod fixture;
 pub mod global;
@@ -18,8 +18,8 @@ pub mod json;
 pub mod pair;
 pub mod render;
 pub mod route_labels;
+pub mod sample_render;
 pub mod service;
-pub mod trial;
 
 // The integrations. The registry does not declare these modules, because rustfmt skips the files of
 // modules that a macro declares.
@@ -98,6 +98,11 @@ pub use self::{
     attempt::{Attempt, Step},
     global::Global,
     integration::{Integration, Kind},
-    job::{Job, Notification, Told},
+    job::{Job, Notification, NotificationAlert},
     webhook::WebhookConfig,
 };
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{NotificationAlert as Told, fallback_message as facts, sample_render as trial};

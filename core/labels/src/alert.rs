@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    label::{Labels, read_shared},
+    label::{Labels, deserialize_shared_str},
     time::{Stamp, Timestamp},
 };
 
@@ -17,7 +17,7 @@ pub struct Alert {
     /// The annotations. Values may be empty.
     pub annotations: Labels,
     /// Link to the rule that caused it; empty when there is none.
-    #[serde(deserialize_with = "read_shared")]
+    #[serde(deserialize_with = "deserialize_shared_str")]
     pub generator_url: Arc<str>,
     /// When the alert started firing.
     pub starts_at: Stamp,

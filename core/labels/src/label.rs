@@ -15,13 +15,13 @@ mod split;
 #[doc(hidden)]
 pub use self::shared::share;
 pub use self::{
-    find::holds_word,
+    find::contains_ignore_case,
     lookalike::lookalike,
     matcher::{Matcher, Matchers, Op},
     regex::Regex,
     set::{Labels, LabelsBuilder},
     severity::Severity,
-    shared::read_shared,
+    shared::deserialize_shared_str,
     split::split_labels,
 };
 
@@ -53,3 +53,8 @@ pub fn is_classic_name(name: &str) -> bool {
     bytes.next().is_some_and(|b| b.is_ascii_alphabetic() || b == b'_')
         && bytes.all(|b| b.is_ascii_alphanumeric() || b == b'_')
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{contains_ignore_case as holds_word, deserialize_shared_str as read_shared};

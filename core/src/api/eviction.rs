@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use crate::{limits::HEAD_PATIENCE, time::Instant};
+use crate::{limits::HEAD_GRACE, time::Instant};
 
 /// The state of a client connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum ConnectionState {
     /// Waiting for its first or next request since the given time.
     Idle(Instant),
     /// Receiving a request head or a handshake since the given time.
@@ -22,18 +22,18 @@ pub enum Place {
 /// idle later is newer than all remaining entries. A flood of clients therefore costs only a few
 /// steps per client.
 #[derive(Debug)]
-pub struct Places<K> {
+pub struct EvictionQueue<K> {
     /// The idle connections, the longest idle last.
     idle: Vec<(Instant, K)>,
 }
 
-impl<K> Default for Places<K> {
+impl<K> Default for EvictionQueue<K> {
     fn default() -> Self {
         Self { idle: Vec::new() }
     }
 }
 
-impl<K: Copy + Ord> Places<K> {
+impl<K: Copy + Ord> EvictionQueue<K> {
     /// Returns the connection to evict: the one that has been idle longest or, if none is idle, the
     /// one that has been sending a request head longest, beyond a grace period. Returns `None` if
     /// all are busy: a request is never aborted for another client.
@@ -43,13 +43,13 @@ impl<K: Copy + Ord> Places<K> {
         &mut self,
         now: Instant,
         all: impl Iterator<Item = K> + Clone,
-        look: impl Fn(K) -> Option<Place>,
+        look: impl Fn(K) -> Option<ConnectionState>,
     ) -> Option<K> {
         if let Some(longest) = self.next(&look) {
             return Some(longest);
         }
         let idle = all.clone().filter_map(|key| match look(key) {
-            Some(Place::Idle(since)) => Some((since, key)),
+            Some(ConnectionState::Idle(since)) => Some((since, key)),
             _ => None,
         });
         self.idle.extend(idle);
@@ -58,16 +58,18 @@ impl<K: Copy + Ord> Places<K> {
             return Some(longest);
         }
         let slow = all.filter_map(|key| match look(key) {
-            Some(Place::Head(since)) if now.since(since) > HEAD_PATIENCE => Some((since, key)),
+            Some(ConnectionState::Head(since)) if now.since(since) > HEAD_GRACE => {
+                Some((since, key))
+            }
             _ => None,
         });
         slow.min().map(|(_, key)| key)
     }
 
     /// Pops the next listed connection that has stayed idle since it was listed.
-    fn next(&mut self, look: impl Fn(K) -> Option<Place>) -> Option<K> {
+    fn next(&mut self, look: impl Fn(K) -> Option<ConnectionState>) -> Option<K> {
         while let Some((since, key)) = self.idle.pop() {
-            if look(key) == Some(Place::Idle(since)) {
+            if look(key) == Some(ConnectionState::Idle(since)) {
                 return Some(key);
             }
         }
@@ -87,9 +89,9 @@ mod tests {
 
     /// Evicts up to `times` connections and returns their keys.
     fn evict(
-        places: &mut Places<u64>,
+        places: &mut EvictionQueue<u64>,
         now: Instant,
-        open: &mut BTreeMap<u64, Place>,
+        open: &mut BTreeMap<u64, ConnectionState>,
         times: usize,
     ) -> Vec<u64> {
         let mut left = Vec::new();
@@ -104,21 +106,21 @@ mod tests {
 
     #[test]
     fn the_longest_idle_is_evicted_first_and_busy_ones_stay() {
-        let mut places = Places::default();
+        let mut places = EvictionQueue::default();
         let mut open = BTreeMap::from([
-            (1, Place::Idle(at(30))),
-            (2, Place::Busy),
-            (3, Place::Idle(at(10))),
-            (4, Place::Head(at(0))),
-            (5, Place::Idle(at(20))),
-            (6, Place::Head(at(4500))),
-            (7, Place::Idle(at(20))),
+            (1, ConnectionState::Idle(at(30))),
+            (2, ConnectionState::Busy),
+            (3, ConnectionState::Idle(at(10))),
+            (4, ConnectionState::Head(at(0))),
+            (5, ConnectionState::Idle(at(20))),
+            (6, ConnectionState::Head(at(4500))),
+            (7, ConnectionState::Idle(at(20))),
         ]);
         let now = at(5000);
         assert_eq!(evict(&mut places, now, &mut open, 1), [3]);
         // One connection has handled a request in the meantime, and one is new.
-        open.insert(5, Place::Idle(at(40)));
-        open.insert(8, Place::Idle(at(35)));
+        open.insert(5, ConnectionState::Idle(at(40)));
+        open.insert(8, ConnectionState::Idle(at(35)));
         assert_eq!(evict(&mut places, now, &mut open, 9), [7, 1, 8, 5, 4]);
         assert_eq!(open.into_keys().collect::<Vec<_>>(), [2, 6]);
     }

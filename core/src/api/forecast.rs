@@ -1,12 +1,12 @@
 //! Forecasts as JSON.
 
 use crate::{
-    limits::{FORECAST_ITEMS_MAX, FORECAST_SPAN},
+    limits::{FORECAST_HORIZON, FORECAST_ITEMS_MAX},
     silence::Draft,
     time::{Timestamp, rfc3339::utc_millis},
     view::{
         View,
-        ahead::{Forecast, Told},
+        forecast::{Forecast, ForecastNotification},
     },
     wire::json::Json,
 };
@@ -15,7 +15,7 @@ use crate::{
 pub(super) fn of_alert(json: &mut Json, view: &View, now: Timestamp, forecast: &Forecast) {
     json.object(|json| {
         json.text("until", &utc_millis(forecast.until));
-        json.truth("complete", forecast.until >= now + FORECAST_SPAN);
+        json.truth("complete", forecast.until >= now + FORECAST_HORIZON);
         list(json, view, "ifNothingChanges", &forecast.first);
         list(json, view, "ifItEndsNow", &forecast.second);
     });
@@ -33,7 +33,7 @@ pub(super) fn of_silence(json: &mut Json, view: &View, draft: &Draft, forecast: 
 }
 
 /// Writes the first notifications of a list, and their total number.
-fn list(json: &mut Json, view: &View, name: &str, all: &[Told]) {
+fn list(json: &mut Json, view: &View, name: &str, all: &[ForecastNotification]) {
     json.number(&alloc::format!("{name}Count"), all.len());
     json.key(name);
     json.list(all.iter().take(FORECAST_ITEMS_MAX), |json, item| {

@@ -1,6 +1,6 @@
 //! Access control for the HTTP server: basic authentication and rate limiting.
 //!
-//! Verifying a bcrypt hash takes tens of milliseconds, so a worker does it ([`Proof`]), and
+//! Verifying a bcrypt hash takes tens of milliseconds, so a worker does it ([`PasswordCheck`]), and
 //! verified credentials are cached as keyed digests. Every check takes as long as one against the
 //! most expensive hash, whether or not the user exists.
 
@@ -14,7 +14,7 @@ use super::{Head, Response};
 use crate::{
     client::Secret,
     config::Web,
-    limits::{WEB_PROOFS_MAX, WEB_PROOFS_OPEN_MAX},
+    limits::{WEB_PASSWORDS_CACHED_MAX, WEB_PASSWORDS_QUEUED_MAX},
     time::Instant,
 };
 
@@ -48,12 +48,12 @@ pub enum Checked {
     /// The request is rejected with this response.
     Refuse(Response),
     /// A password must be verified first; see [`Guard::settle`].
-    Verify(Proof),
+    Verify(PasswordCheck),
 }
 
 /// A password to check against a hash.
 #[derive(Clone, Debug)]
-pub struct Proof {
+pub struct PasswordCheck {
     hash: Secret,
     /// The highest bcrypt cost among all users.
     cost_max: u8,
@@ -64,7 +64,7 @@ pub struct Proof {
     digest: [u8; 32],
 }
 
-impl Proof {
+impl PasswordCheck {
     /// Returns the bcrypt hashes to verify the password against. Only the first determines the
     /// result; the others make all checks take the same time.
     pub fn hashes(&self) -> impl Iterator<Item = Secret> {
@@ -109,25 +109,25 @@ impl Guard {
         }
         let is_user = known.is_some();
         let password = Secret::new(password);
-        if self.open >= WEB_PROOFS_OPEN_MAX {
+        if self.open >= WEB_PASSWORDS_QUEUED_MAX {
             let text = "Too many concurrent password checks, try again later.\n";
             return Checked::Refuse(self.dress(Response::text(503, text)));
         }
         self.open += 1;
-        Checked::Verify(Proof { hash, cost_max, password, is_user, digest })
+        Checked::Verify(PasswordCheck { hash, cost_max, password, is_user, digest })
     }
 
     /// Records whether the password matched the first hash of `proof`. Must be called for every
-    /// [`Proof`].
+    /// [`PasswordCheck`].
     ///
     /// # Errors
     /// Returns the response to send if the request is rejected.
-    pub fn settle(&mut self, proof: &Proof, is_right: bool) -> Result<(), Response> {
+    pub fn settle(&mut self, proof: &PasswordCheck, is_right: bool) -> Result<(), Response> {
         self.open = self.open.saturating_sub(1);
         if !is_right || !proof.is_user {
             return Err(self.unauthorized());
         }
-        if self.verified.len() >= WEB_PROOFS_MAX {
+        if self.verified.len() >= WEB_PASSWORDS_CACHED_MAX {
             self.verified.pop_front();
         }
         self.verified.push_back(proof.digest);
@@ -259,7 +259,8 @@ mod tests {
         let Checked::Verify(proof) = check(&mut guard, Some(&value)) else {
             panic!("expected a password check")
         };
-        let costs = |proof: &Proof| proof.hashes().map(|hash| cost(&hash)).collect::<Vec<_>>();
+        let costs =
+            |proof: &PasswordCheck| proof.hashes().map(|hash| cost(&hash)).collect::<Vec<_>>();
         assert_eq!(costs(&proof), [8]);
         assert!(proof.hashes().all(|hash| hash.expose().len() == 60));
         let value = format!("Basic {}", STANDARD.encode("ann:x"));
@@ -277,7 +278,7 @@ mod tests {
     fn concurrent_password_checks_are_bounded() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("eve:x"));
-        let proofs: Vec<_> = (0..WEB_PROOFS_OPEN_MAX)
+        let proofs: Vec<_> = (0..WEB_PASSWORDS_QUEUED_MAX)
             .map(|_| match check(&mut guard, Some(&value)) {
                 Checked::Verify(proof) => proof,
                 other => panic!("{other:?}"),

@@ -3,11 +3,11 @@
 use alloc::{string::String, vec::Vec};
 
 use crate::{
-    health::{Health, Slot, State},
+    decision_log::IntegrationId,
+    health::{Health, IntegrationKey, State},
     limits::HEALTH_SERIES_MAX,
     metrics::{Kind, Page},
     time::{Stamp, Timestamp, rfc3339::write_millis},
-    trail::Who,
     view::View,
     wire::json::{Escape, Json},
 };
@@ -17,8 +17,8 @@ pub(super) fn health(view: &View, now: Timestamp) -> String {
     let used = view.config.receivers.iter().filter(|receiver| receiver.used);
     let integrations = used.flat_map(|receiver| {
         receiver.integrations.iter().map(|it| {
-            let integration = Who { name: it.name, index: it.index };
-            Slot { receiver: receiver.name.clone(), integration }
+            let integration = IntegrationId { name: it.name, index: it.index };
+            IntegrationKey { receiver: receiver.name.clone(), integration }
         })
     });
     let mut json = Json::new(Escape::Separators);
@@ -29,7 +29,7 @@ pub(super) fn health(view: &View, now: Timestamp) -> String {
     json.text
 }
 
-fn write(json: &mut Json, slot: &Slot, health: &Health, now: Timestamp) {
+fn write(json: &mut Json, slot: &IntegrationKey, health: &Health, now: Timestamp) {
     let time = |json: &mut Json, key: &str, at: Option<Timestamp>| {
         let Some(at) = at else { return };
         let mut text = String::new();
@@ -53,7 +53,7 @@ fn write(json: &mut Json, slot: &Slot, health: &Health, now: Timestamp) {
 /// Adds the receiver health metrics to a scrape. If there are too many integrations, keeps the
 /// failing ones and those with the most pending notifications.
 pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
-    let mut all: Vec<(&Slot, &Health)> = view.health.iter().collect();
+    let mut all: Vec<(&IntegrationKey, &Health)> = view.health.iter().collect();
     if all.len() > HEALTH_SERIES_MAX {
         all.sort_by_key(|(_, health)| {
             let fails = matches!(health.state, State::Fails { .. });
@@ -79,7 +79,8 @@ pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
             |health, now| health.oldest.map_or(0.0, |oldest| now.since(oldest).as_secs_f64()),
         ),
     ];
-    let labels = |slot: &Slot| (alloc::format!("{}", slot.integration), slot.receiver.clone());
+    let labels =
+        |slot: &IntegrationKey| (alloc::format!("{}", slot.integration), slot.receiver.clone());
     for (name, help, value) in gauges {
         let family = page.family(name, Kind::Gauge, help);
         for (slot, health) in &all {

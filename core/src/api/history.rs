@@ -6,8 +6,8 @@ use core::time::Duration;
 use super::{params::Params, response::Response};
 use crate::{
     history::{
-        self, Asked, Event, FileSpan, KINDS, Past, Problem, bundle, event_json, gaps_json,
-        problem_json,
+        self, Episode, Event, FileSpan, HistoryFilter, KINDS, RecordedHistory, bundle,
+        episode_json, event_json, gaps_json,
     },
     label::{Regex, quote::quote},
     limits::HISTORY_EVENTS_MAX,
@@ -42,7 +42,7 @@ pub(super) struct HistoryQuery {
     resource: Resource,
     since: TimeSpec,
     until: Option<TimeSpec>,
-    asked: Asked,
+    asked: HistoryFilter,
     /// The time zone that defines night hours in a report.
     zone: LocalZone,
     is_csv: bool,
@@ -73,20 +73,20 @@ impl TimeSpec {
 
 /// Writes the newest matching events and the errors of unreadable files. Reads the files one at a
 /// time, newest first, since most queries need only the last few.
-fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked, until: Timestamp) {
+fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: HistoryFilter, until: Timestamp) {
     let (mut spans, total) = (Vec::new(), files.len());
     let skip = asked.skip;
     let wanted = skip.saturating_add(asked.limit);
     let mut unread = Vec::new();
-    let mut found: Vec<(Past, Vec<Event>)> = Vec::new();
+    let mut found: Vec<(RecordedHistory, Vec<Event>)> = Vec::new();
     let mut count = 0;
     let mut read = 0;
     for file in files.into_iter().rev() {
         read += 1;
-        let mut past = Past::read_about(Vec::from([file]), &asked);
+        let mut past = RecordedHistory::read_about(Vec::from([file]), &asked);
         unread.append(&mut past.problems);
         spans.append(&mut past.spans);
-        let left = Asked { skip: 0, limit: wanted - count, ..asked.clone() };
+        let left = HistoryFilter { skip: 0, limit: wanted - count, ..asked.clone() };
         let events: Vec<Event> = past.select(&left).into_iter().copied().collect();
         count += events.len();
         if !events.is_empty() {
@@ -117,7 +117,10 @@ fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timest
 
 /// Returns the latest matching firing episodes, and whether all files were read. An episode that
 /// begins within the last files is complete in them, so most queries need only those.
-fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Problem>, bool) {
+fn problems(
+    mut files: Vec<(String, Vec<u8>)>,
+    asked: &HistoryFilter,
+) -> (RecordedHistory, Vec<Episode>, bool) {
     let wanted = asked.skip.saturating_add(asked.limit);
     // A query about a few alerts is fastest in a single pass.
     let mut count = if asked.is_about_some() { files.len() } else { 1 };
@@ -128,13 +131,13 @@ fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Prob
         } else {
             files[files.len() - count..].to_vec()
         };
-        let past = Past::read_about(last, asked);
+        let past = RecordedHistory::read_about(last, asked);
         let began = past.events.first().map_or(i64::MAX, |event| event.at);
         if is_all {
             let problems = past.problems(asked);
             return (past, problems, true);
         }
-        let all = Asked { skip: 0, limit: wanted, ..asked.clone() };
+        let all = HistoryFilter { skip: 0, limit: wanted, ..asked.clone() };
         let mut problems = past.problems(&all);
         if problems.len() == wanted && problems.last().is_none_or(|it| it.starts_at > began) {
             problems.drain(..asked.skip);
@@ -202,7 +205,7 @@ impl HistoryQuery {
             is_csv,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
-            asked: Asked {
+            asked: HistoryFilter {
                 receiver: receiver.transpose()?,
                 words: words.split_whitespace().map(String::from).collect(),
                 kinds,
@@ -210,7 +213,7 @@ impl HistoryQuery {
                 skip: number(params, "skip", 0)?,
                 limit: number(params, "limit", HISTORY_EVENTS_MAX / 10)?.min(HISTORY_EVENTS_MAX),
                 matchers: params.matchers("filter", "")?,
-                ..Asked::default()
+                ..HistoryFilter::default()
             },
         })
     }
@@ -235,7 +238,10 @@ impl HistoryQuery {
                 "since in query must be before until, and in the past",
             );
         }
-        let past = Past::read_about(files, &Asked { until: Some(period.1), ..Asked::default() });
+        let past = RecordedHistory::read_about(
+            files,
+            &HistoryFilter { until: Some(period.1), ..HistoryFilter::default() },
+        );
         let report =
             Report::new(&past, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
         let response = if self.is_csv {
@@ -263,13 +269,13 @@ impl HistoryQuery {
         }
         let since = self.since.resolve(now);
         let until = self.until.map(|until| until.resolve(now));
-        let asked = Asked { since, until, ..self.asked.clone() };
+        let asked = HistoryFilter { since, until, ..self.asked.clone() };
         let mut json = Json::new(Escape::Separators);
         if self.resource == Resource::Problems {
             let (past, problems, is_all) = problems(files, &asked);
             json.object(|json| {
                 json.key("problems");
-                json.list(problems, |json, it| problem_json(json, &past, &it));
+                json.list(problems, |json, it| episode_json(json, &past, &it));
                 json.texts("unread", past.problems.iter().map(|problem| &**problem));
                 write_gaps(json, &past.spans, is_all, (since, self.end(now)));
             });

@@ -3,17 +3,17 @@
 use alloc::{format, string::String, sync::Arc};
 
 use super::{
-    Head, Query, Response, WhatIfAsk,
+    Head, Query, Response, WhatIfRequest,
     head::parse_query,
     route::prefix_of,
-    side::{Ahead, Foresee},
+    side::{ForecastFn, ForecastSubject},
     site::Site,
 };
 use crate::{
     hash::fnv1a,
     time::{Timestamp, duration},
-    ui::{About, Asset, Beside, CONTENT_POLICY, Page},
-    view::{View, compared::Question},
+    ui::{About, Asset, CONTENT_POLICY, Page, RenderInputs},
+    view::{View, compared::WhatIfJob},
 };
 
 /// Returns the page for a request that was routed to the web UI.
@@ -40,14 +40,14 @@ pub(super) fn render(
     (page, offset, prefix): (&Page, i16, &str),
     view: &Arc<View>,
     now: Timestamp,
-    foresee: Foresee,
+    foresee: ForecastFn,
 ) -> Response {
     let about = About { prefix, mode: site.mode, build: &site.build };
-    let beside = Beside {
+    let beside = RenderInputs {
         offset,
         remembers: !site.storage.is_empty(),
         files: query.history_files(view, now),
-        foresee: Some(&|id| foresee(view, now, Ahead::Alert(id))),
+        foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
     let rendered = page.render_with(about, view, now, beside);
     let response = Response::empty(rendered.status)
@@ -64,13 +64,13 @@ pub(super) fn render(
 }
 
 /// Parses the submitted what-if form.
-pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
+pub(super) fn what_if(body: &[u8]) -> Result<WhatIfRequest, Response> {
     let pairs = parse_query(&String::from_utf8_lossy(body));
     let last = |name: &str| pairs.iter().rev().find(|(key, _)| key == name).map(|(_, text)| text);
     let config = last("config").cloned().unwrap_or_default();
     let since = last("since").map_or("7d", |since| &**since);
     match duration::parse_prometheus(since) {
-        Ok(since) => Ok(WhatIfAsk::Begin { config, since }),
+        Ok(since) => Ok(WhatIfRequest::Begin { config, since }),
         Err(_) => Err(Response::text(400, "since must be a duration such as 7d\n")),
     }
 }
@@ -79,7 +79,7 @@ pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
 pub(super) fn what_if_redirect(
     site: &Site,
     head: &Head<'_>,
-    result: &Result<Option<Question>, String>,
+    result: &Result<Option<WhatIfJob>, String>,
 ) -> Response {
     let prefix = site.mount.link_prefix(head);
     match result {

@@ -8,12 +8,12 @@ use alloc::{
 
 use super::{params::Params, response::Response};
 use crate::{
-    call::{Drill, Drilled, NoDrill, Tried},
+    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
     label::{Labels, quote::quote},
     wire::json::{Escape, Json},
 };
 
-impl Drill {
+impl ReceiverTest {
     /// Parses the query parameters of a test request.
     pub(super) fn read(params: &Params) -> Result<Self, Response> {
         let receiver = params.all("receiver").last().unwrap_or_default();
@@ -35,7 +35,9 @@ impl Drill {
 }
 
 /// Builds the response to a receiver test.
-pub(super) fn to_response(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
+pub(super) fn to_response(
+    result: &Result<Vec<IntegrationTestResult>, ReceiverTestError>,
+) -> Response {
     match result {
         Ok(all) => {
             let mut json = Json::new(Escape::Separators);
@@ -53,21 +55,21 @@ pub(super) fn to_response(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
             });
             Response::json(200, json.text)
         }
-        Err(NoDrill::Unknown(known)) => {
+        Err(ReceiverTestError::Unknown(known)) => {
             let names: Vec<String> = known.iter().map(|name| format!("'{name}'")).collect();
             Response::message(
                 404,
                 &format!("no such receiver; available receivers: {}", names.join(", ")),
             )
         }
-        Err(NoDrill::Busy) => Response::message(
+        Err(ReceiverTestError::Busy) => Response::message(
             429,
             "too many receiver tests are in progress; try again in a few seconds",
         ),
     }
 }
 
-fn write_result(json: &mut Json, tried: &Tried) {
+fn write_result(json: &mut Json, tried: &TestNotificationResult) {
     json.object(|json| {
         json.truth("delivered", tried.error.is_none());
         json.number("attempts", i64::from(tried.attempts));

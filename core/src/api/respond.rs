@@ -13,9 +13,9 @@ use alloc::{
 use super::{
     Query, Response, forecast, health,
     query::QueryKind,
-    side::{Ahead, Side},
+    side::{ForecastSubject, QueryContext},
     site::Site,
-    stream::{self, ITEM_BYTES, Rest},
+    stream::{self, ITEM_BYTES, ResponseStream},
 };
 use crate::{
     label::Matcher,
@@ -33,21 +33,21 @@ impl Query {
         site: &Site,
         view: &Arc<View>,
         now: Timestamp,
-        side: &Side<'_>,
+        side: &QueryContext<'_>,
     ) -> Response {
         self.begin(site, view, now, side, usize::MAX).0
     }
 
     /// Builds the response, or only the first chunk of a long list. Once the body reaches `piece`
-    /// bytes, the remainder is returned as a [`Rest`], and the total length is unknown.
+    /// bytes, the remainder is returned as a [`ResponseStream`], and the total length is unknown.
     pub fn begin(
         &self,
         site: &Site,
         view: &Arc<View>,
         now: Timestamp,
-        side: &Side<'_>,
+        side: &QueryContext<'_>,
         piece: usize,
-    ) -> (Response, Option<Rest>) {
+    ) -> (Response, Option<ResponseStream>) {
         let response = match &self.kind {
             QueryKind::Metrics(names) => {
                 return (metrics(view, now, side, names).handler(self.handler), None);
@@ -60,16 +60,16 @@ impl Query {
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
             QueryKind::Alerts(filter) => {
-                let list = Rest::alerts(view.clone(), filter, now, side.give_way);
+                let list = ResponseStream::alerts(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
             QueryKind::Groups(filter) => {
-                let list = Rest::groups(view.clone(), filter, now, side.give_way);
+                let list = ResponseStream::groups(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
             QueryKind::Silences(states, filter) => {
                 let silences = view.silences.list(now, *states, filter);
-                return self.list(site, Rest::silences(silences, now), piece);
+                return self.list(site, ResponseStream::silences(silences, now), piece);
             }
             QueryKind::Page(page, offset, prefix) => {
                 let page = (&**page, *offset, &**prefix);
@@ -81,7 +81,8 @@ impl Query {
             }
             QueryKind::Explain(fingerprint) => {
                 let alert = view.alert_by_print(fingerprint);
-                let forecast = alert.map(|(id, _)| (side.foresee)(view, now, Ahead::Alert(id)));
+                let forecast =
+                    alert.map(|(id, _)| (side.foresee)(view, now, ForecastSubject::Alert(id)));
                 let text = explain(view, now, fingerprint, forecast.as_ref(), |json, forecast| {
                     json.key("forecast");
                     forecast::of_alert(json, view, now, forecast);
@@ -93,7 +94,7 @@ impl Query {
                     return (self.finish(site, Response::message(400, &error.to_string())), None);
                 }
                 let mut json = Json::default();
-                let forecast = (side.foresee)(view, now, Ahead::Silence(draft));
+                let forecast = (side.foresee)(view, now, ForecastSubject::Silence(draft));
                 forecast::of_silence(&mut json, view, draft, &forecast);
                 Response::json(200, json.text)
             }
@@ -106,7 +107,12 @@ impl Query {
     }
 
     /// Writes the first chunk of a list.
-    fn list(&self, site: &Site, mut rest: Rest, piece: usize) -> (Response, Option<Rest>) {
+    fn list(
+        &self,
+        site: &Site,
+        mut rest: ResponseStream,
+        piece: usize,
+    ) -> (Response, Option<ResponseStream>) {
         let mut body = Vec::with_capacity(rest.likely_len().min(piece.saturating_add(ITEM_BYTES)));
         let is_long = rest.write(&mut body, piece);
         (self.finish(site, Response::json_bytes(200, body)), is_long.then_some(rest))
@@ -129,7 +135,7 @@ fn ready(view: &View, has_body: bool) -> Response {
     response.body(if has_body { text.into() } else { String::new() })
 }
 
-fn metrics(view: &View, now: Timestamp, side: &Side<'_>, names: &[String]) -> Response {
+fn metrics(view: &View, now: Timestamp, side: &QueryContext<'_>, names: &[String]) -> Response {
     let metrics = view.metrics_at(now);
     let text = scrape(&metrics, side.traffic, &side.process, names, |page| {
         health::collect(view, now, page);

@@ -7,12 +7,12 @@ use crate::{
     metrics::{Process, Traffic},
     silence::Draft,
     time::Timestamp,
-    view::{View, ahead::Forecast},
+    view::{View, forecast::Forecast},
 };
 
 /// The inputs of a query other than the node's state: process metrics and runtime callbacks.
 #[derive(Clone, Copy, Debug)]
-pub struct Side<'a> {
+pub struct QueryContext<'a> {
     /// The HTTP request metrics.
     pub traffic: &'a Traffic,
     /// The process metrics.
@@ -23,15 +23,15 @@ pub struct Side<'a> {
     /// while a long list is built, with no lock held.
     pub give_way: fn(),
     /// Computes forecasts. It is a callback because the simulation is in a higher layer.
-    pub foresee: Foresee,
+    pub foresee: ForecastFn,
 }
 
 /// A function that forecasts notifications by simulating the node.
-pub type Foresee = fn(&Arc<View>, Timestamp, Ahead<'_>) -> Forecast;
+pub type ForecastFn = fn(&Arc<View>, Timestamp, ForecastSubject<'_>) -> Forecast;
 
 /// The subject of a forecast.
 #[derive(Clone, Copy, Debug)]
-pub enum Ahead<'a> {
+pub enum ForecastSubject<'a> {
     /// The future notifications about an alert.
     Alert(AlertId),
     /// The notifications that a silence would suppress.

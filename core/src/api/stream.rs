@@ -27,7 +27,7 @@ const RECEIVER_CACHE_BYTES_MAX: usize = 64 * 1024;
 
 /// The part of a streamed response that has not been written yet.
 #[derive(Debug)]
-pub struct Rest {
+pub struct ResponseStream {
     list: List,
     /// The number of alerts, groups or silences written so far.
     done: usize,
@@ -43,7 +43,7 @@ enum List {
     Silences(Vec<Arc<Silence>>, Timestamp),
 }
 
-impl Rest {
+impl ResponseStream {
     pub(super) fn alerts(
         view: Arc<View>,
         filter: &AlertFilter,

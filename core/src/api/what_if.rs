@@ -13,16 +13,16 @@ use super::{
     response::Response,
 };
 use crate::{
-    call::WhatIfAsk,
+    call::WhatIfRequest,
     label::quote::quote,
     limits::WHAT_IF_ITEMS_MAX,
     time::duration,
-    view::compared::Question,
+    view::compared::WhatIfJob,
     wire::json::{Escape, Json},
 };
 
 /// Parses a request to start a job.
-pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> {
+pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfRequest, Response> {
     let since = match params.all("since").last().filter(|text| !text.is_empty()) {
         None => Duration::from_secs(7 * 86_400),
         Some(text) => duration::parse_prometheus(text).map_err(|_| {
@@ -31,7 +31,7 @@ pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> 
         })?,
     };
     let config = config(body).map_err(refuse)?;
-    Ok(WhatIfAsk::Begin { config, since })
+    Ok(WhatIfRequest::Begin { config, since })
 }
 
 /// Reads `{"config": "…"}`.
@@ -69,7 +69,7 @@ pub(super) fn number(id: &str) -> Result<u64, Response> {
 }
 
 /// Builds the response with the status of a job.
-pub(super) fn to_response(result: &Result<Option<Question>, String>) -> Response {
+pub(super) fn to_response(result: &Result<Option<WhatIfJob>, String>) -> Response {
     let state = match result {
         Ok(Some(state)) => state,
         Ok(None) => {

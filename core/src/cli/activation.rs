@@ -3,7 +3,7 @@
 use alloc::{format, string::String};
 use core::ops::Range;
 
-use crate::limits::HANDED_SOCKETS_MAX;
+use crate::limits::ACTIVATED_SOCKETS_MAX;
 
 /// The first file descriptor that the service manager passes.
 const FIRST_FD: i32 = 3;
@@ -13,7 +13,7 @@ const FIRST_FD: i32 = 3;
 ///
 /// # Errors
 /// Fails if there are none, or if the variables refer to another process.
-pub fn handed_over(
+pub fn activation_fds(
     pid: i32,
     listen_pid: Option<&str>,
     listen_fds: Option<&str>,
@@ -25,10 +25,10 @@ pub fn handed_over(
     }
     match count.parse::<u32>() {
         Ok(0) => Err(none.into()),
-        Ok(count) if count <= HANDED_SOCKETS_MAX => {
+        Ok(count) if count <= ACTIVATED_SOCKETS_MAX => {
             Ok(FIRST_FD..FIRST_FD.saturating_add_unsigned(count))
         }
-        _ => Err(format!("{none}: LISTEN_FDS must be a number up to {HANDED_SOCKETS_MAX}")),
+        _ => Err(format!("{none}: LISTEN_FDS must be a number up to {ACTIVATED_SOCKETS_MAX}")),
     }
 }
 
@@ -38,7 +38,7 @@ mod tests {
 
     #[test]
     fn only_sockets_for_this_process_are_accepted() {
-        assert_eq!(handed_over(7, Some("7"), Some("2")), Ok(3..5));
+        assert_eq!(activation_fds(7, Some("7"), Some("2")), Ok(3..5));
         for (pid, fds) in [
             (None, None),
             (Some("7"), None),
@@ -48,7 +48,7 @@ mod tests {
             (Some("7"), Some("65")),
             (Some(""), Some("1")),
         ] {
-            let error = handed_over(7, pid, fds).expect_err("nothing is handed over");
+            let error = activation_fds(7, pid, fds).expect_err("nothing is handed over");
             assert!(error.starts_with("no socket activation file descriptors found"));
         }
     }

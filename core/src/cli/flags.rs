@@ -12,7 +12,7 @@ use super::{
     parsers,
     value::{Value, ValueError},
 };
-use crate::time::duration::format_go_span;
+use crate::time::duration::format_go_duration;
 
 /// Whether a flag affects which notifications are sent, and when.
 #[derive(Clone, Copy)]
@@ -135,7 +135,7 @@ pub(super) const TABLE: &[Row] = &[
         Duration,
         "120h",
         set!(data_retention, parsers::data_retention),
-        Recorded(|it| format_go_span(it.data_retention)),
+        Recorded(|it| format_go_duration(it.data_retention)),
         "How long to retain the notification log and expired silences. 0 means 24h, since less \
          would repeat notifications.",
     ),
@@ -144,7 +144,7 @@ pub(super) const TABLE: &[Row] = &[
         Duration,
         "15m",
         set!(maintenance_interval, parsers::maintenance_interval),
-        Recorded(|it| format_go_span(it.maintenance_interval)),
+        Recorded(|it| format_go_duration(it.maintenance_interval)),
         "Interval of garbage collection and checkpoints. 0: the default.",
     ),
     flag(
@@ -193,7 +193,7 @@ pub(super) const TABLE: &[Row] = &[
         Duration,
         "30m",
         set!(alerts_gc_interval, Value::interval),
-        Recorded(|it| format_go_span(it.alerts_gc_interval)),
+        Recorded(|it| format_go_duration(it.alerts_gc_interval)),
         "Interval at which resolved alerts are removed from memory.",
     ),
     flag(
@@ -217,7 +217,7 @@ pub(super) const TABLE: &[Row] = &[
         Duration,
         "0s",
         set!(dispatch_start_delay, Value::duration),
-        Recorded(|it| format_go_span(it.dispatch_start_delay)),
+        Recorded(|it| format_go_duration(it.dispatch_start_delay)),
         "Minimum time from startup to the first notification. Set it to Prometheus' resend \
          delay.",
     ),
@@ -235,7 +235,7 @@ pub(super) const TABLE: &[Row] = &[
         Duration,
         "15s",
         set!(dispatch_warm_up, Value::duration),
-        Recorded(|it| format_go_span(it.dispatch_warm_up)),
+        Recorded(|it| format_go_duration(it.dispatch_warm_up)),
         "How long after startup an older alert that an inhibit rule could mute waits for the \
          inhibiting alert.",
     ),

@@ -11,7 +11,7 @@ use thiserror::Error;
 use super::{
     flags, help, manual,
     options::Options,
-    scan::{Given, ReadFile, ScanError, Scanned, scan_arguments},
+    scan::{FlagValues, ReadFile, ScanError, Scanned, scan_arguments},
     shell,
     value::{Value, ValueError},
 };
@@ -79,12 +79,13 @@ fn run(program: &str, argv: &[String], read_file: ReadFile<'_>) -> Result<Invoca
 impl Default for Options {
     /// The options of the command line `campana` without any flag.
     fn default() -> Self {
-        options("campana", &Given::default()).expect("the defaults of the flag table are valid")
+        options("campana", &FlagValues::default())
+            .expect("the defaults of the flag table are valid")
     }
 }
 
 /// Calls the setter of every flag, with the given value or the default.
-fn options(program: &str, given: &Given) -> Result<Options, ValueError> {
+fn options(program: &str, given: &FlagValues) -> Result<Options, ValueError> {
     let mut options = Options { program: program.into(), ..Options::blank() };
     for row in flags::in_parse_order() {
         (row.set)(&mut options, Value::new(program, &row.flag, given))?;

@@ -16,7 +16,7 @@ use crate::limits::CLI_ARGUMENTS_MAX;
 
 /// The flags that were given, by long name, with their values as written; a switch has `true` or
 /// `false`.
-pub type Given = BTreeMap<&'static str, Vec<String>>;
+pub type FlagValues = BTreeMap<&'static str, Vec<String>>;
 
 /// A scanned command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct Scanned {
     /// The selected commands, from the outermost to the innermost.
     pub commands: Vec<&'static Command>,
     /// The flags.
-    pub given: Given,
+    pub given: FlagValues,
     /// The positional arguments.
     pub values: Vec<String>,
     /// Whether `--help` was given.

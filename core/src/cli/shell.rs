@@ -20,7 +20,7 @@ pub fn offered(flag: &Flag) -> String {
 }
 
 /// Returns the possible values of a flag, if they are a fixed set.
-pub fn words_of(flag: &Flag) -> Vec<String> {
+pub fn possible_values(flag: &Flag) -> Vec<String> {
     match flag.kind {
         Kind::Choice(words) => words.iter().map(|word| (*word).to_owned()).collect(),
         _ => Vec::new(),
@@ -38,9 +38,9 @@ pub(super) fn server(words: &[String]) -> String {
     let is_value = |flag: &&Flag| flag.kind != Kind::Switch;
     let mut found: Vec<String> =
         if let Some(flag) = before.last().and_then(|it| find(it)).filter(is_value) {
-            words_of(flag)
+            possible_values(flag)
         } else if let Some((name, _)) = last.split_once('=') {
-            let words = find(name).map(words_of).unwrap_or_default();
+            let words = find(name).map(possible_values).unwrap_or_default();
             words.iter().map(|word| format!("{name}={word}")).collect()
         } else {
             let flags = FLAGS.iter().filter(|flag| !flag.hidden).map(offered);
@@ -86,6 +86,11 @@ pub fn script(shell: &str, program: &str) -> Option<String> {
         _ => return None,
     })
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::possible_values as words_of;
 
 #[cfg(test)]
 mod tests {

@@ -81,7 +81,7 @@ pub fn welcome(address: &str, external: &ExternalUrl) -> String {
 }
 
 /// Returns the message about a configuration file that exists at `path` but was not loaded.
-pub fn unused(path: &str) -> String {
+pub fn unused_config_message(path: &str) -> String {
     format!(
         "Found a configuration in {path}, but it is not loaded. To use it, run:\n\n  campana \
          --config.file={path}\n\n"

@@ -8,7 +8,7 @@ use thiserror::Error;
 use super::{
     command::{Flag, Kind},
     program,
-    scan::Given,
+    scan::FlagValues,
     url::UrlError,
 };
 use crate::{
@@ -82,11 +82,11 @@ pub(super) enum Malformed {
 pub(super) struct Value<'a> {
     flag: &'static Flag,
     default: &'static str,
-    given: &'a Given,
+    given: &'a FlagValues,
 }
 
 impl<'a> Value<'a> {
-    pub(super) fn new(program: &str, flag: &'static Flag, given: &'a Given) -> Self {
+    pub(super) fn new(program: &str, flag: &'static Flag, given: &'a FlagValues) -> Self {
         Self { flag, default: program::default(program, flag), given }
     }
 
@@ -159,7 +159,7 @@ impl<'a> Value<'a> {
     /// Reads a timeout. Zero or less would fail every operation, so it means the default.
     pub(super) fn timeout(self) -> Result<Duration, ValueError> {
         match self.duration()? {
-            Duration::ZERO => Value { given: &Given::default(), ..self }.duration(),
+            Duration::ZERO => Value { given: &FlagValues::default(), ..self }.duration(),
             timeout => Ok(timeout),
         }
     }

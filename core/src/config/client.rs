@@ -7,7 +7,7 @@ use crate::{
     client::{HttpConfig, http::read as http},
     label::Mode,
     schema::Context,
-    yaml::{self, Abort, At, Log, Problem},
+    yaml::{self, Abort, Cursor, Log, Problem},
 };
 
 /// Parses HTTP client settings. An empty file gives the defaults.
@@ -25,7 +25,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<HttpConfig, Vec<Problem>> {
     let Some(root) = root.filter(|root| !root.is_null()) else { return Ok(HttpConfig::default()) };
     let context = Context::new(Mode::Utf8, origin.directory);
     let log = Log::default();
-    let read = http::read(&At::root(&root, &log), &context);
+    let read = http::read(&Cursor::root(&root, &log), &context);
     let read = read.map_err(|Abort(problem)| one(*problem))?;
     let problems = log.into_inner();
     if problems.is_empty() { Ok(read) } else { Err(problems) }

@@ -3,12 +3,12 @@
 use alloc::{borrow::ToOwned as _, sync::Arc, vec::Vec};
 
 use super::{
-    Config, ConfigError, Origin, Rules, advice, invisible, raw, resolve, source::file_problem,
+    Config, ConfigError, LoadOptions, Origin, invisible, lint, raw, resolve, source::file_problem,
 };
 use crate::{
     hash::config_hash,
     schema::Context,
-    yaml::{self, Abort, At, Log, Problem},
+    yaml::{self, Abort, Cursor, Log, Problem},
 };
 
 /// Loads a configuration. One that [needs](Config::needs) files from disk is ready only after
@@ -16,7 +16,7 @@ use crate::{
 ///
 /// # Errors
 /// The input is too long, not UTF-8, not YAML, or fails validation; see [`ConfigError`].
-pub fn load(text: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, ConfigError> {
+pub fn load(text: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, ConfigError> {
     let config = read(text, origin, rules)
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })?;
     if config.needs().is_empty() { config.complete(&[]) } else { Ok(config) }
@@ -30,13 +30,13 @@ pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
     }
 }
 
-fn read(bytes: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
+fn read(bytes: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, Vec<Problem>> {
     let mut config = invisible::read(bytes, |text| parse(text, origin, rules))?;
     config.hash = config_hash(bytes);
     Ok(config)
 }
 
-fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
+fn parse(text: &str, origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, Vec<Problem>> {
     let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
     let root = root.filter(|root| !root.is_null()).ok_or_else(|| {
         let advice = "add at least `route: {receiver: NAME}` and that receiver";
@@ -44,7 +44,7 @@ fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<P
     })?;
     let log = Log::default();
     let context = Context::new(rules.mode, origin.directory);
-    let at = At::root(&root, &log);
+    let at = Cursor::root(&root, &log);
     let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
     let problems = log.into_inner();
     if !problems.is_empty() {
@@ -52,7 +52,7 @@ fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<P
     }
     let mut config = resolve::resolve(&mut file, rules, context.warnings.into_inner())?;
     config.untold = context.untold.into_inner();
-    config.untold.extend(advice::undelivered(&config, &root));
+    config.untold.extend(lint::undelivered(&config, &root));
     config.document = Some(Arc::new(root));
     Ok(config)
 }

@@ -8,7 +8,7 @@ use crate::{
     interval::Spec,
     label::Mode,
     schema::Context,
-    yaml::{self, Abort, At, Log, Problem},
+    yaml::{self, Abort, Cursor, Log, Problem},
 };
 
 /// Reads a list of calendar rules, as `time_intervals` of a named interval holds them.
@@ -36,7 +36,7 @@ pub fn inhibit_rules(text: &[u8], mode: Mode) -> Result<Vec<inhibit::Rule>, Conf
 fn list<T>(
     bytes: &[u8],
     mode: Mode,
-    read: impl Fn(&At<'_>, &Context<'_>) -> Result<T, Abort>,
+    read: impl Fn(&Cursor<'_>, &Context<'_>) -> Result<T, Abort>,
 ) -> Result<Vec<T>, ConfigError> {
     let fail = |problems: Vec<Problem>| ConfigError { file: "(text)".to_owned(), problems };
     let text = decode(bytes).map_err(|problem| fail([problem].into()))?;
@@ -45,7 +45,7 @@ fn list<T>(
     let log = Log::default();
     let context = Context::new(mode, "");
     let mut items = Vec::new();
-    At::root(&root, &log)
+    Cursor::root(&root, &log)
         .items(|_, item| {
             items.push(read(&item, &context)?);
             Ok(())

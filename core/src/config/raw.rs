@@ -18,7 +18,7 @@ use self::{
 use crate::{
     notify::Global,
     schema::{Context, Field as _},
-    yaml::{Abort, At, decode::Spot},
+    yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
 /// The whole file.
@@ -27,7 +27,7 @@ pub struct File {
     /// `global`, defaults filled in.
     pub global: Global,
     /// The location of `global` in the file.
-    pub global_spot: Spot,
+    pub global_spot: SourceLocation,
     /// `templates`: glob patterns; relative ones are resolved against the configuration's
     /// directory.
     pub templates: Vec<String>,
@@ -63,7 +63,7 @@ const KEYS: [&str; 9] = [
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read(root: &At<'_>, context: &Context<'_>) -> Result<File, Abort> {
+pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
     root.fields(&KEYS, |key, at| {
         match key {

@@ -12,7 +12,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    Config, OnFailure, Receiver, Rules, Warning, dump,
+    Config, LoadOptions, OnFailure, Receiver, Warning, dump,
     raw::{
         File,
         inhibit::{InhibitRule, Side},
@@ -25,10 +25,10 @@ use crate::{
     inhibit,
     interval::{Intervals, TimeInterval},
     label::{Labels, Matcher, Matchers, Op},
-    limits::STAND_IN_AFTER,
+    limits::FALLBACK_AFTER,
     notify::{Integration, Kind},
     route::{Draft, GROUP_INTERVAL, GroupBy, REPEAT_INTERVAL, Tree},
-    yaml::{Problem, decode::Spot},
+    yaml::{Problem, decode::SourceLocation},
 };
 
 /// Resolves a file. The caller, which has the source text, sets the hash.
@@ -37,7 +37,7 @@ use crate::{
 /// All validation errors that involve several sections.
 pub(super) fn resolve(
     file: &mut File,
-    rules: &Rules,
+    rules: &LoadOptions,
     warnings: Vec<Warning>,
 ) -> Result<Config, Vec<Problem>> {
     let mut checks = Checks { problems: Vec::new(), warnings };
@@ -260,7 +260,7 @@ impl Checks {
         route.routes.iter().for_each(|child| self.timing(child, (interval, repeat), retention));
     }
 
-    fn warn(&mut self, spot: &Spot, text: &str) {
+    fn warn(&mut self, spot: &SourceLocation, text: &str) {
         self.warnings.push(Warning(spot.problem("", text)));
     }
 }
@@ -278,7 +278,7 @@ fn fallback_chain<'a>(
 }
 
 fn draft(raw: &Route) -> Draft {
-    let arcs = |names: &[(String, Spot)]| {
+    let arcs = |names: &[(String, SourceLocation)]| {
         names.iter().map(|(name, _)| Arc::from(&**name)).collect::<Vec<Arc<str>>>()
     };
     let mut labels = BTreeMap::new();
@@ -353,7 +353,7 @@ fn build_receiver(raw: &receiver::Receiver, used: bool) -> Receiver {
     let labels = Labels::from_pairs(raw.labels.iter().cloned());
     let on_failure = raw.on_failure.as_ref().map(|it| OnFailure {
         receiver: Arc::from(&*it.receiver),
-        after: it.after.unwrap_or(STAND_IN_AFTER),
+        after: it.after.unwrap_or(FALLBACK_AFTER),
     });
     Receiver { name, labels, resolve_muted: raw.resolve_muted, on_failure, integrations, used }
 }

@@ -4,8 +4,8 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    client::{Answer, Cause, Fed, Outcome},
-    config::{self, Origin, Rules},
+    client::{Cause, HttpResponse, Outcome, SessionInput},
+    config::{self, LoadOptions, Origin},
     label::{Labels, Mode},
     notify::{
         Job, Step,
@@ -58,7 +58,7 @@ fn job_of(name: &str, settings: &str, team: &str, group: &str) -> Job {
     let text = format!(
         "route: {{receiver: x}}\nreceivers:\n- name: x\n  {name}_configs: [{{{settings}}}]"
     );
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(3600) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(3600) };
     let origin = Origin { file: "f.yml", directory: "/" };
     let config = config::load(text.as_bytes(), &origin, &rules).expect(&text);
     let integration = config.receivers[0].integrations[0].clone();
@@ -161,10 +161,10 @@ fn rate_limit(name: &str, status: u16, header: bool, body: &str) -> Option<Optio
     if body.starts_with('{') {
         headers.push(("content-type".into(), "application/json".into()));
     }
-    let response = Answer { status, headers, body: body.into() };
+    let response = HttpResponse { status, headers, body: body.into() };
     let mut attempt = attempt();
-    assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)), "{name}");
-    match attempt.step(&job, Fed::Sent(Ok(response))) {
+    assert!(matches!(attempt.step(&job, SessionInput::Start), Step::Send(_)), "{name}");
+    match attempt.step(&job, SessionInput::Sent(Ok(response))) {
         Step::Done(Outcome::Retry { cause: Cause::RateLimited, retry_after, .. }) => {
             assert_eq!(attempt.kept().memory, None, "{name}");
             Some(retry_after)
@@ -215,10 +215,11 @@ fn rate_limits_in_the_body_are_recognized() {
 #[test]
 fn wechat_limits_messages_as_well_as_tokens() {
     let job = job_of("wechat", "corp_id: c, api_secret: s", "", "");
-    let ok =
-        |body: &str| Fed::Sent(Ok(Answer { status: 200, body: body.into(), headers: [].into() }));
+    let ok = |body: &str| {
+        SessionInput::Sent(Ok(HttpResponse { status: 200, body: body.into(), headers: [].into() }))
+    };
     let mut attempt = attempt();
-    attempt.step(&job, Fed::Start);
+    attempt.step(&job, SessionInput::Start);
     attempt.step(&job, ok(r#"{"access_token":"t"}"#));
     let step = attempt.step(&job, ok(r#"{"errcode":45009}"#));
     assert!(

@@ -16,7 +16,7 @@ use crate::{
     client::http::{Auth, TlsConfig},
     notify::{
         Integration,
-        trial::{Broken, Flaw, Role, Trials},
+        sample_render::{Role, SampleRenderer, TemplateDefect, TemplateFailure},
     },
     template::Set,
     wire::text,
@@ -35,7 +35,7 @@ pub struct TemplateFile {
 /// The files that a configuration needs before it can be used. The caller that has file access
 /// rejects the configuration if one is missing, as Alertmanager does when it builds its receivers.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Needs {
+pub struct RequiredFiles {
     /// The glob patterns of the template files.
     pub globs: Vec<String>,
     /// TLS settings that have to be usable.
@@ -47,7 +47,7 @@ pub struct Needs {
     pub secrets: Vec<String>,
 }
 
-impl Needs {
+impl RequiredFiles {
     /// Returns whether no file is required; `secrets` do not count, since they may be missing.
     pub fn is_empty(&self) -> bool {
         self.globs.is_empty() && self.tls.is_empty() && self.files.is_empty()
@@ -92,7 +92,7 @@ impl Config {
     fn check_templates(&mut self, set: &Set, files: &[TemplateFile]) {
         let document = self.document.take();
         let unmatched_hint = self.unmatched_hint(files);
-        let mut trials = Trials::new(set);
+        let mut trials = SampleRenderer::new(set);
         let others = self.untold.len();
         for (i, receiver) in self.receivers.iter().enumerate().filter(|(_, it)| it.used) {
             for integration in &receiver.integrations {
@@ -137,12 +137,12 @@ impl Config {
     }
 
     /// Returns the files that the configuration needs before it can be used.
-    pub fn needs(&self) -> Needs {
+    pub fn needs(&self) -> RequiredFiles {
         let used = self.receivers.iter().filter(|receiver| receiver.used);
         let kinds = || used.clone().flat_map(|it| &it.integrations).map(|it| &it.kind);
         let files = kinds().flat_map(|kind| kind.early_files()).map(|path| path.to_string());
         let secrets = kinds().flat_map(|kind| kind.files()).map(|(_, path)| path.to_string());
-        Needs {
+        RequiredFiles {
             globs: self.template_globs.clone(),
             tls: self.tls_material(),
             files: files.collect(),
@@ -196,10 +196,10 @@ pub fn is_undefined_template(error: &str) -> bool {
 fn describe_failure(
     receiver: &str,
     integration: &Integration,
-    flaw: &Flaw,
+    flaw: &TemplateDefect,
     unmatched_hint: &str,
 ) -> String {
-    let Broken { field, error } = &flaw.broken;
+    let TemplateFailure { field, error } = &flaw.broken;
     if !flaw.is_certain {
         let kind = integration.name;
         let index = integration.index;
@@ -223,7 +223,7 @@ fn describe_failure(
 fn locations<'a>(
     document: Option<&'a Node>,
     path: &str,
-    flaw: &Flaw,
+    flaw: &TemplateDefect,
 ) -> Vec<(String, Option<&'a Node>)> {
     let integration = document.and_then(|document| find(document, path));
     if let Some(integration) = integration.filter(|_| !flaw.template.is_empty()) {

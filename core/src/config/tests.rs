@@ -4,7 +4,8 @@ use super::*;
 use crate::{limits::CONFIG_BYTES_MAX, notify::Kind};
 
 const ORIGIN: Origin<'_> = Origin { file: "f.yml", directory: "/etc/am" };
-const RULES: Rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
+const RULES: LoadOptions =
+    LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
 
 fn error(text: &str) -> String {
     load(text.as_bytes(), &ORIGIN, &RULES).expect_err(text).to_string()

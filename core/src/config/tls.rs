@@ -13,7 +13,7 @@ use crate::{
     event::Event,
     label::Mode,
     schema::Context,
-    yaml::{self, Abort, At, Log, Problem},
+    yaml::{self, Abort, Cursor, Log, Problem},
 };
 
 /// The TLS settings of gossip.
@@ -135,7 +135,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     let mut server = None;
     let mut client = None;
     if let Some(root) = &root {
-        let read = At::root(root, &log).fields(&["tls_server_config", "tls_client_config"], {
+        let read = Cursor::root(root, &log).fields(&["tls_server_config", "tls_client_config"], {
             |name, at| {
                 match name {
                     _ if at.node.is_null() => {}
@@ -175,9 +175,9 @@ const SERVER_KEYS: [&str; 13] = [
     "prefer_server_cipher_suites",
 ];
 
-fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
-    let value = |at: &At<'_>| at.text().filter(|text| !text.is_empty()).map(Arc::<str>::from);
-    let text = |name: &str, at: &At<'_>| {
+fn read_server(at: &Cursor<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
+    let value = |at: &Cursor<'_>| at.text().filter(|text| !text.is_empty()).map(Arc::<str>::from);
+    let text = |name: &str, at: &Cursor<'_>| {
         value(at).map(|text| {
             if name.ends_with("_file") {
                 TextSource::File(context.join(&text).into())
@@ -306,7 +306,7 @@ const CURVES: KnownNames = KnownNames {
 };
 
 impl KnownNames {
-    fn read(&self, at: &At<'_>, unspoken: &mut Vec<Arc<str>>) -> Result<Vec<Arc<str>>, Abort> {
+    fn read(&self, at: &Cursor<'_>, unspoken: &mut Vec<Arc<str>>) -> Result<Vec<Arc<str>>, Abort> {
         let mut accepted = Vec::new();
         for item in at.texts().unwrap_or_default() {
             let text = item.text().unwrap_or_default();
@@ -331,7 +331,7 @@ impl KnownNames {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub(super) fn read_optional_server(
-    at: &At<'_>,
+    at: &Cursor<'_>,
     context: &Context<'_>,
 ) -> Result<Option<ServerTls>, Abort> {
     let mut is_wanted = !matches!(at.node.value, yaml::Value::Map(_));
@@ -345,7 +345,7 @@ pub(super) fn read_optional_server(
     if is_wanted { read_server(at, context).map(Some) } else { Ok(None) }
 }
 
-fn read_auth(at: &At<'_>) -> Result<ClientAuth, Abort> {
+fn read_auth(at: &Cursor<'_>) -> Result<ClientAuth, Abort> {
     Ok(match at.text().unwrap_or_default() {
         "" | "NoClientCert" => ClientAuth::None,
         "RequestClientCert" => ClientAuth::Request,

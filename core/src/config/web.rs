@@ -15,8 +15,8 @@ use crate::{
     client::Secret,
     label::Mode,
     limits::{WEB_RATE_BURST_MAX, WEB_USERS_MAX},
-    schema::{Context, Field as _, Span},
-    yaml::{self, Abort, At, Log, Problem},
+    schema::{Context, Field as _, PromDuration},
+    yaml::{self, Abort, Cursor, Log, Problem},
 };
 
 /// The access control and protocol settings of the web server.
@@ -75,7 +75,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     let mut web = Web::default();
     if let Some(root) = &root {
         let keys = ["tls_server_config", "http_server_config", "basic_auth_users", "rate_limit"];
-        let read = At::root(root, &log).fields(&keys, |key, at| match key {
+        let read = Cursor::root(root, &log).fields(&keys, |key, at| match key {
             _ if at.node.is_null() => Ok(()),
             "tls_server_config" => {
                 tls::read_optional_server(&at, &context).map(|tls| web.tls = tls)
@@ -90,7 +90,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     if problems.is_empty() { Ok(web) } else { Err(problems) }
 }
 
-fn read_http(at: &At<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Abort> {
+fn read_http(at: &Cursor<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Abort> {
     at.fields(&["http2", "headers"], |key, at| match key {
         "http2" => web.http2.read(&at, context),
         _ => at.entries(|name, value| {
@@ -118,7 +118,7 @@ fn read_http(at: &At<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Ab
     })
 }
 
-fn read_users(at: &At<'_>, users: &mut BTreeMap<String, Secret>) -> Result<(), Abort> {
+fn read_users(at: &Cursor<'_>, users: &mut BTreeMap<String, Secret>) -> Result<(), Abort> {
     at.entries(|name, value| {
         let hash = value.text().unwrap_or_default();
         if !is_bcrypt(hash) {
@@ -154,8 +154,8 @@ fn is_bcrypt(text: &str) -> bool {
         && ends(52, b".CGKOSWaeimquy26")
 }
 
-fn read_rate(at: &At<'_>, context: &Context<'_>) -> Result<Option<Rate>, Abort> {
-    let mut interval = Span::default();
+fn read_rate(at: &Cursor<'_>, context: &Context<'_>) -> Result<Option<Rate>, Abort> {
+    let mut interval = PromDuration::default();
     let mut burst = 0_u64;
     at.fields(&["interval", "burst"], |key, at| match key {
         "interval" => interval.read(&at, context),

@@ -17,8 +17,8 @@ use alloc::{
 pub(crate) use self::token_file::TokenFileError;
 use crate::{
     client::{
-        memory::{Account, Entry, Memory},
         oauth2::is_refresh_token,
+        secret_cache::{Account, Entry, SecretCache},
     },
     id::DeliveryId,
     limits::ACCOUNT_ENTRIES_MAX,
@@ -29,7 +29,7 @@ use crate::{
 /// The shared state of all accounts, and the deliveries that wait to use it.
 #[derive(Debug, Default)]
 pub(crate) struct Accounts {
-    memory: Memory,
+    memory: SecretCache,
     /// Whether a refresh token has changed since they were last encoded.
     has_unsaved_tokens: bool,
     /// The delivery whose serialized request is in flight, for each account.
@@ -101,7 +101,7 @@ impl Accounts {
         let mut tokens: Vec<(String, Entry)> =
             tokens.map(|(k, v)| (k.clone(), v.clone())).collect();
         tokens.sort_by_key(|(_, (_, until))| core::cmp::Reverse(*until));
-        self.memory = Memory::default();
+        self.memory = SecretCache::default();
         for (name, entry) in tokens.into_iter().take(ACCOUNT_ENTRIES_MAX / 2) {
             self.memory.insert(name, entry);
         }

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::plan::Plan;
 use crate::{
-    client::{Cause, Exchange, Fed, smtp::Session},
+    client::{Cause, Exchange, SessionInput, smtp::Session},
     id::{Counter, DeliveryId, ReadId, SendId, WorkId},
     nflog,
     notify::{Attempt, Integration, Job, Step},
@@ -84,7 +84,7 @@ pub struct StepWork {
     /// The notification and the integration's settings.
     pub job: Arc<Job>,
     /// The input of the step.
-    pub fed: Fed,
+    pub fed: SessionInput,
 }
 
 impl StepWork {

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use core::time::Duration;
 
 use crate::{
-    id::FlightId,
+    id::FlushId,
     nflog,
     notify::{Integration, Notification},
     time::{Instant, Timestamp},
@@ -14,7 +14,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The flush that the delivery belongs to.
-    pub flight: FlightId,
+    pub flight: FlushId,
     /// The notification to send.
     pub notification: Arc<Notification>,
     /// The integration to send it to.
@@ -31,7 +31,7 @@ pub struct Plan {
     /// When the delivery must end. A wait before the first attempt extends it by the same amount.
     pub deadline: Instant,
     /// The purpose of the delivery.
-    pub errand: Errand,
+    pub errand: DeliveryPurpose,
     /// The route's repeat interval, for the decision and the log entry.
     pub repeat_interval: Duration,
     /// The basis of the current decision.
@@ -44,7 +44,7 @@ pub struct Plan {
 
 /// The purpose of a delivery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Errand {
+pub enum DeliveryPurpose {
     /// The notification of a group.
     #[default]
     Group,

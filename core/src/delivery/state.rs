@@ -4,11 +4,11 @@ use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc};
 use core::time::Duration;
 
 use super::{
-    Errand, Plan,
+    DeliveryPurpose, Plan,
     effect::{Attempted, End, Finished, StepDone},
 };
 use crate::{
-    client::{Cause, memory::Account},
+    client::{Cause, secret_cache::Account},
     id::{DeliveryId, ReadId, SendId},
     limits::FLUSH_TIME_MIN,
     nflog,
@@ -155,7 +155,8 @@ impl Delivery {
     /// Returns the delivery's deadline. A notification waits for its first attempt however long
     /// that takes; a receiver test does not, since a caller waits for it.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        (self.attempts > 0 || self.plan.errand == Errand::Test).then_some(self.plan.deadline)
+        (self.attempts > 0 || self.plan.errand == DeliveryPurpose::Test)
+            .then_some(self.plan.deadline)
     }
 
     pub(super) fn timed_out(&self) -> End {

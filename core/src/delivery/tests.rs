@@ -3,15 +3,15 @@ use alloc::{format, string::ToString as _, vec};
 use super::*;
 use crate::{
     client::{HttpConfig, Secret, SendErrorKind, secret::TemplateUrl},
-    id::FlightId,
+    id::FlushId,
     limits::{INTEGRATION_SENDS_MAX, SENDS_MAX},
     nflog::{Decision, SkipReason},
     notify::{
-        Kind, Told, WebhookConfig,
+        Kind, NotificationAlert, WebhookConfig,
         fixture::{firing, integration, notification, resolved, webhook},
     },
     rng::{Seed, Stream},
-    schema::GoSpan,
+    schema::GoDuration,
     time::Timestamp,
 };
 
@@ -136,7 +136,7 @@ impl Bench {
         self.sends.remove(0).0
     }
 
-    fn respond(&mut self, send: SendId, result: Result<Answer, SendError>) -> bool {
+    fn respond(&mut self, send: SendId, result: Result<HttpResponse, SendError>) -> bool {
         let known = self.all.on_sent(&mut self.ids, send, result);
         self.drain();
         known
@@ -150,16 +150,16 @@ impl Bench {
 }
 
 #[expect(deprecated, reason = "a plan must set `patience`")]
-fn plan_of(alerts: Vec<Told>, kind: Kind) -> Plan {
+fn plan_of(alerts: Vec<NotificationAlert>, kind: Kind) -> Plan {
     Plan {
-        flight: FlightId(1),
+        flight: FlushId(1),
         notification: Arc::new(notification("x", alerts)),
         integration: Arc::new(integration(kind, HttpConfig::default())),
         as_of: Timestamp::EPOCH,
         since: ms(0),
         due: ms(0),
         patience: ms(0),
-        errand: Errand::Group,
+        errand: DeliveryPurpose::Group,
         basis: BASIS,
         deadline: ms(301_000),
         repeat_interval: Duration::from_secs(3600),
@@ -177,8 +177,8 @@ fn plan() -> Plan {
     plan_of(vec![firing("a")], Kind::Webhook(webhook().into()))
 }
 
-fn status(status: u16) -> Result<Answer, SendError> {
-    Ok(Answer { status, ..Answer::default() })
+fn status(status: u16) -> Result<HttpResponse, SendError> {
+    Ok(HttpResponse { status, ..HttpResponse::default() })
 }
 
 fn delivered() -> End {
@@ -193,7 +193,7 @@ fn failed(error: &str, cause: Cause, is_final: bool) -> End {
 fn a_delivery_is_made() {
     let mut bench = Bench::new(1);
     let id = bench.open(plan());
-    assert_eq!(bench.all.plan(id).map(|plan| plan.flight), Some(FlightId(1)));
+    assert_eq!(bench.all.plan(id).map(|plan| plan.flight), Some(FlushId(1)));
     // The attempt has all of the time of its flush.
     assert_eq!((bench.all.len(), bench.sends[0].1), (1, ms(301_000)));
     let send = bench.next_send();
@@ -309,14 +309,14 @@ fn retry_after_is_waited_for() {
     bench.open(plan());
     let send = bench.next_send();
     let headers = vec![("retry-after".to_string(), "20".to_string())];
-    bench.respond(send, Ok(Answer { status: 429, headers, ..Answer::default() }));
+    bench.respond(send, Ok(HttpResponse { status: 429, headers, ..HttpResponse::default() }));
     let send = bench.next_send();
     assert_eq!(bench.now, ms(21_000));
     // A rate limit is probed after a minute at the latest, an outage after nine seconds.
     let mut send = send;
     for (code, next) in [(429, 81_000), (503, 90_000)] {
         let headers = vec![("retry-after".to_string(), "500".to_string())];
-        bench.respond(send, Ok(Answer { status: code, headers, ..Answer::default() }));
+        bench.respond(send, Ok(HttpResponse { status: code, headers, ..HttpResponse::default() }));
         send = bench.next_send();
         assert_eq!(bench.now, ms(next), "{code}");
     }
@@ -392,7 +392,7 @@ fn a_late_first_attempt_has_the_whole_flush_time() {
 fn an_attempt_has_the_integrations_own_timeout() {
     // The attempt begins after a second; the flush ends after the time given.
     for (timeout, flush, want) in [(5, 301_000, 6000), (20, 12_000, 12_000), (20, 3000, 11_000)] {
-        let config = WebhookConfig { timeout: GoSpan(timeout * 1_000_000_000), ..webhook() };
+        let config = WebhookConfig { timeout: GoDuration(timeout * 1_000_000_000), ..webhook() };
         let plan = plan_of(vec![firing("a")], Kind::Webhook(config.into()));
         let mut bench = Bench::new(1);
         bench.open(Plan { deadline: ms(flush), ..plan });

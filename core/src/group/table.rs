@@ -5,12 +5,12 @@ use core::{hash::Hasher as _, time::Duration};
 
 use rustc_hash::FxHasher;
 
-use super::{Flight, Group, Landed, Phase};
+use super::{FlushInProgress, FlushResult, Group, Phase};
 use crate::{
     alert::Store,
     cow,
     hash::xxh64,
-    id::{AlertId, Counter, FlightId, GroupId, RouteId},
+    id::{AlertId, Counter, FlushId, GroupId, RouteId},
     label::Labels,
     map::Map,
     route::{Route, Tree},
@@ -29,7 +29,7 @@ pub struct Groups {
     pub(super) timers: Timers<GroupId>,
     /// A B-tree, because a hash map would rehash all entries during a burst and keep its capacity
     /// afterwards.
-    pub(super) in_progress: BTreeMap<FlightId, Flight>,
+    pub(super) in_progress: BTreeMap<FlushId, FlushInProgress>,
     flush_ids: Counter,
     /// No group flushes before this.
     start_at: Instant,
@@ -87,7 +87,7 @@ impl Groups {
     /// Swaps in the groups of `next`, which was [filled](Self::filled) from this table, and leaves
     /// the old groups there. `ended` lists the current groups, ascending, that do not continue in
     /// `next`; it may have reused their ids. Call [`rearm`](Self::rearm) for each changed group.
-    pub fn go_on_with(&mut self, next: &mut Self, ended: &[GroupId]) {
+    pub fn continue_with(&mut self, next: &mut Self, ended: &[GroupId]) {
         core::mem::swap(&mut self.table, &mut next.table);
         core::mem::swap(&mut self.by_labels, &mut next.by_labels);
         core::mem::swap(&mut self.by_key, &mut next.by_key);
@@ -101,6 +101,12 @@ impl Groups {
                 group.next_flush = next_flush.unwrap_or(group.next_flush);
             }
         }
+    }
+
+    #[deprecated(note = "renamed to `continue_with`")]
+    #[doc(hidden)]
+    pub fn go_on_with(&mut self, next: &mut Self, ended: &[GroupId]) {
+        self.continue_with(next, ended)
     }
 
     /// Sets a group's timer to its next flush time, or clears it if the group was removed.
@@ -152,15 +158,21 @@ impl Groups {
 
     /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
     /// to a peer.
-    pub fn hold(&mut self, id: FlightId) {
+    pub fn hold(&mut self, id: FlushId) {
         if let Some(flight) = self.in_progress.get_mut(&id) {
             flight.held = true;
         }
     }
 
     /// Returns a flush in progress.
-    pub fn flight(&self, id: FlightId) -> Option<&Flight> {
+    pub fn flush_in_progress(&self, id: FlushId) -> Option<&FlushInProgress> {
         self.in_progress.get(&id)
+    }
+
+    #[deprecated(note = "renamed to `flush_in_progress`")]
+    #[doc(hidden)]
+    pub fn flight(&self, id: FlushId) -> Option<&FlushInProgress> {
+        self.flush_in_progress(id)
     }
 
     /// Adds an alert to its group under one of its routes.
@@ -196,7 +208,7 @@ impl Groups {
     }
 
     /// Takes the next group whose tick is due, with the tick's instant, and arms its next tick. An
-    /// [extra flush](Self::look_after) between two ticks does not move the next one.
+    /// [extra flush](Self::schedule_flush) between two ticks does not move the next one.
     ///
     /// A group with a flush in progress is skipped: its tick is kept and comes due when
     /// [`settle`](Self::settle) ends the flush.
@@ -239,17 +251,23 @@ impl Groups {
     }
 
     /// Schedules a flush at `at`, in addition to the group's ticks.
-    pub fn look_after(&mut self, id: GroupId, at: Instant) {
+    pub fn schedule_flush(&mut self, id: GroupId, at: Instant) {
         if self.table.get(id.0).is_some() && self.timers.get(id).is_none_or(|due| due > at) {
             self.timers.set(id, at);
         }
     }
 
-    /// Like [`look_after`](Self::look_after), at once or when the warm-up is over.
+    #[deprecated(note = "renamed to `schedule_flush`")]
+    #[doc(hidden)]
+    pub fn look_after(&mut self, id: GroupId, at: Instant) {
+        self.schedule_flush(id, at)
+    }
+
+    /// Like [`schedule_flush`](Self::schedule_flush), at once or when the warm-up is over.
     #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
     pub fn look_after_start(&mut self, id: GroupId, now: Instant) {
         let at = self.warm_until.max(now);
-        self.look_after(id, at);
+        self.schedule_flush(id, at);
         if at > now {
             self.warming.push(id);
         }
@@ -268,7 +286,7 @@ impl Groups {
     }
 
     /// Adds one delivery to a flush in progress.
-    pub fn add_delivery(&mut self, id: FlightId) {
+    pub fn add_delivery(&mut self, id: FlushId) {
         if let Some(flight) = self.in_progress.get_mut(&id) {
             flight.pending += 1;
         }
@@ -287,7 +305,7 @@ impl Groups {
             return false;
         }
         self.table.get_mut(id.0).expect("just seen").next_flush = at;
-        self.look_after(id, at);
+        self.schedule_flush(id, at);
         true
     }
 
@@ -316,8 +334,8 @@ impl Groups {
     }
 
     /// Registers a flush, which is in progress until all of its deliveries have ended.
-    pub fn take_off(&mut self, flight: Flight) -> FlightId {
-        let id = FlightId(self.flush_ids.next());
+    pub fn take_off(&mut self, flight: FlushInProgress) -> FlushId {
+        let id = FlushId(self.flush_ids.next());
         let group = self.table.get_mut(flight.group.0).expect("the caller flushes this group");
         assert!(group.flight.is_none(), "a group has at most one flush in progress");
         group.flight = Some(id);
@@ -330,10 +348,10 @@ impl Groups {
     pub fn delivered(
         &mut self,
         now: Instant,
-        id: FlightId,
+        id: FlushId,
         error: Option<String>,
         alerts: &Store,
-    ) -> Option<Landed> {
+    ) -> Option<FlushResult> {
         let flight = self.in_progress.get_mut(&id)?;
         flight.errors.extend(error);
         flight.pending -= 1;
@@ -349,7 +367,7 @@ impl Groups {
 
     /// Ends a flush. After a success, the resolved alerts that were not posted again leave the
     /// group, and an empty group is removed. A tick that fell due meanwhile is due now.
-    pub fn settle(&mut self, now: Instant, flight: Flight, alerts: &Store) -> Landed {
+    pub fn settle(&mut self, now: Instant, flight: FlushInProgress, alerts: &Store) -> FlushResult {
         let mut left = Vec::new();
         if flight.errors.is_empty() && !flight.held {
             let unchanged = |&&(alert, updated_at): &&(AlertId, Timestamp)| {
@@ -368,7 +386,7 @@ impl Groups {
             self.timers.set(flight.group, now);
         }
         let gone = if gone { Some(self.remove(flight.group)) } else { None };
-        Landed { flight, left, gone }
+        FlushResult { flight, left, gone }
     }
 
     /// Limits the time until a group's next tick to the longer of `group_interval` and
@@ -395,7 +413,7 @@ impl Groups {
         self.timers.set(id, if flushes > 0 { now } else { group.next_flush });
     }
 
-    /// Returns the flushes that are [scheduled](Self::look_after) before their groups' next ticks,
+    /// Returns the flushes that are [scheduled](Self::schedule_flush) before their groups' next ticks,
     /// by ascending id.
     pub(crate) fn extra_flushes(&self) -> Vec<(GroupId, Instant)> {
         let extra = |(id, group): (GroupId, &Group)| {

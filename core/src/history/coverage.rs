@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::format::Life;
+use super::format::Lifecycle;
 use crate::time::{Timestamp, rfc3339::utc_millis};
 
 /// A shorter pause of the process is not a gap, although a replay repeats it.
@@ -48,7 +48,7 @@ pub(crate) struct FileSpan {
     pub(crate) began: Timestamp,
     /// The time up to which it is known to be complete.
     pub(crate) last: Timestamp,
-    pub(super) life: Life,
+    pub(super) life: Lifecycle,
     pub(super) is_after_gap: bool,
     pub(super) has_stopped: bool,
     pub(super) is_damaged: bool,
@@ -104,7 +104,7 @@ impl FileSpan {
             number,
             began,
             last: began,
-            life: Life::GoesOn,
+            life: Lifecycle::GoesOn,
             is_after_gap: false,
             has_stopped: false,
             is_damaged: false,
@@ -123,7 +123,7 @@ impl FileSpan {
         } else if self.has_stopped {
             Some(GapCause::Stopped)
         } else {
-            (next.life == Life::Starts).then_some(GapCause::Crashed)
+            (next.life == Lifecycle::Starts).then_some(GapCause::Crashed)
         }
     }
 }

@@ -14,7 +14,7 @@ use super::format::{HEADER, block, is_torn, next_block, put_bytes, tag};
 use crate::{
     alert::{Alert, Restored},
     limits::HISTORY_WAIT,
-    nflog::{self, Value, belief},
+    nflog::{self, Value, notified},
     persist::{GroupMark, GroupState},
     time::Timestamp,
 };
@@ -161,7 +161,10 @@ impl AlertState {
 
 /// Returns the alerts that a receiver may consider firing, according to some log records.
 pub(crate) fn open_alerts(nflog: &[(nflog::Key, nflog::Entry)]) -> BTreeSet<u64> {
-    nflog.iter().flat_map(|(_, it)| it.firing.iter().copied().chain(belief::unsure(it))).collect()
+    nflog
+        .iter()
+        .flat_map(|(_, it)| it.firing.iter().copied().chain(notified::unconfirmed_alerts(it)))
+        .collect()
 }
 
 impl State {
@@ -174,9 +177,10 @@ impl State {
                 name.starts_with("campana/") && matches!(value, Value::Str(it) if is_numbers(it))
             });
             let data = &entry.receiver_data;
-            let others = data.keys().flat_map(|name| belief::numbers(data, name));
+            let others = data.keys().flat_map(|name| notified::numbers(data, name));
             let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);
-            keeps_open && !(entry.firing.is_empty() && belief::unsure(entry).is_empty())
+            keeps_open
+                && !(entry.firing.is_empty() && notified::unconfirmed_alerts(entry).is_empty())
                 || named.any(|hash| hashes.contains(&hash))
         });
     }

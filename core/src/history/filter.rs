@@ -3,9 +3,9 @@
 
 use alloc::vec::Vec;
 
-use super::query::Asked;
+use super::query::HistoryFilter;
 use crate::{
-    hash::{FNV_OFFSET, fnv1a_on},
+    hash::{FNV_OFFSET, fnv1a_continue},
     label::Matcher,
 };
 
@@ -36,7 +36,7 @@ pub(super) struct AlertFilter<'a> {
 impl<'a> AlertFilter<'a> {
     /// Returns the filter for a query; `None` if the query does not restrict alerts by their
     /// labels.
-    pub(super) fn new(query: &'a Asked) -> Option<Self> {
+    pub(super) fn new(query: &'a HistoryFilter) -> Option<Self> {
         if !query.is_about_some() {
             return None;
         }
@@ -90,7 +90,7 @@ impl<'a> AlertFilter<'a> {
         let mut hash = self.last.last().map_or(FNV_OFFSET, |(_, hash)| *hash);
         for number in &pairs[shared..] {
             for text in text(*number).into_iter().flatten() {
-                hash = fnv1a_on(fnv1a_on(hash, text), &[0xFF]);
+                hash = fnv1a_continue(fnv1a_continue(hash, text), &[0xFF]);
             }
             self.last.push((*number, hash));
         }

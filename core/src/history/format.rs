@@ -42,7 +42,7 @@ pub(super) mod tag {
 
 /// A lifecycle event of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Life {
+pub enum Lifecycle {
     /// The process stops.
     Stops = 0,
     /// The process starts.
@@ -51,7 +51,7 @@ pub enum Life {
     GoesOn = 2,
 }
 
-impl Life {
+impl Lifecycle {
     /// Decodes the stored byte.
     pub(super) const fn of(byte: u8) -> Self {
         match byte {
@@ -64,7 +64,7 @@ impl Life {
 
 /// How an alert was resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub enum Resolution {
     /// It expired because its sender stopped posting it.
     Silent = 0,
     /// Its sender posted it as resolved.
@@ -73,7 +73,7 @@ pub enum End {
     Again = 2,
 }
 
-impl End {
+impl Resolution {
     /// Decodes the stored byte.
     pub(super) const fn of(byte: u8) -> Self {
         match byte {

@@ -4,9 +4,9 @@ use alloc::format;
 
 use super::{
     coverage::Gap,
-    format::End,
-    read::{Event, Past, What},
-    search::Problem,
+    format::Resolution,
+    read::{Event, EventKind, RecordedHistory},
+    search::Episode,
 };
 use crate::{
     time::{Timestamp, rfc3339::utc_millis},
@@ -34,32 +34,32 @@ pub(crate) fn gaps_json(json: &mut Json, gaps: &[Gap]) {
     });
 }
 
-fn alert(json: &mut Json, past: &Past, alert: u32) {
+fn alert(json: &mut Json, past: &RecordedHistory, alert: u32) {
     let (labels, _) = &past.alerts[alert as usize];
     json.text("fingerprint", &format!("{}", labels.fingerprint()));
     json.map("labels", labels.iter());
 }
 
 /// Writes an event as an object.
-pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
+pub fn event_json(json: &mut Json, past: &RecordedHistory, event: &Event) {
     json.object(|json| {
         time(json, "at", event.at);
         json.text("kind", event.what.kind());
         match event.what {
-            What::Fires { alert: id, words, starts_at, .. } => {
+            EventKind::Fires { alert: id, words, starts_at, .. } => {
                 alert(json, past, id);
-                json.map("annotations", past.words(words).iter());
+                json.map("annotations", past.annotation_set(words).iter());
                 time(json, "startsAt", starts_at);
                 if past.is_update(event) {
                     json.truth("update", true);
                 }
             }
-            What::Ends { alert: id, ended_at, how } => {
+            EventKind::Ends { alert: id, ended_at, how } => {
                 alert(json, past, id);
                 time(json, "endsAt", ended_at);
-                json.truth("said", how != End::Silent);
+                json.truth("said", how != Resolution::Silent);
             }
-            What::Told(index) => {
+            EventKind::Told(index) => {
                 let notification = &past.told[index as usize];
                 json.text("receiver", &past.text(notification.receiver));
                 json.text("integration", &past.text(notification.integration));
@@ -76,14 +76,14 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
                 json.number("attempts", notification.attempts);
                 json.number("milliseconds", notification.took_us / 1000);
                 json.key("alerts");
-                json.list(past.told_alerts(notification), |json, (id, resolved)| {
+                json.list(past.notified_alerts(notification), |json, (id, resolved)| {
                     json.object(|json| {
                         alert(json, past, *id);
                         json.text("status", if *resolved { "resolved" } else { "firing" });
                     });
                 });
             }
-            What::Silence(index, _) => {
+            EventKind::Silence(index, _) => {
                 let silence = &past.silences[index as usize];
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);
@@ -94,25 +94,25 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
                 time(json, "startsAt", silence.starts_at.as_micros());
                 time(json, "endsAt", silence.ends_at.as_micros());
             }
-            What::Config(hash, _) => json.text("hash", &format!("{hash:016x}")),
-            What::Member(name, is_there) => {
+            EventKind::Config(hash, _) => json.text("hash", &format!("{hash:016x}")),
+            EventKind::Member(name, is_there) => {
                 json.text("name", &past.text(name));
                 json.truth("joined", is_there);
             }
-            What::Run(version, flags, _) => {
+            EventKind::Run(version, flags, _) => {
                 json.text("version", &past.text(version));
                 json.text("flags", &past.text(flags));
             }
-            What::Clock(_) | What::Whole(_) => {}
+            EventKind::Clock(_) | EventKind::Whole(_) => {}
         }
     });
 }
 
 /// Writes one firing episode of an alert as an object.
-pub fn problem_json(json: &mut Json, past: &Past, episode: &Problem) {
+pub fn episode_json(json: &mut Json, past: &RecordedHistory, episode: &Episode) {
     json.object(|json| {
         alert(json, past, episode.alert);
-        json.map("annotations", past.words(episode.words).iter());
+        json.map("annotations", past.annotation_set(episode.words).iter());
         time(json, "startsAt", episode.starts_at);
         if let Some(ended_at) = episode.ended_at {
             time(json, "endsAt", ended_at);

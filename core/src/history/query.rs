@@ -9,7 +9,7 @@ use crate::{
 
 /// A history query.
 #[derive(Clone, Debug, Default)]
-pub struct Asked {
+pub struct HistoryFilter {
     /// The start of the period.
     pub since: Timestamp,
     /// The end of the period; `None` means now.
@@ -30,7 +30,7 @@ pub struct Asked {
     pub limit: usize,
 }
 
-impl Asked {
+impl HistoryFilter {
     /// Returns whether the query restricts alerts by matchers or by fingerprint.
     pub const fn is_about_some(&self) -> bool {
         !self.matchers.is_empty() || self.fingerprint.is_some()

@@ -8,9 +8,9 @@ use super::{
     coverage::{FileSpan, Gap, GapCause, gaps},
     detail::{Detail, Outcome, State},
     filter::AlertFilter,
-    format::{End, Life, Reader, began, is_torn, next_block, tag},
+    format::{Lifecycle, Reader, Resolution, began, is_torn, next_block, tag},
     number_of,
-    query::Asked,
+    query::HistoryFilter,
 };
 use crate::{
     hash::xxh64,
@@ -25,7 +25,7 @@ use crate::{
 /// The table entry of an alert that the query does not select.
 const OTHER: u32 = u32::MAX;
 
-/// A reference to a string in a history file; resolve it with [`Past::text`].
+/// A reference to a string in a history file; resolve it with [`RecordedHistory::text`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Text {
     file: u32,
@@ -46,7 +46,7 @@ impl Text {
 
 /// A notification.
 #[derive(Clone, Copy, Debug)]
-pub struct Told {
+pub struct NotificationRecord {
     /// The receiver.
     pub receiver: Text,
     /// The integration, such as `webhook[0]`.
@@ -61,12 +61,12 @@ pub struct Told {
     pub attempts: u32,
     /// How long they took, in microseconds.
     pub took_us: u64,
-    /// The range of its alerts in [`Past::told_alerts`].
+    /// The range of its alerts in [`RecordedHistory::notified_alerts`].
     alerts: (u32, u32),
     pub(crate) outcome: Outcome,
 }
 
-impl Told {
+impl NotificationRecord {
     /// Returns whether another cluster member sent the notification. Such a record has only the
     /// facts from the notification log.
     pub const fn is_by_peer(&self) -> bool {
@@ -81,10 +81,10 @@ impl Told {
 
 /// The kind and data of an event.
 #[derive(Clone, Copy, Debug)]
-pub enum What {
+pub enum EventKind {
     /// An alert fires, or its annotations changed.
     Fires {
-        /// The alert's index in [`Past::alerts`].
+        /// The alert's index in [`RecordedHistory::alerts`].
         alert: u32,
         /// Its annotations.
         words: Text,
@@ -95,23 +95,23 @@ pub enum What {
     },
     /// An alert resolved.
     Ends {
-        /// The alert's index in [`Past::alerts`].
+        /// The alert's index in [`RecordedHistory::alerts`].
         alert: u32,
         /// When it resolved, in microseconds.
         ended_at: i64,
         /// How it was resolved.
-        how: End,
+        how: Resolution,
     },
-    /// A notification, by its index in [`Past::told`].
+    /// A notification, by its index in [`RecordedHistory::told`].
     Told(u32),
-    /// A silence, by its index in [`Past::silences`], and whether it existed when the file began.
+    /// A silence, by its index in [`RecordedHistory::silences`], and whether it existed when the file began.
     Silence(u32, bool),
     /// A configuration: its hash and its text.
     Config(u64, Text),
     /// A cluster member joined (`true`) or left.
     Member(Text, bool),
     /// The process started, stopped or began a new file; with its version and flags.
-    Run(Text, Text, Life),
+    Run(Text, Text, Lifecycle),
     /// The wall clock jumped by this many microseconds.
     Clock(i64),
     /// The initial state of the file with this index is complete.
@@ -128,7 +128,7 @@ pub struct Event {
     /// Whether it only restates the existing state at the beginning of a file.
     pub is_restated: bool,
     /// Its kind and data.
-    pub what: What,
+    pub what: EventKind,
 }
 
 impl Event {
@@ -173,7 +173,7 @@ impl Tables {
 /// The state with which a file begins.
 #[derive(Clone, Debug, Default)]
 pub struct Begun {
-    /// The index of the file's first event in [`Past::events`].
+    /// The index of the file's first event in [`RecordedHistory::events`].
     pub first: usize,
     /// The entries of the notification log.
     pub nflog: Vec<(nflog::Key, nflog::Entry)>,
@@ -183,7 +183,7 @@ pub struct Begun {
 
 /// The recorded history of a period.
 #[derive(Debug, Default)]
-pub struct Past {
+pub struct RecordedHistory {
     files: Vec<Vec<u8>>,
     tables: Vec<Tables>,
     /// The alerts that the events refer to: their labels and generator URLs.
@@ -191,7 +191,7 @@ pub struct Past {
     /// The events, in the order in which they were written.
     pub events: Vec<Event>,
     /// The notifications.
-    pub told: Vec<Told>,
+    pub told: Vec<NotificationRecord>,
     /// Every recorded version of each silence.
     pub silences: Vec<Silence>,
     /// The state with which each file begins.
@@ -210,14 +210,14 @@ pub struct Past {
     restated_at: Option<i64>,
 }
 
-impl Past {
+impl RecordedHistory {
     /// Reads files, given by their names, in the order of their numbers.
     pub fn read(files: Vec<(String, Vec<u8>)>) -> Self {
         Self { keeps_begun: true, ..Self::default() }.with(files, None)
     }
 
     /// Reads the part of the files that a query needs, omitting other alerts and later files.
-    pub fn read_about(mut files: Vec<(String, Vec<u8>)>, query: &Asked) -> Self {
+    pub fn read_about(mut files: Vec<(String, Vec<u8>)>, query: &HistoryFilter) -> Self {
         if let Some(until) = query.until {
             let until = until.as_micros();
             // The first later file shows whether there is a gap before it.
@@ -247,7 +247,7 @@ impl Past {
     }
 
     /// Returns the annotations of an alert.
-    pub fn words(&self, words: Text) -> Labels {
+    pub fn annotation_set(&self, words: Text) -> Labels {
         let mut builder = LabelsBuilder::new();
         self.each_pair(words.file as usize, words.number, |name, value| {
             builder.push(&String::from_utf8_lossy(name), &String::from_utf8_lossy(value));
@@ -255,14 +255,26 @@ impl Past {
         builder.finish()
     }
 
+    #[deprecated(note = "renamed to `annotation_set`")]
+    #[doc(hidden)]
+    pub fn words(&self, words: Text) -> Labels {
+        self.annotation_set(words)
+    }
+
     /// Returns the alerts of a notification, each with whether it was resolved.
-    pub fn told_alerts(&self, notification: &Told) -> &[(u32, bool)] {
+    pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
         &self.told_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
+    }
+
+    #[deprecated(note = "renamed to `notified_alerts`")]
+    #[doc(hidden)]
+    pub fn told_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
+        self.notified_alerts(notification)
     }
 
     /// Returns whether an event only changes the annotations of an alert that is firing already.
     pub fn is_update(&self, event: &Event) -> bool {
-        matches!(event.what, What::Fires { alert, words, .. }
+        matches!(event.what, EventKind::Fires { alert, words, .. }
             if self.updates.contains(&(event.at, alert, words.number)))
     }
 
@@ -296,10 +308,10 @@ impl Past {
         let is_opening = |event: &&Event| {
             event.time() == self.spans[file].began
                 && match event.what {
-                    What::Run(_, _, life) => life != Life::Stops,
-                    What::Fires { is_known, .. } | What::Silence(_, is_known) => is_known,
-                    What::Config(..) | What::Member(..) | What::Whole(_) => true,
-                    What::Ends { .. } | What::Told(_) | What::Clock(_) => false,
+                    EventKind::Run(_, _, life) => life != Lifecycle::Stops,
+                    EventKind::Fires { is_known, .. } | EventKind::Silence(_, is_known) => is_known,
+                    EventKind::Config(..) | EventKind::Member(..) | EventKind::Whole(_) => true,
+                    EventKind::Ends { .. } | EventKind::Told(_) | EventKind::Clock(_) => false,
                 }
         };
         (&events[..events.iter().take_while(is_opening).count()], None)
@@ -468,13 +480,13 @@ impl Past {
                 if tables.set_fires(number, true) {
                     self.updates.insert((*time, alert, words));
                 }
-                What::Fires { alert, words: text(words), starts_at: *time - age, is_known }
+                EventKind::Fires { alert, words: text(words), starts_at: *time - age, is_known }
             }
             tag::ENDS => {
                 let (number, age, how) = (reader.index(), reader.signed(), reader.byte());
                 let Some(alert) = known(&tables.alerts, number) else { return };
                 tables.set_fires(number, false);
-                What::Ends { alert, ended_at: *time - age, how: End::of(how) }
+                EventKind::Ends { alert, ended_at: *time - age, how: Resolution::of(how) }
             }
             tag::TOLD => {
                 let [receiver, integration, group_key, reason, error] =
@@ -495,7 +507,7 @@ impl Past {
                 if filter.is_some() && alerts.0 == alerts.1 {
                     return;
                 }
-                self.told.push(Told {
+                self.told.push(NotificationRecord {
                     receiver,
                     integration,
                     group_key,
@@ -506,26 +518,26 @@ impl Past {
                     alerts,
                     outcome,
                 });
-                What::Told(self.told.len() as u32 - 1)
+                EventKind::Told(self.told.len() as u32 - 1)
             }
             tag::SILENCE => {
                 let (is_known, silence) = (reader.byte() != 0, reader.bytes());
                 let Ok(silence) = postcard::from_bytes(silence) else { return };
                 self.silences.push(silence);
-                What::Silence(self.silences.len() as u32 - 1, is_known)
+                EventKind::Silence(self.silences.len() as u32 - 1, is_known)
             }
-            tag::CONFIG => What::Config(reader.fixed(), text(reader.index())),
-            tag::MEMBER => What::Member(text(reader.index()), reader.byte() != 0),
+            tag::CONFIG => EventKind::Config(reader.fixed(), text(reader.index())),
+            tag::MEMBER => EventKind::Member(text(reader.index()), reader.byte() != 0),
             tag::RUN => {
                 let [version, flags] = core::array::from_fn(|_| text(reader.index()));
-                let life = Life::of(reader.byte());
+                let life = Lifecycle::of(reader.byte());
                 // The events with the same time only restate the existing state.
-                self.restated_at = (life == Life::GoesOn).then_some(*time);
+                self.restated_at = (life == Lifecycle::GoesOn).then_some(*time);
                 match life {
-                    Life::Stops => span.has_stopped = true,
+                    Lifecycle::Stops => span.has_stopped = true,
                     life => span.life = life,
                 }
-                What::Run(version, flags, life)
+                EventKind::Run(version, flags, life)
             }
             tag::GROUP => {
                 let mark = GroupMark(reader.fixed());
@@ -579,9 +591,9 @@ impl Past {
             }
             tag::CLOCK => {
                 span.last = at(*time);
-                What::Clock(reader.signed())
+                EventKind::Clock(reader.signed())
             }
-            tag::WHOLE => What::Whole(file as u32),
+            tag::WHOLE => EventKind::Whole(file as u32),
             tag @ tag::OTHERS.. => {
                 let bytes = reader.bytes();
                 let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;
@@ -602,7 +614,7 @@ impl Past {
     }
 }
 
-impl Past {
+impl RecordedHistory {
     /// Returns the parts of a period of which there is no record, oldest first.
     pub fn gaps(&self, since: Timestamp, until: Timestamp) -> Vec<Gap> {
         gaps(&self.spans, since, until)

@@ -1,6 +1,6 @@
 //! Turns recorded history into the steps of a replay.
 //!
-//! A script has everything that a [`Course`] has, plus the data that this released type cannot
+//! A script has everything that a [`ReplayInput`] has, plus the data that this released type cannot
 //! hold: the state at each start, pauses, and the responses to individual groups.
 
 mod responses;
@@ -11,11 +11,11 @@ use core::time::Duration;
 pub(crate) use self::responses::Failure;
 use self::responses::Responses;
 use super::{
-    course::{Course, Step, Timed},
     coverage::GapCause,
     detail::{AlertState, Detail, Post, Process, Running, State},
-    format::{End, Life, TICK},
-    read::{Event, Past, Record, Text, What},
+    format::{Lifecycle, Resolution, TICK},
+    read::{Event, EventKind, Record, RecordedHistory, Text},
+    replay_input::{ReplayInput, Step, TimedStep},
 };
 use crate::{
     alert::Alert,
@@ -42,7 +42,7 @@ pub(crate) enum Purpose {
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
     /// Everything but the steps.
-    pub(crate) course: Course,
+    pub(crate) course: ReplayInput,
     pub(crate) purpose: Purpose,
     pub(crate) first: Restart,
     /// The steps, in chronological order.
@@ -50,7 +50,7 @@ pub(crate) struct Script {
     pub(crate) failures: Vec<Failure>,
 }
 
-/// An action with its time, as in [`Timed`].
+/// An action with its time, as in [`TimedStep`].
 #[derive(Clone, Debug)]
 pub(crate) struct Scripted {
     pub(crate) at: Timestamp,
@@ -104,12 +104,12 @@ impl Script {
     /// Makes a script from the last complete state before `since`, or the first one after it, to
     /// `until`. Returns `None` if there is no such state.
     pub(crate) fn new(
-        past: &Past,
+        past: &RecordedHistory,
         (since, until): (Timestamp, Timestamp),
         purpose: Purpose,
     ) -> Option<Self> {
         let whole = past.events.iter().filter_map(|event| match event.what {
-            What::Whole(file) => Some((file as usize, event.at)),
+            EventKind::Whole(file) => Some((file as usize, event.at)),
             _ => None,
         });
         let before = whole.clone().rfind(|(_, at)| *at <= since.as_micros());
@@ -128,7 +128,7 @@ impl Script {
         let Builder { mut steps, responses, clock_offset, had_peers, .. } = builder;
         let (failures, outages, deliveries) = responses.finish(until);
         steps.sort_by_key(|step| step.at);
-        let course = Course {
+        let course = ReplayInput {
             begins: first.wall,
             ends,
             lasts: shifted(ends, clock_offset).since(first.wall) + TICK,
@@ -153,12 +153,12 @@ impl Script {
         self.course.saved.alerts.iter().chain(posted)
     }
 
-    /// Returns the part of the script that a [`Course`] can hold.
-    pub(crate) fn into_course(self) -> Course {
+    /// Returns the part of the script that a [`ReplayInput`] can hold.
+    pub(crate) fn into_course(self) -> ReplayInput {
         let mut config = self.first.config;
         let mut steps = Vec::new();
         for Scripted { at, late, action } in self.steps {
-            let mut push = |step| steps.push(Timed { at, late, step });
+            let mut push = |step| steps.push(TimedStep { at, late, step });
             match action {
                 Action::Step(Step::Config(text)) => {
                     config.clone_from(&text);
@@ -178,12 +178,12 @@ impl Script {
                 _ => {}
             }
         }
-        Course { steps, ..self.course }
+        ReplayInput { steps, ..self.course }
     }
 }
 
-impl From<Course> for Script {
-    fn from(mut course: Course) -> Self {
+impl From<ReplayInput> for Script {
+    fn from(mut course: ReplayInput) -> Self {
         let first = Restart {
             wall: course.begins,
             is_start: course.warms_up,
@@ -194,7 +194,8 @@ impl From<Course> for Script {
             awaits_cluster: false,
             running: None,
         };
-        let scripted = |Timed { at, late, step }| Scripted { at, late, action: Action::Step(step) };
+        let scripted =
+            |TimedStep { at, late, step }| Scripted { at, late, action: Action::Step(step) };
         let steps = core::mem::take(&mut course.steps).into_iter().map(scripted).collect();
         let failures = course.outages.iter().map(Failure::from).collect();
         Self { course, purpose: Purpose::Compare, first, steps, failures }
@@ -212,7 +213,7 @@ fn ended(alert: Alert, at: Timestamp) -> Alert {
 }
 
 struct Builder<'a> {
-    past: &'a Past,
+    past: &'a RecordedHistory,
     purpose: Purpose,
     /// The index of each alert of `past`, by its hash in the notification log.
     by_hash: BTreeMap<u64, u32>,
@@ -236,7 +237,7 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(past: &'a Past, purpose: Purpose) -> Self {
+    fn new(past: &'a RecordedHistory, purpose: Purpose) -> Self {
         let hashes = past.alerts.iter().map(|(labels, _)| labels.nflog_hash());
         Self {
             past,
@@ -260,7 +261,7 @@ impl<'a> Builder<'a> {
         let (labels, generator_url) = &self.past.alerts[index as usize];
         Alert {
             labels: labels.clone(),
-            annotations: self.past.words(annotations),
+            annotations: self.past.annotation_set(annotations),
             generator_url: self.past.text(*generator_url).into(),
             starts_at: Stamp::utc(starts_at),
             ends_at: Stamp::utc(starts_at + LONG),
@@ -288,20 +289,20 @@ impl<'a> Builder<'a> {
             Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
         let mut flags = Text::default();
         // A very large server leaves its alerts out.
-        if opening.iter().any(|event| matches!(event.what, What::Whole(_))) {
+        if opening.iter().any(|event| matches!(event.what, EventKind::Whole(_))) {
             self.firing.clear();
         }
         for event in opening {
             match event.what {
-                What::Fires { alert, words, starts_at, .. } => {
+                EventKind::Fires { alert, words, starts_at, .. } => {
                     let starts_at = Timestamp::from_micros(starts_at);
                     self.firing.insert(alert, self.alert(alert, words, starts_at));
                 }
-                What::Silence(index, _) => {
+                EventKind::Silence(index, _) => {
                     known.silences.push(past.silences[index as usize].clone());
                 }
-                What::Config(_, text) => self.config = text,
-                What::Run(_, text, _) => flags = text,
+                EventKind::Config(_, text) => self.config = text,
+                EventKind::Run(_, text, _) => flags = text,
                 _ => {}
             }
         }
@@ -309,7 +310,7 @@ impl<'a> Builder<'a> {
         self.opened = file;
         let mut restart = Restart {
             wall: span.began,
-            is_start: span.life == Life::Starts,
+            is_start: span.life == Lifecycle::Starts,
             config: past.text(self.config).into_owned(),
             flags: past.text(flags).into_owned(),
             saved: known.clone(),
@@ -358,7 +359,7 @@ impl<'a> Builder<'a> {
         let mut members = Vec::new();
         for (index, record) in self.past.records(file) {
             match record {
-                Record::Event(Event { what: What::Member(name, true), .. }) => {
+                Record::Event(Event { what: EventKind::Member(name, true), .. }) => {
                     members.push(self.past.text(*name));
                     members.dedup();
                 }
@@ -406,7 +407,7 @@ impl<'a> Builder<'a> {
     fn event(&mut self, event: &Event) {
         let (past, now) = (self.past, event.time());
         let action = match event.what {
-            What::Fires { alert: index, words, starts_at, .. } => {
+            EventKind::Fires { alert: index, words, starts_at, .. } => {
                 let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
                 self.firing.insert(index, alert.clone());
                 if past.is_update(event) {
@@ -415,27 +416,27 @@ impl<'a> Builder<'a> {
                     Action::Step(Step::Alert(alert))
                 }
             }
-            What::Ends { alert: index, ended_at, how } => {
+            EventKind::Ends { alert: index, ended_at, how } => {
                 let end = Timestamp::from_micros(ended_at);
                 let began = self.began.take().unwrap_or(end);
                 let is_repeated = core::mem::take(&mut self.is_repeated);
                 match (self.firing.remove(&index), how) {
                     // It expired before a flush noticed that, even one at the same instant.
-                    (Some(alert), End::Silent) => {
+                    (Some(alert), Resolution::Silent) => {
                         return self.push(end, TICK, Action::Expire(ended(alert, end)));
                     }
                     (Some(alert), _) => Action::Step(Step::Alert(ended(alert, end))),
-                    (None, End::Again) => {
+                    (None, Resolution::Again) => {
                         let alert = ended(self.alert(index, Text::default(), began), end);
                         if is_repeated { Action::Repeat(alert) } else { Action::Rejoin(alert) }
                     }
                     (None, _) => return,
                 }
             }
-            What::Silence(index, _) => {
+            EventKind::Silence(index, _) => {
                 Action::Step(Step::Silence(past.silences[index as usize].clone()))
             }
-            What::Config(_, text) => {
+            EventKind::Config(_, text) => {
                 let old = core::mem::replace(&mut self.config, text);
                 self.is_same_config = past.text(old) == past.text(text);
                 if self.is_same_config {
@@ -443,13 +444,13 @@ impl<'a> Builder<'a> {
                 }
                 Action::Step(Step::Config(past.text(text).into_owned()))
             }
-            What::Run(_, _, Life::Stops) => Action::Step(Step::Stop),
-            What::Clock(by) => {
+            EventKind::Run(_, _, Lifecycle::Stops) => Action::Step(Step::Stop),
+            EventKind::Clock(by) => {
                 self.clock_offset += by;
                 self.not_before = shifted(now, self.clock_offset);
                 Action::Step(Step::Clock(by))
             }
-            What::Told(index) => {
+            EventKind::Told(index) => {
                 let notification = &past.told[index as usize];
                 self.had_peers |= notification.is_by_peer();
                 if let Some(failure) = self.responses.notification(past, now, notification) {
@@ -457,7 +458,7 @@ impl<'a> Builder<'a> {
                 }
                 return;
             }
-            What::Run(..) | What::Member(..) | What::Whole(_) => return,
+            EventKind::Run(..) | EventKind::Member(..) | EventKind::Whole(_) => return,
         };
         self.push(now, Duration::from_micros(event.late), action);
     }
@@ -495,6 +496,10 @@ impl<'a> Builder<'a> {
 
 /// Builds the replay input from history. It begins at the last complete state before `since`, or
 /// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
-pub fn course(past: &Past, since: Timestamp, until: Timestamp) -> Option<Course> {
+pub fn replay_input(
+    past: &RecordedHistory,
+    since: Timestamp,
+    until: Timestamp,
+) -> Option<ReplayInput> {
     Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
 }

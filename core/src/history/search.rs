@@ -7,11 +7,11 @@ use alloc::{
 };
 
 use super::{
-    format::{End, Life},
-    query::Asked,
-    read::{Event, Past, Text, Told, What},
+    format::{Lifecycle, Resolution},
+    query::HistoryFilter,
+    read::{Event, EventKind, NotificationRecord, RecordedHistory, Text},
 };
-use crate::label::{Labels, holds_word};
+use crate::label::{Labels, contains_ignore_case};
 
 /// The kinds of events, by their names in queries.
 pub const KINDS: [&str; 8] =
@@ -19,8 +19,8 @@ pub const KINDS: [&str; 8] =
 
 /// One firing episode of an alert, from its start to its resolution.
 #[derive(Clone, Debug)]
-pub struct Problem {
-    /// The alert's index in [`Past::alerts`].
+pub struct Episode {
+    /// The alert's index in [`RecordedHistory::alerts`].
     pub alert: u32,
     /// Its latest annotations.
     pub words: Text,
@@ -28,15 +28,15 @@ pub struct Problem {
     pub starts_at: i64,
     /// When it resolved; `None` while it fires.
     pub ended_at: Option<i64>,
-    /// The delivered notifications that included it, by their indexes in [`Past::told`].
+    /// The delivered notifications that included it, by their indexes in [`RecordedHistory::told`].
     pub told: Vec<u32>,
     /// The number of failed notifications that included it.
     pub failed: u32,
-    /// The silences that muted it for some time, by their indexes in [`Past::silences`].
+    /// The silences that muted it for some time, by their indexes in [`RecordedHistory::silences`].
     pub silences: Vec<u32>,
 }
 
-impl What {
+impl EventKind {
     /// Returns the name of the event's kind.
     pub const fn kind(&self) -> &'static str {
         match self {
@@ -46,8 +46,8 @@ impl What {
             Self::Silence(..) => KINDS[3],
             Self::Config(..) => KINDS[4],
             Self::Member(..) => KINDS[5],
-            Self::Run(_, _, Life::Starts | Life::GoesOn) => KINDS[6],
-            Self::Run(_, _, Life::Stops) => KINDS[7],
+            Self::Run(_, _, Lifecycle::Starts | Lifecycle::GoesOn) => KINDS[6],
+            Self::Run(_, _, Lifecycle::Stops) => KINDS[7],
             Self::Clock(_) | Self::Whole(_) => "",
         }
     }
@@ -55,22 +55,22 @@ impl What {
 
 /// Returns whether a string contains all `words`, which must be lowercase.
 fn contains_words(text: &str, words: &[String]) -> bool {
-    words.iter().all(|word| holds_word(text.as_bytes(), word.as_bytes()))
+    words.iter().all(|word| contains_ignore_case(text.as_bytes(), word.as_bytes()))
 }
 
 /// Returns whether labels contain all `words`: in a name, in a value, or as `name=value`.
 fn labels_contain_words(labels: &Labels, words: &[String]) -> bool {
     words.iter().all(|word| {
-        let has = |text: &[u8]| holds_word(text, word.as_bytes());
+        let has = |text: &[u8]| contains_ignore_case(text, word.as_bytes());
         labels.iter_bytes().any(|(name, value)| {
             has(name) || has(value) || word.contains('=') && has(&[name, b"=", value].concat())
         })
     })
 }
 
-impl Past {
+impl RecordedHistory {
     /// Returns, for each alert, whether the query selects it.
-    fn selected(&self, query: &Asked) -> Vec<bool> {
+    fn selected(&self, query: &HistoryFilter) -> Vec<bool> {
         let is_selected = |(labels, _): &(Labels, Text)| {
             query.matches(labels)
                 && query.fingerprint.is_none_or(|it| labels.fingerprint().0 == it)
@@ -79,17 +79,25 @@ impl Past {
         self.alerts.iter().map(is_selected).collect()
     }
 
-    fn is_for(&self, notification: &Told, query: &Asked, selected: &[bool]) -> bool {
+    fn is_for(
+        &self,
+        notification: &NotificationRecord,
+        query: &HistoryFilter,
+        selected: &[bool],
+    ) -> bool {
         let receiver = || self.text(notification.receiver);
         query.receiver.as_ref().is_none_or(|it| it.is_match(receiver().as_bytes()))
-            && (self.told_alerts(notification).iter().any(|(alert, _)| selected[*alert as usize])
+            && (self
+                .notified_alerts(notification)
+                .iter()
+                .any(|(alert, _)| selected[*alert as usize])
                 || query.matchers.is_empty()
                     && query.fingerprint.is_none()
                     && contains_words(&receiver(), &query.words))
     }
 
     /// Returns the events that match a query, oldest first. The limit keeps the newest.
-    pub fn select(&self, query: &Asked) -> Vec<&Event> {
+    pub fn select(&self, query: &HistoryFilter) -> Vec<&Event> {
         let selected = self.selected(query);
         let (since, until) = query.span();
         let is_about_alerts = query.is_about_some() || query.receiver.is_some();
@@ -99,18 +107,18 @@ impl Past {
             (since..=until).contains(&event.at)
                 && is_kind(event.what.kind())
                 && match event.what {
-                    What::Fires { is_known: true, .. }
-                    | What::Ends { how: End::Again, .. }
-                    | What::Silence(_, true)
-                    | What::Clock(_)
-                    | What::Whole(_) => false,
-                    What::Fires { alert, .. } | What::Ends { alert, .. } => {
+                    EventKind::Fires { is_known: true, .. }
+                    | EventKind::Ends { how: Resolution::Again, .. }
+                    | EventKind::Silence(_, true)
+                    | EventKind::Clock(_)
+                    | EventKind::Whole(_) => false,
+                    EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
                         query.receiver.is_none() && selected[alert as usize]
                     }
-                    What::Told(position) => {
+                    EventKind::Told(position) => {
                         self.is_for(&self.told[position as usize], query, &selected)
                     }
-                    What::Silence(position, false) => {
+                    EventKind::Silence(position, false) => {
                         let silence = &self.silences[position as usize];
                         !is_about_alerts && contains_words(&silence.comment, &query.words)
                             || !query.matchers.is_empty()
@@ -119,7 +127,7 @@ impl Past {
                                     |((labels, _), selected)| *selected && silence.matches(labels),
                                 )
                     }
-                    What::Config(..) | What::Member(..) | What::Run(..) => {
+                    EventKind::Config(..) | EventKind::Member(..) | EventKind::Run(..) => {
                         !event.is_restated && !is_about_alerts && query.words.is_empty()
                     }
                 }
@@ -130,7 +138,7 @@ impl Past {
         // A peer's notification is recorded when its log entry arrives, which is later.
         for index in 0..found.len() {
             let event = found[index];
-            if matches!(event.what, What::Told(it) if self.told[it as usize].is_by_peer()) {
+            if matches!(event.what, EventKind::Told(it) if self.told[it as usize].is_by_peer()) {
                 let later = found[..index].iter().rev().take_while(|it| it.at > event.at).count();
                 found[index - later..=index].rotate_right(1);
             }
@@ -139,7 +147,7 @@ impl Past {
     }
 
     /// Returns the firing episodes in the period of a query, latest first.
-    pub fn problems(&self, query: &Asked) -> Vec<Problem> {
+    pub fn problems(&self, query: &HistoryFilter) -> Vec<Episode> {
         let selected = self.selected(query);
         let (since, until) = query.span();
         let mut all = self.episodes(&selected, until);
@@ -154,17 +162,17 @@ impl Past {
                 })
         });
         // In an order that does not depend on which files were read.
-        let labels = |episode: &Problem| self.alerts[episode.alert as usize].0.as_bytes();
+        let labels = |episode: &Episode| self.alerts[episode.alert as usize].0.as_bytes();
         all.sort_by(|a, b| b.starts_at.cmp(&a.starts_at).then_with(|| labels(a).cmp(labels(b))));
-        let mut selected: Vec<Problem> =
+        let mut selected: Vec<Episode> =
             all.into_iter().skip(query.skip).take(query.limit).collect();
         self.add_silences(&mut selected);
         selected
     }
 
     /// Returns the firing episodes of the selected alerts, up to `until`.
-    fn episodes(&self, selected: &[bool], until: i64) -> Vec<Problem> {
-        let mut all: Vec<Problem> = Vec::new();
+    fn episodes(&self, selected: &[bool], until: i64) -> Vec<Episode> {
+        let mut all: Vec<Episode> = Vec::new();
         // The index of the latest episode of each alert.
         let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
         let mut restated: BTreeSet<u32> = BTreeSet::new();
@@ -176,7 +184,9 @@ impl Past {
         };
         for event in self.events.iter().filter(|event| event.at <= until) {
             match event.what {
-                What::Fires { alert, words, starts_at, is_known } if selected[alert as usize] => {
+                EventKind::Fires { alert, words, starts_at, is_known }
+                    if selected[alert as usize] =>
+                {
                     if is_known {
                         restated.insert(alert);
                     }
@@ -191,7 +201,7 @@ impl Past {
                         open.ended_at = Some(last);
                     }
                     latest[alert as usize] = Some(all.len());
-                    all.push(Problem {
+                    all.push(Episode {
                         alert,
                         words,
                         // An alert that is posted with only an end starts then.
@@ -202,7 +212,7 @@ impl Past {
                         silences: Vec::new(),
                     });
                 }
-                What::Ends { alert, ended_at, .. } => {
+                EventKind::Ends { alert, ended_at, .. } => {
                     let Some(episode) = latest[alert as usize].map(|it| &mut all[it]) else {
                         continue;
                     };
@@ -212,9 +222,9 @@ impl Past {
                         episode.ended_at = Some(ended_at.max(episode.starts_at));
                     }
                 }
-                What::Told(position) => {
+                EventKind::Told(position) => {
                     let notification = &self.told[position as usize];
-                    for (alert, _) in self.told_alerts(notification) {
+                    for (alert, _) in self.notified_alerts(notification) {
                         let Some(index) = latest[*alert as usize] else { continue };
                         if notification.error.is_empty() {
                             all[index].told.push(position);
@@ -224,7 +234,7 @@ impl Past {
                     }
                 }
                 // An alert that this file does not begin with fired until the last record at least.
-                What::Whole(file) => {
+                EventKind::Whole(file) => {
                     (vanished, file_began) = (BTreeSet::new(), event.at);
                     for index in latest.iter().flatten() {
                         let episode = &mut all[*index];
@@ -242,7 +252,7 @@ impl Past {
     }
 
     /// Adds the silences that muted each episode.
-    fn add_silences(&self, problems: &mut [Problem]) {
+    fn add_silences(&self, problems: &mut [Episode]) {
         // Only the last version of each silence counts.
         let mut last: BTreeMap<&str, u32> = BTreeMap::new();
         for (position, silence) in self.silences.iter().enumerate() {

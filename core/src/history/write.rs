@@ -5,7 +5,7 @@ use core::{ops::Range, time::Duration};
 
 use super::{
     detail::Detail,
-    format::{Change, End, Life, block, put, put_bytes, put_signed, tag},
+    format::{Change, Lifecycle, Resolution, block, put, put_bytes, put_signed, tag},
     recent::Recent,
 };
 use crate::{
@@ -30,7 +30,7 @@ struct KnownAlert {
 
 /// The fields of a notification record.
 #[derive(Clone, Copy, Debug)]
-pub struct Words<'a> {
+pub struct NotificationFields<'a> {
     /// The receiver.
     pub receiver: &'a str,
     /// The integration, such as `webhook[0]`.
@@ -169,7 +169,7 @@ impl Writer {
         if let Some(&number) = self.by_hash.get(&hash)
             && self.alerts[number as usize - 1].fires.is_some()
         {
-            let how = if is_said { End::Said } else { End::Silent };
+            let how = if is_said { Resolution::Said } else { Resolution::Silent };
             self.end(now, number, ended_at, how);
         }
     }
@@ -182,7 +182,7 @@ impl Writer {
             if alert.starts_at.at != alert.ends_at.at {
                 self.detail(now, &Detail::Began(alert.starts_at.at));
             }
-            self.end(now, number, alert.ends_at.at, End::Again);
+            self.end(now, number, alert.ends_at.at, Resolution::Again);
         }
     }
 
@@ -197,7 +197,7 @@ impl Writer {
         self.ends_again(now, alert, hash);
     }
 
-    fn end(&mut self, now: Timestamp, number: u32, ended_at: Timestamp, how: End) {
+    fn end(&mut self, now: Timestamp, number: u32, ended_at: Timestamp, how: Resolution) {
         self.alerts[number as usize - 1].fires = None;
         self.begin(tag::ENDS, now);
         put(&mut self.records, u64::from(number));
@@ -207,10 +207,10 @@ impl Writer {
 
     /// Records a notification. Each alert is given by its notification log hash and whether it was
     /// resolved.
-    pub fn told(
+    pub fn notified(
         &mut self,
         now: Timestamp,
-        words: &Words<'_>,
+        words: &NotificationFields<'_>,
         alerts: impl Iterator<Item = (u64, bool)>,
     ) {
         let texts = [words.receiver, words.integration, words.group_key, words.reason, words.error];
@@ -230,6 +230,17 @@ impl Writer {
         for alert in alerts {
             put(&mut self.records, alert);
         }
+    }
+
+    #[deprecated(note = "renamed to `notified`")]
+    #[doc(hidden)]
+    pub fn told(
+        &mut self,
+        now: Timestamp,
+        words: &NotificationFields<'_>,
+        alerts: impl Iterator<Item = (u64, bool)>,
+    ) {
+        self.notified(now, words, alerts)
     }
 
     /// Records the current version of a silence.
@@ -258,7 +269,7 @@ impl Writer {
 
     /// Records that the process starts, stops or begins a new file, with the flags that affect
     /// notifications.
-    pub fn run(&mut self, now: Timestamp, version: &str, flags: &str, life: Life) {
+    pub fn run(&mut self, now: Timestamp, version: &str, flags: &str, life: Lifecycle) {
         let texts = [version, flags].map(|text| self.text(text));
         self.begin(tag::RUN, now);
         for text in texts {

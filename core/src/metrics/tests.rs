@@ -110,10 +110,10 @@ fn label_values_are_bounded() {
 fn the_concurrency_limit_applies_only_to_gets() {
     let mut traffic = Traffic::new(1);
     assert_eq!(traffic.begin("GET"), Ok(()));
-    assert_eq!(traffic.begin("get"), Err(GateFull { limit: 1 }));
+    assert_eq!(traffic.begin("get"), Err(ConcurrencyLimitReached { limit: 1 }));
     assert_eq!(traffic.begin("POST"), Ok(()));
     traffic.end("POST");
-    assert_eq!(traffic.begin("GET"), Err(GateFull { limit: 1 }));
+    assert_eq!(traffic.begin("GET"), Err(ConcurrencyLimitReached { limit: 1 }));
     traffic.end("GET");
     assert_eq!(traffic.begin("GET"), Ok(()));
     assert_eq!(traffic.exceeded, Counter(2));

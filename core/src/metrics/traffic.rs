@@ -14,7 +14,7 @@ const METHODS: [&str; 9] =
 
 /// The GET concurrency limit is reached: the response is 503.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct GateFull {
+pub struct ConcurrencyLimitReached {
     /// The maximum number of concurrent GET requests.
     pub limit: u32,
 }
@@ -45,13 +45,13 @@ impl Traffic {
 
     /// Admits a request. Each success must be followed by one [`Traffic::end`] of the same method.
     /// Only GET requests are limited.
-    pub fn begin(&mut self, method: &str) -> Result<(), GateFull> {
+    pub fn begin(&mut self, method: &str) -> Result<(), ConcurrencyLimitReached> {
         if !method.eq_ignore_ascii_case("get") {
             return Ok(());
         }
         if self.running >= self.limit {
             self.exceeded.increase();
-            return Err(GateFull { limit: self.limit });
+            return Err(ConcurrencyLimitReached { limit: self.limit });
         }
         self.running += 1;
         Ok(())

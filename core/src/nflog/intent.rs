@@ -6,7 +6,7 @@
 
 use alloc::{borrow::Cow, boxed::Box, sync::Arc};
 
-use super::{Entry, belief};
+use super::{Entry, notified};
 use crate::time::Timestamp;
 
 /// The log entry that applies if a notification is interrupted: its alerts may have been delivered.
@@ -34,9 +34,9 @@ impl Intent {
             Self::First { at, expires_at, hashes, for_peers } => {
                 let mut first = Entry::of_nothing(*at, *expires_at);
                 if *for_peers {
-                    belief::set_told_nothing(&mut first.receiver_data);
+                    notified::set_never_notified(&mut first.receiver_data);
                 }
-                belief::set_unsure(&mut first.receiver_data, hashes);
+                notified::set_unconfirmed(&mut first.receiver_data, hashes);
                 Cow::Owned(first)
             }
             Self::Doubted(entry) => Cow::Borrowed(entry),

@@ -9,14 +9,14 @@ use super::{Entry, Key, Value};
 use crate::{
     hash::hex,
     time::Timestamp,
-    wire::mesh::{DataValue, NflogRecord, from_digits},
+    wire::mesh::{DataValue, NflogRecord, from_hex},
 };
 
 /// The receiver data key that holds unknown protobuf fields of later versions, in hexadecimal.
 const OTHERS: &str = "campana/others";
 
 /// Removes the unknown fields of later versions, which a newer notification makes obsolete.
-pub fn remove_others(data: &mut BTreeMap<String, Value>) {
+pub fn remove_unknown_fields(data: &mut BTreeMap<String, Value>) {
     data.remove(OTHERS);
 }
 
@@ -51,7 +51,7 @@ pub fn to_wire<'a>(key: &'a Key, entry: &'a Entry) -> NflogRecord<'a> {
             .collect(),
         expires_at: Some(entry.expires_at.into()),
         others: match entry.receiver_data.get(OTHERS) {
-            Some(Value::Str(text)) => from_digits(text),
+            Some(Value::Str(text)) => from_hex(text),
             _ => Vec::new(),
         },
     }
@@ -96,6 +96,11 @@ pub fn from_wire(record: NflogRecord<'_>) -> Result<(Key, Entry), InvalidRecord>
     Ok((key, entry))
 }
 
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::remove_unknown_fields as remove_others;
+
 #[cfg(test)]
 mod tests {
     use alloc::{string::String, vec, vec::Vec};
@@ -128,7 +133,7 @@ mod tests {
         let (key, mut entry) = from_wire(record.clone()).unwrap();
         assert_eq!(to_wire(&key, &entry).others, record.others);
         assert!(to_wire(&key, &entry).receiver_data.is_empty());
-        remove_others(&mut entry.receiver_data);
+        remove_unknown_fields(&mut entry.receiver_data);
         assert!(to_wire(&key, &entry).others.is_empty());
     }
 

@@ -48,9 +48,10 @@ pub fn load_config(text: &[u8], options: &Options) -> Result<Config, ConfigError
             .and_then(|file| file.rsplit_once('/'))
             .map_or("", |(directory, _)| directory),
     };
-    let rules = config::Rules { mode: label_mode(options), retention: options.data_retention };
+    let rules =
+        config::LoadOptions { mode: label_mode(options), retention: options.data_retention };
     let mut config = config::load(text, &origin, &rules)?.in_zone(&options.local_zone());
-    config.warnings.extend(config::advise(&config, text));
+    config.warnings.extend(config::lint_warnings(&config, text));
     if !options.features.event_recorder {
         config.event_recorder = None;
     } else if config.event_recorder.iter().any(|it| !it.kafka_outputs.is_empty()) {

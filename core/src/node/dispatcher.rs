@@ -14,7 +14,7 @@ use crate::{
     alert::Mark,
     config::{Config, Receiver},
     event::Event,
-    group::Flight,
+    group::FlushInProgress,
     id::{AlertId, GroupId},
     label::Labels,
     notify::{Notification, route_labels},
@@ -91,7 +91,7 @@ impl Dispatcher {
         log: &mut NotificationLog,
         id: GroupId,
         flush: &Flush<'_>,
-    ) -> Flight {
+    ) -> FlushInProgress {
         let now = state.now.wall;
         let resolved = state.members(id).iter().map(|&id| (id, &state.alert(id).alert));
         let resolved = resolved.filter(|(_, alert)| alert.is_resolved(now));
@@ -132,7 +132,15 @@ impl Dispatcher {
             }
         }
         let (pending, alerts) = (integrations.len() as u32, flush.alerts.len());
-        Flight { group: id, pending, errors: Vec::new(), alerts, resolved, held, overdue: false }
+        FlushInProgress {
+            group: id,
+            pending,
+            errors: Vec::new(),
+            alerts,
+            resolved,
+            held,
+            overdue: false,
+        }
     }
 
     /// Returns the notification of a flush. `failed` gets the route labels that did not render.
@@ -250,7 +258,7 @@ impl Dispatcher {
             || !group.muted_by.is_empty()
             || group.members.iter().any(is_muted)
         {
-            state.groups.look_after(id, state.now.instant);
+            state.groups.schedule_flush(id, state.now.instant);
         }
         state.groups.put_forward(state.now.instant, id, route)
     }

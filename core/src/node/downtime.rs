@@ -11,7 +11,7 @@ use core::{num::NonZeroU32, time::Duration};
 use crate::{
     alert::{Alert, Restored, Store},
     id::AlertId,
-    limits::{END_GRACE_MAX, END_SAID_AHEAD},
+    limits::{END_GRACE_MAX, RENEWABLE_EXPIRY_MAX},
     persist::{GroupMark, GroupState},
     time::{Deadline, Now, Reason, Timestamp},
 };
@@ -50,7 +50,7 @@ pub(super) struct Downtime {
 /// Returns how long an alert is valid without another post, if its sender renews it.
 fn validity(alert: &Alert) -> Option<Duration> {
     let validity = alert.ends_at.at.since(alert.updated_at);
-    (!validity.is_zero() && validity <= END_SAID_AHEAD).then_some(validity)
+    (!validity.is_zero() && validity <= RENEWABLE_EXPIRY_MAX).then_some(validity)
 }
 
 fn seconds(at: Timestamp) -> Option<NonZeroU32> {
@@ -72,7 +72,7 @@ impl Downtime {
     #[inline]
     pub(super) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
         let second = expiry.as_nanos() / 1_000_000_000 + 1;
-        if second != self.last_expiry && expiry <= now + END_SAID_AHEAD {
+        if second != self.last_expiry && expiry <= now + RENEWABLE_EXPIRY_MAX {
             self.last_expiry = second;
             self.wake_ups
                 .extend([second - LEAD, second].into_iter().filter(|it| *it > now.parts().0));

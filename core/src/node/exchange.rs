@@ -11,7 +11,7 @@ use core::time::Duration;
 
 use super::notifier::{LEASES, LeaseMessage};
 use crate::{
-    cluster::{Given, Listed, Record, Wanted},
+    cluster::{Record, RecordInfo, StateChunk, StateRequest},
     hash::{xxh64, xxh64_seeded},
     nflog,
     silence::{self, Silences},
@@ -39,7 +39,7 @@ pub struct Records {
 /// the running node.
 #[derive(Debug)]
 pub struct FullState {
-    pub(super) wanted: Wanted,
+    pub(super) wanted: StateRequest,
     pub(super) now: Timestamp,
     pub(super) retention: Duration,
     pub(super) silences: Arc<silence::Table>,
@@ -48,7 +48,7 @@ pub struct FullState {
 
 /// The encoded records that were selected from a [`FullState`].
 #[derive(Debug)]
-pub struct EncodedState(pub(super) Given);
+pub struct EncodedState(pub(super) StateChunk);
 
 /// One record of the state.
 #[derive(Clone, Copy, Debug)]
@@ -98,7 +98,7 @@ impl FullState {
     }
 }
 
-fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<StateRecord<'a>> {
+fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> RecordInfo<StateRecord<'a>> {
     let texts = [&key.group_key, &key.receiver, &key.integration];
     let name =
         texts.iter().fold(key.index.into(), |seed, text| xxh64_seeded(text.as_bytes(), seed));
@@ -107,7 +107,7 @@ fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<StateR
     let alerts = entry.firing.iter().chain(&[0]).chain(entry.resolved.iter());
     let version =
         times.iter().chain(alerts).fold(0, |seed, n| xxh64_seeded(&n.to_le_bytes(), seed));
-    Listed {
+    RecordInfo {
         key: NFLOG_KEY,
         rank: RANK_NFLOG,
         name,
@@ -121,9 +121,9 @@ fn list_silence(
     silence: &silence::Silence,
     expires_at: Timestamp,
     now: Timestamp,
-) -> Listed<StateRecord<'_>> {
+) -> RecordInfo<StateRecord<'_>> {
     let times = [silence.updated_at, silence.ends_at].map(|time| time.as_nanos().cast_unsigned());
-    Listed {
+    RecordInfo {
         key: SILENCES_KEY,
         rank: if silence.ends_at > now { RANK_ACTIVE_SILENCE } else { RANK_EXPIRED_SILENCE },
         name: xxh64(silence.id.0.as_bytes()),

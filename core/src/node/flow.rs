@@ -28,10 +28,10 @@ use crate::{
     alert::{self, AlertBatch, Change, Rejected, Upserted},
     call::Reply,
     cluster::{Cluster, Source},
-    delivery::{Effect, End, Errand, Finished},
+    delivery::{DeliveryPurpose, Effect, End, Finished},
     event::{Event, SilenceChange},
-    group::Landed,
-    id::{AlertId, CallId, FlightId, GroupId},
+    group::FlushResult,
+    id::{AlertId, CallId, FlushId, GroupId},
     limits::FLUSHES_PER_CALL_MAX,
     metrics::Suppressed,
     nflog,
@@ -266,7 +266,7 @@ impl Node {
         if now.instant < notifier.warm_up_ends()
             && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
         {
-            state.groups.look_after(id, notifier.warm_up_ends());
+            state.groups.schedule_flush(id, notifier.warm_up_ends());
         }
         let receiver = &flush.route.receiver;
         let integrations = config.receiver(receiver).map_or(&[][..], |it| &it.integrations);
@@ -418,7 +418,7 @@ impl Node {
         let (plan, notification) = (&finished.plan, &finished.plan.notification);
         let alerts = notification.alerts.len() as u64;
         if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 {
-            if plan.errand == Errand::StandIn {
+            if plan.errand == DeliveryPurpose::StandIn {
                 let replaced = self.notifier.replaced_receiver(&plan.log_key).cloned();
                 let instead = notification.receiver.clone();
                 replaced.into_iter().for_each(|receiver| {
@@ -428,7 +428,7 @@ impl Node {
                         alerts,
                     })
                 });
-            } else if self.state.groups().flight(plan.flight).is_none() {
+            } else if self.state.groups().flush_in_progress(plan.flight).is_none() {
                 // A reload may have removed the group that would resolve these alerts.
                 for copy in notification.alerts.iter().filter(|it| !it.resolved) {
                     let id =
@@ -452,14 +452,14 @@ impl Node {
     }
 
     /// Records that one integration is done with a flush, which ends after the last one.
-    fn end_delivery(&mut self, now: Now, flight: FlightId, error: Option<String>) {
+    fn end_delivery(&mut self, now: Now, flight: FlushId, error: Option<String>) {
         let state = self.state.lend(now);
         if let Some(landed) = state.groups.delivered(now.instant, flight, error, state.alerts) {
             self.on_flush_ended(now, Some(flight), &landed);
         }
     }
 
-    fn on_flush_ended(&mut self, now: Now, flight: Option<FlightId>, landed: &Landed) {
+    fn on_flush_ended(&mut self, now: Now, flight: Option<FlushId>, landed: &FlushResult) {
         self.report(now, &Observation::FlushEnded(flight, landed));
         self.state.release(&landed.left);
         if landed.gone.is_none() {

@@ -17,14 +17,14 @@ use crate::{
     cli::Options,
     event::Event,
     history::{
-        Life, Writer,
+        Lifecycle, Writer,
         detail::{Detail, State},
         file_name,
     },
     id::{Counter, RecordId, WorkId},
     limits::{
-        HISTORY_FILE_BYTES, HISTORY_FILE_LASTS, HISTORY_NOTES, HISTORY_PAUSE, HISTORY_STATE_MAX,
-        HISTORY_WAIT,
+        HISTORY_BUFFER_RECORDS, HISTORY_FILE_BYTES, HISTORY_FILE_PERIOD, HISTORY_PAUSE,
+        HISTORY_STATE_MAX, HISTORY_WAIT,
     },
     persist::{HistoryFile, Saved},
     time::{Deadline, Instant, Now, Reason, Timestamp},
@@ -247,7 +247,8 @@ impl History {
         let Some(file) = self.files.back() else { return true };
         let age = Duration::from_micros(u64::try_from(now.as_micros() - file.began).unwrap_or(0));
         // A file with a large initial state may hold as many bytes of later events.
-        self.appended_bytes > self.initial_bytes.max(HISTORY_FILE_BYTES) || age > HISTORY_FILE_LASTS
+        self.appended_bytes > self.initial_bytes.max(HISTORY_FILE_BYTES)
+            || age > HISTORY_FILE_PERIOD
     }
 
     /// Returns the files to remove because they exceed the retention or the size limit. A file with
@@ -336,7 +337,7 @@ impl History {
 
         let begins = self.is_due && !is_shutting_down;
         let is_wanted = is_shutting_down && !self.notes.is_empty()
-            || self.weight >= HISTORY_NOTES
+            || self.weight >= HISTORY_BUFFER_RECORDS
             || self.due.is_some_and(|due| due <= now.instant);
         if !begins && !is_wanted {
             return;
@@ -362,7 +363,7 @@ impl History {
         self.is_due = false;
         self.clock_offset = clock_offset(cx.now);
         InitialState {
-            life: if has_begun { Life::GoesOn } else { Life::Starts },
+            life: if has_begun { Lifecycle::GoesOn } else { Lifecycle::Starts },
             restored: self.restored.take(),
             is_after_gap: core::mem::take(&mut self.has_gap),
             ..initial_state(cx)
@@ -435,7 +436,7 @@ fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
     let members = cx.cluster.iter().flat_map(|cluster| cluster.members());
     InitialState {
         now,
-        life: Life::GoesOn,
+        life: Lifecycle::GoesOn,
         flags: cx.options.recorded_flags(),
         config: cx.config.clone(),
         members: members.map(|peer| peer.name).collect(),

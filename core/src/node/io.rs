@@ -16,9 +16,9 @@ use super::{
 use crate::{
     call::{self, Reply},
     cli::Options,
-    client::{Answer, Exchange, SendError, grpc::Call, smtp::Session},
+    client::{Exchange, HttpResponse, SendError, grpc::Call, smtp::Session},
     cluster::{self, Source, StreamCommand, StreamEvent},
-    config::{Config, ConfigError, Needs, TemplateFile},
+    config::{Config, ConfigError, RequiredFiles, TemplateFile},
     delivery::{StepDone, StepWork},
     event::Event,
     id::{AppendId, CallId, ReadId, RecordId, ResolveId, SaveId, SendId, StreamId, WorkId},
@@ -57,7 +57,7 @@ pub enum Input {
     /// The server responded to a client request. Only sent while [`Output::Trace`] enables it.
     Served(Box<Served>),
     /// The result of an [`Output::Send`], an [`Output::Grpc`] or an [`Output::Mail`].
-    Sent(SendId, Result<Answer, SendError>),
+    Sent(SendId, Result<HttpResponse, SendError>),
     /// The operator requests a shutdown (SIGTERM). It ends with [`Output::Stopped`].
     Shutdown,
     /// An event on a gossip stream. Streams that peers open get their ids from
@@ -66,7 +66,7 @@ pub enum Input {
     /// The deadline passed.
     Timeout,
     /// The result of an [`Output::Work`].
-    Worked(WorkId, Done),
+    Worked(WorkId, WorkResult),
 }
 
 /// An action that the node asks the runtime to perform.
@@ -87,12 +87,12 @@ pub enum Output {
     },
     /// Check the resources that a configuration needs, and read all files that its template
     /// patterns match.
-    Glob(ReadId, Box<Needs>),
+    Glob(ReadId, Box<RequiredFiles>),
     /// Make a gRPC call, in the same way as [`Output::Mail`].
     Grpc(SendId, Box<Call>, Instant),
     /// Write an event to the log.
     Log(Event),
-    /// Send an email: run the [`Dialogue`](crate::client::dialogue::Dialogue), with the instant as
+    /// Send an email: run the [`Dialogue`](crate::client::stream_protocol::Dialogue), with the instant as
     /// its deadline. [`Input::Sent`] returns the result.
     Mail(SendId, Box<Session>, Instant),
     /// Read a whole file.
@@ -164,7 +164,7 @@ pub enum Work {
     /// Regroup a large number of alerts for a reload.
     Regroup(Box<Regroup>),
     /// Compute the report of a reload dry run.
-    Rehearse(Box<Rehearsal>),
+    Rehearse(Box<ReloadDryRun>),
     /// Run one step of a delivery attempt.
     Step(Box<StepWork>),
     /// Start a what-if job, which replays history with another configuration.
@@ -179,12 +179,12 @@ impl<T: fmt::Debug + Send> Garbage for T {}
 /// A long job that runs in parts, so that it does not block other work.
 pub trait Part: fmt::Debug + Send {
     /// Runs the next part.
-    fn go_on(self: Box<Self>) -> Parted;
+    fn go_on(self: Box<Self>) -> PartResult;
 }
 
 /// The progress of a long job after one part.
 #[derive(Debug)]
-pub enum Parted {
+pub enum PartResult {
     /// The job has finished, with this result or error.
     Ended(Result<Comparison, String>),
     /// The job continues: the completed fraction, from 0 to 1, and the remaining work.
@@ -208,7 +208,7 @@ pub struct WhatIf {
 
 /// The input of a reload dry run.
 #[derive(Debug)]
-pub struct Rehearsal {
+pub struct ReloadDryRun {
     /// The current state of the node.
     pub view: Arc<View>,
     /// The flags of the node.
@@ -219,7 +219,7 @@ pub struct Rehearsal {
 
 /// The result of a [`Work`].
 #[derive(Debug)]
-pub enum Done {
+pub enum WorkResult {
     /// The checkpoint's bytes.
     Checkpoint(Vec<u8>),
     /// The configuration, or its errors.
@@ -231,7 +231,7 @@ pub enum Done {
     /// The job panicked; the message gives the location.
     Panicked(String),
     /// The progress of a long job.
-    Part(Parted),
+    Part(PartResult),
     /// The peer's records.
     Records(Box<Records>, Source),
     /// The groups and the inhibition index for a new configuration.

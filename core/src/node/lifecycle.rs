@@ -34,7 +34,7 @@ use crate::{
     config::{Config, Receiver},
     delivery::Deliveries,
     event::{Event, Part},
-    group::{self, Flight, Groups},
+    group::{self, FlushInProgress, Groups},
     history::{
         detail::{self, AlertState, Timer},
         script::{Failure, LONG, Restart},
@@ -408,7 +408,7 @@ impl Node {
         // The alerts that had resolved by the tick leave the group when the flush succeeds.
         let members = cx.state.members(id).iter().map(|&id| (id, &cx.state.alert(id).alert));
         let resolved = members.filter(|(_, it)| it.is_resolved(tick) && it.updated_at <= tick);
-        let flight = Flight {
+        let flight = FlushInProgress {
             group: id,
             pending: due.len() as u32,
             errors: Vec::new(),

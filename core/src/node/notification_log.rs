@@ -2,7 +2,7 @@
 //!
 //! Entries are shared with peers. An alert is *owed* from the flush that finds it due until it is
 //! delivered; that is local, and is stored with the entry so that it survives a restart. An alert
-//! is *unconfirmed* (see [`crate::nflog::belief`]) if the receiver may or may not consider it
+//! is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may not consider it
 //! firing.
 
 mod data;
@@ -29,10 +29,10 @@ use crate::{
     cow::Sorted,
     delivery::Plan,
     id::DeliveryId,
-    limits::DOUBTS_GONE_MAX,
+    limits::UNCONFIRMED_DEPARTED_MAX,
     nflog::{
         self, Entry, FollowUp, Intent, Key, Pending, Value,
-        belief::{self, ToldAt},
+        notified::{self, NotifiedAt},
     },
     notify::service::DEFERRED,
     time::Timestamp,
@@ -40,7 +40,7 @@ use crate::{
 
 /// The minimum time between the entries of two deliveries. Peers treat a smaller step as the same
 /// entry with more unconfirmed alerts.
-const ENTRY_STEP: Duration = belief::SAME_WITHIN.saturating_mul(10);
+const ENTRY_STEP: Duration = notified::SAME_WITHIN.saturating_mul(10);
 
 /// The log entries, the pending notifications, and the changes to journal and gossip.
 #[derive(Clone, Debug)]
@@ -75,7 +75,7 @@ pub(super) struct Accepted<'a> {
 
 /// Returns whether the receiver may consider any alert firing.
 fn has_open_alerts(entry: &Entry) -> bool {
-    !entry.firing.is_empty() || !belief::unsure(entry).is_empty()
+    !entry.firing.is_empty() || !notified::unconfirmed_alerts(entry).is_empty()
 }
 
 /// Returns whether one entry has an alert as firing that the other has as resolved.
@@ -128,7 +128,9 @@ impl NotificationLog {
 
     /// Returns whether the receiver may consider an alert firing.
     pub(super) fn may_be_firing(&self, key: &Key, hash: u64) -> bool {
-        self.get(key).is_some_and(|it| belief::may_believe(it, &belief::unsure(it), hash))
+        self.get(key).is_some_and(|it| {
+            notified::may_show_firing(it, &notified::unconfirmed_alerts(it), hash)
+        })
     }
 
     /// Takes the next change.
@@ -240,7 +242,12 @@ impl NotificationLog {
                 // A peer that still has the alerts firing need not repeat them for this.
                 let change =
                     if plan.hashes.firing.is_empty() { Change::Local } else { Change::Shared };
-                self.put(now, key, belief::doubted(entry, next(entry.timestamp), &sent), change);
+                self.put(
+                    now,
+                    key,
+                    notified::with_unconfirmed(entry, next(entry.timestamp), &sent),
+                    change,
+                );
             }
             Some(entry) => {
                 // A peer notified meanwhile. An alert stays confirmed if the peer sent the same
@@ -279,15 +286,15 @@ impl NotificationLog {
         let is_seen = old_at == plan.basis.entry;
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let firing = carry_over(plan, old, at, has_peers, members, &mut data);
-        belief::remove_lineage(&mut data);
-        nflog::wire::remove_others(&mut data);
+        notified::remove_lineage(&mut data);
+        nflog::wire::remove_unknown_fields(&mut data);
         if has_peers {
             let known = match plan.basis.entry {
-                Some(_) if is_seen => old.map_or_else(Vec::new, belief::known_from),
-                Some(basis) => belief::all_before(basis),
+                Some(_) if is_seen => old.map_or_else(Vec::new, notified::known_from),
+                Some(basis) => notified::all_before(basis),
                 None => Vec::new(),
             };
-            belief::set_lineage(&mut data, at, &known);
+            notified::set_lineage(&mut data, at, &known);
             Resolutions::write(now, plan, old, &mut data);
         }
         let resolved = plan.hashes.resolved.clone();
@@ -304,10 +311,10 @@ impl NotificationLog {
             // A peer's entry from after the decision is newer than this notification.
             Some(peer) if has_peers && peer.timestamp > plan.basis.wall => {
                 let own = Entry { receiver_data: data, ..peer.clone() };
-                let times = ToldAt::of(&own);
+                let times = NotifiedAt::of(&own);
                 let kept = firing.iter().filter_map(|&hash| Some((hash, times.kept(hash)?)));
                 let mut receiver_data = peer.receiver_data;
-                belief::set_kept(&mut receiver_data, &kept.collect::<Vec<_>>());
+                notified::set_carried_over(&mut receiver_data, &kept.collect::<Vec<_>>());
                 Some(Entry { firing, resolved, receiver_data, ..peer })
             }
             unseen => {
@@ -333,7 +340,9 @@ impl NotificationLog {
             Some(ours) if ours.expires_at < now && theirs.expires_at >= now && theirs < *ours => {
                 self.renew(now, key, ours.clone(), theirs.expires_at);
             }
-            Some(ours) if ours.timestamp <= theirs.timestamp && belief::ignores(&theirs, ours) => {
+            Some(ours)
+                if ours.timestamp <= theirs.timestamp && notified::ignores(&theirs, ours) =>
+            {
                 overlooked = Some(ours.clone());
             }
             // Written at the same instant after the same entries, but not the same entry.
@@ -356,7 +365,7 @@ impl NotificationLog {
     ) {
         // An entry lives for two repeat intervals, and a repeat corrects what arrives even later.
         let lasts = flush_time.min(other.expires_at.since(other.timestamp));
-        if let Some(both) = self.get(key).and_then(|it| belief::reconciled(it, other, lasts)) {
+        if let Some(both) = self.get(key).and_then(|it| notified::reconciled(it, other, lasts)) {
             self.put(now, key, both, Change::Shared);
         }
     }
@@ -406,7 +415,7 @@ impl NotificationLog {
         }
         let nothing = Entry::of_nothing(now, now + self.retention);
         let entry = self.get(key).unwrap_or(&nothing);
-        let mut marked = belief::doubted(entry, next(entry.timestamp), hashes);
+        let mut marked = notified::with_unconfirmed(entry, next(entry.timestamp), hashes);
         if marked.expires_at < now {
             marked.expires_at = nothing.expires_at;
         }
@@ -446,8 +455,8 @@ pub(super) fn integration_data(
     reason: nflog::Reason,
 ) -> BTreeMap<String, Value> {
     let mut data = nflog::dedup::kept_data(entry, reason);
-    belief::set_unsure(&mut data, &[]);
-    belief::set_kept(&mut data, &[]);
+    notified::set_unconfirmed(&mut data, &[]);
+    notified::set_carried_over(&mut data, &[]);
     data::remove_resolutions(&mut data);
     data.remove(DEFERRED);
     data
@@ -468,11 +477,11 @@ fn carry_over<'a>(
     let (mut carried, mut unconfirmed) = (Vec::new(), Vec::new());
     if let Some(old) = old {
         carried.extend(old.firing.iter().copied().filter(is_left_out));
-        unconfirmed.extend(belief::unsure(old).into_iter().filter(is_left_out));
+        unconfirmed.extend(notified::unconfirmed_alerts(old).into_iter().filter(is_left_out));
     }
     let mut known_at = Vec::new();
     if has_peers || !carried.is_empty() || !unconfirmed.is_empty() {
-        let old_times = old.map(ToldAt::of);
+        let old_times = old.map(NotifiedAt::of);
         let old_time = |hash| old_times.as_ref()?.last_fired(old?, hash);
         let mut marks = BTreeMap::new();
         for entry in members {
@@ -491,7 +500,7 @@ fn carry_over<'a>(
             }
         }
         // An alert that is gone from here may be known to a peer, or come back.
-        let mut gone = 0..DOUBTS_GONE_MAX;
+        let mut gone = 0..UNCONFIRMED_DEPARTED_MAX;
         unconfirmed.retain(|hash| marks.contains_key(hash) || gone.next().is_some());
         // A notification without firing alerts resolves the whole group at the receiver.
         let resolves_group = sent.firing.is_empty() && plan.integration.send_resolved;
@@ -509,7 +518,7 @@ fn carry_over<'a>(
         });
         unconfirmed.sort_unstable();
     }
-    belief::set_unsure(data, &unconfirmed);
-    belief::set_kept(data, &known_at);
+    notified::set_unconfirmed(data, &unconfirmed);
+    notified::set_carried_over(data, &known_at);
     data::with(&sent.firing, &carried)
 }

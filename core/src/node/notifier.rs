@@ -38,14 +38,14 @@ use crate::{
     client::Cause,
     config::Config,
     delivery::{
-        Basis, Deliveries, Effect, End, Errand, Failure, FailureScope, Finished, Ids, Plan,
-        Progress,
+        Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
+        Plan, Progress,
     },
     id::{DeliveryId, GroupId},
     limits::FLUSH_TIME_MIN,
     map::Map,
     nflog::{self, FollowUp, Key},
-    notify::{Integration, Told},
+    notify::{Integration, NotificationAlert},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
@@ -71,7 +71,7 @@ pub(super) enum Report {
 #[derive(Debug)]
 pub(super) struct Abandoned {
     pub(super) key: Key,
-    pub(super) alerts: Arc<[Told]>,
+    pub(super) alerts: Arc<[NotificationAlert]>,
     pub(super) reason: &'static str,
 }
 
@@ -244,7 +244,11 @@ impl Notifier {
             due: now.instant,
             patience: now.instant,
             deadline: now.instant + flush.group_interval.max(FLUSH_TIME_MIN),
-            errand: if flush.group.is_some() { Errand::Group } else { Errand::StandIn },
+            errand: if flush.group.is_some() {
+                DeliveryPurpose::Group
+            } else {
+                DeliveryPurpose::StandIn
+            },
             basis: Basis { wall: now.wall, entry: None },
             repeat_interval: flush.repeat_interval,
             log_key: key.clone(),
@@ -419,8 +423,11 @@ impl Notifier {
             let Some(plan) = self.deliveries.plan(id) else { continue };
             let Some(receiver) = config.receiver(&plan.log_key.receiver) else { continue };
             let (mut key, old) = (plan.log_key.clone(), plan.integration.clone());
-            let group =
-                cx.state.groups.flight(plan.flight).and_then(|it| cx.state.groups.get(it.group));
+            let group = cx
+                .state
+                .groups
+                .flush_in_progress(plan.flight)
+                .and_then(|it| cx.state.groups.get(it.group));
             let moved = group.map(|it| Key { group_key: it.key.clone(), ..key.clone() });
             if let Some(moved) = moved.filter(|moved| !self.open.contains(moved))
                 && let Some(open) = self.open.remove(&key)
@@ -448,7 +455,7 @@ impl Notifier {
 
     /// Returns whether a delivery is a notification and not a receiver test.
     fn is_own(&self, id: DeliveryId) -> bool {
-        self.deliveries.plan(id).is_some_and(|plan| plan.errand != Errand::Test)
+        self.deliveries.plan(id).is_some_and(|plan| plan.errand != DeliveryPurpose::Test)
     }
 
     fn on_failure(&mut self, cx: &mut Context<'_>, id: DeliveryId, failure: Failure) {
@@ -521,7 +528,7 @@ impl Notifier {
             self.reports.push_back(Report::GossipLease(Box::new(lease)));
         }
         if let Some(group) = flush_again {
-            cx.state.groups.look_after(group, now.instant);
+            cx.state.groups.schedule_flush(group, now.instant);
         }
     }
 

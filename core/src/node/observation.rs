@@ -16,13 +16,13 @@ use crate::{
     config::Config,
     delivery::{Attempted, Deliveries, Finished},
     event::SilenceChange,
-    group::{Groups, Landed},
-    id::{AlertId, DeliveryId, FlightId, SendId},
+    group::{FlushResult, Groups},
+    id::{AlertId, DeliveryId, FlushId, SendId},
     inhibit::Inhibitor,
     nflog,
     notify::{
         Notification,
-        attempt::{Remarks, Replaced},
+        attempt::{AttemptWarnings, FallbackReport},
     },
     persist::Append,
     silence::{Id, Silences},
@@ -77,7 +77,7 @@ pub(super) enum Observation<'a> {
     },
     /// A flush started its deliveries.
     FlushStarted {
-        flight: FlightId,
+        flight: FlushId,
         flush: &'a Flush<'a>,
         notification: &'a Notification,
     },
@@ -94,9 +94,9 @@ pub(super) enum Observation<'a> {
     /// Owed alerts were abandoned.
     Abandoned(&'a Abandoned),
     /// A notification is sent with fallback text, because templates failed.
-    TemplatesFailed(&'a Replaced),
+    TemplatesFailed(&'a FallbackReport),
     /// A service returned warnings for the operator.
-    ServiceWarned(&'a Remarks),
+    ServiceWarned(&'a AttemptWarnings),
     /// An attempt has ended.
     Attempted(&'a Attempted),
     /// A request was cancelled.
@@ -104,7 +104,7 @@ pub(super) enum Observation<'a> {
     /// A delivery has ended or was skipped.
     Finished(&'a Finished),
     /// A flush has ended. It has an id if it had deliveries.
-    FlushEnded(Option<FlightId>, &'a Landed),
+    FlushEnded(Option<FlushId>, &'a FlushResult),
     /// A silence changed.
     SilenceChanged(&'a Id, SilenceChange),
     /// A configuration was applied.

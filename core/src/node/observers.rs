@@ -25,25 +25,25 @@ use super::{
 };
 use crate::{
     cli::Options,
-    client::{Answer, Exchange, SendError},
+    client::{Exchange, HttpResponse, SendError},
     config::{self, Config},
+    decision_log::{DecisionKind, DecisionLog, IntegrationId, Record},
     delivery::{Deliveries, End, Finished},
     event::{Event, Level, Part, SilenceChange},
-    group::Landed,
-    health::{self, Healths, Slot},
+    group::FlushResult,
+    health::{self, HealthTracker, IntegrationKey},
     id::SendId,
     limits::{EVENT_DRAIN, SPAN_DRAIN},
     metrics::{FailureReason, INTEGRATIONS, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{
         Integration,
-        attempt::{Remarks, Replaced},
+        attempt::{AttemptWarnings, FallbackReport},
     },
     persist::Saved,
     rng::{Rng, Seed, Stream},
     silence::Silence,
     time::{Deadline, Now, earliest_of},
-    trail::{Record, Trail, What, Who},
 };
 
 /// How many abandoned alerts one log line names.
@@ -53,8 +53,8 @@ const LOGGED_ALERTS_MAX: usize = 10;
 #[derive(Debug)]
 pub(super) struct Observers {
     metrics: Metrics,
-    decisions: Trail,
-    health: Healths,
+    decisions: DecisionLog,
+    health: HealthTracker,
     tracer: Tracer,
     recorder: Option<Box<Recorder>>,
     history: Option<Box<History>>,
@@ -73,8 +73,8 @@ impl Observers {
         metrics.set_alert_limit(options.alerts_per_alertname_limit);
         Self {
             metrics,
-            decisions: Trail::default(),
-            health: Healths::default(),
+            decisions: DecisionLog::default(),
+            health: HealthTracker::default(),
             tracer: Tracer::new(Rng::new(seed, Stream::Trace), options.environment.clone()),
             recorder,
             history: History::new(now.instant, options, saved).map(Box::new),
@@ -127,16 +127,16 @@ impl Observers {
         metrics
     }
 
-    pub(super) const fn decisions(&self) -> &Trail {
+    pub(super) const fn decisions(&self) -> &DecisionLog {
         &self.decisions
     }
 
-    pub(super) const fn health(&self) -> &Healths {
+    pub(super) const fn health(&self) -> &HealthTracker {
         &self.health
     }
 
     /// Loads the health of receivers from the last run.
-    pub(super) fn restore_health(&mut self, saved: Vec<health::Kept>) {
+    pub(super) fn restore_health(&mut self, saved: Vec<health::StoredHealth>) {
         self.health.restore(saved);
     }
 
@@ -223,7 +223,7 @@ impl Observers {
         &mut self,
         now: Now,
         id: SendId,
-        result: &Result<Answer, SendError>,
+        result: &Result<HttpResponse, SendError>,
     ) {
         self.tracer.end_request(now, id, Some(result));
     }
@@ -238,7 +238,7 @@ impl Observers {
         &mut self,
         now: Now,
         id: SendId,
-        result: &Result<Answer, SendError>,
+        result: &Result<HttpResponse, SendError>,
         is_shutting_down: bool,
         fx: &mut Effects,
     ) -> bool {
@@ -381,7 +381,7 @@ impl Observers {
     fn record_decision(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
         let (group_key, receiver, decision) = match observation {
             Observation::Flushed { group_key, receiver, alerts, left } => {
-                let what = What::Flushed { alerts: *alerts as u32, left: *left as u32 };
+                let what = DecisionKind::Flushed { alerts: *alerts as u32, left: *left as u32 };
                 (*group_key, *receiver, what)
             }
             Observation::Decided(id, decision) => {
@@ -389,37 +389,44 @@ impl Observers {
                 let integration = integration_id(&plan.integration);
                 let what = match decision {
                     nflog::Decision::Notify(reason) => {
-                        What::Told { integration, reason: reason.as_str() }
+                        DecisionKind::Told { integration, reason: reason.as_str() }
                     }
-                    nflog::Decision::Skip(reason) => What::Skipped { integration, reason: *reason },
+                    nflog::Decision::Skip(reason) => {
+                        DecisionKind::Skipped { integration, reason: *reason }
+                    }
                 };
                 (&plan.notification.group_key, &plan.notification.receiver, what)
             }
             Observation::Delayed(id, wait) => {
                 let Some(plan) = cx.deliveries.plan(*id) else { return };
-                let what = What::Retried {
+                let what = DecisionKind::Retried {
                     integration: integration_id(&plan.integration),
                     error: wait.as_str().into(),
                 };
                 (&plan.notification.group_key, &plan.notification.receiver, what)
             }
             Observation::Abandoned(it) => {
-                let what =
-                    What::Failed { integration: integration_id_of(&it.key), error: it.error() };
+                let what = DecisionKind::Failed {
+                    integration: integration_id_of(&it.key),
+                    error: it.error(),
+                };
                 (&it.key.group_key, &it.key.receiver, what)
             }
             Observation::Attempted(it) => {
                 let Some(error) = it.retried.clone() else { return };
-                let what = What::Retried { integration: integration_id(&it.integration), error };
+                let what =
+                    DecisionKind::Retried { integration: integration_id(&it.integration), error };
                 (&it.group_key, &it.receiver, what)
             }
             Observation::Finished(finished) => {
                 let integration = integration_id(&finished.plan.integration);
                 let what = match &finished.end {
                     End::Delivered(_) => {
-                        What::Delivered { integration, attempts: finished.attempts }
+                        DecisionKind::Delivered { integration, attempts: finished.attempts }
                     }
-                    End::Failed { error, .. } => What::Failed { integration, error: error.clone() },
+                    End::Failed { error, .. } => {
+                        DecisionKind::Failed { integration, error: error.clone() }
+                    }
                     End::Skipped(_) => return,
                 };
                 let notification = &finished.plan.notification;
@@ -478,8 +485,10 @@ impl Observers {
                 }
             },
             Observation::Settled(key) => {
-                let slot =
-                    Slot { receiver: key.receiver.clone(), integration: integration_id_of(key) };
+                let slot = IntegrationKey {
+                    receiver: key.receiver.clone(),
+                    integration: integration_id_of(key),
+                };
                 self.health.settled(&slot, &key.group_key);
                 None
             }
@@ -497,11 +506,11 @@ impl Observers {
     }
 }
 
-fn slot(receiver: &Arc<str>, integration: &Integration) -> Slot {
-    Slot { receiver: receiver.clone(), integration: integration_id(integration) }
+fn slot(receiver: &Arc<str>, integration: &Integration) -> IntegrationKey {
+    IntegrationKey { receiver: receiver.clone(), integration: integration_id(integration) }
 }
 
-fn health_changed(slot: &Slot, change: health::Change) -> Event {
+fn health_changed(slot: &IntegrationKey, change: health::Change) -> Event {
     let receiver = slot.receiver.clone();
     let integration = slot.integration.to_string().into();
     match change {
@@ -527,7 +536,12 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
         Observation::Flushed { group_key, alerts, .. } if cx.options.log_level <= Level::Debug => {
             Event::GroupFlushing { group_key: (*group_key).clone(), alerts: *alerts as u64 }
         }
-        Observation::TemplatesFailed(Replaced { receiver, integration, group_key, texts }) => {
+        Observation::TemplatesFailed(FallbackReport {
+            receiver,
+            integration,
+            group_key,
+            texts,
+        }) => {
             let texts = texts.iter().map(|it| format!("{}: {}", it.field, it.error).into());
             Event::TemplatesFailed {
                 receiver: receiver.clone(),
@@ -536,7 +550,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
                 err: texts.collect(),
             }
         }
-        Observation::ServiceWarned(Remarks { receiver, integration, group_key, texts }) => {
+        Observation::ServiceWarned(AttemptWarnings { receiver, integration, group_key, texts }) => {
             Event::NotifyRemark {
                 receiver: receiver.clone(),
                 integration: name(integration),
@@ -606,7 +620,7 @@ fn silence_changed(silence: &Silence, change: SilenceChange) -> Event {
     }
 }
 
-fn log_flush_end(cx: &ObserverContext<'_>, landed: &Landed, mut log: impl FnMut(Event)) {
+fn log_flush_end(cx: &ObserverContext<'_>, landed: &FlushResult, mut log: impl FnMut(Event)) {
     let group = landed.gone.as_ref().or_else(|| cx.groups.get(landed.flight.group));
     let Some(group) = group else { return };
     if landed.gone.is_some() {
@@ -633,14 +647,14 @@ fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Eve
     });
 }
 
-const fn integration_id(integration: &Integration) -> Who {
-    Who { name: integration.name, index: integration.index }
+const fn integration_id(integration: &Integration) -> IntegrationId {
+    IntegrationId { name: integration.name, index: integration.index }
 }
 
 /// Returns the integration of a log key.
-pub(super) fn integration_id_of(key: &nflog::Key) -> Who {
+pub(super) fn integration_id_of(key: &nflog::Key) -> IntegrationId {
     let name = INTEGRATIONS.into_iter().find(|name| **name == *key.integration);
-    Who { name: name.unwrap_or("log"), index: key.index }
+    IntegrationId { name: name.unwrap_or("log"), index: key.index }
 }
 
 /// Returns an integration's name and index, such as `webhook[0]`.

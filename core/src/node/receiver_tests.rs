@@ -12,14 +12,14 @@ use alloc::{
 use super::{Output, effects::Effects, observers, submission::NO_FLUSH};
 use crate::{
     alert::Alert,
-    call::{Drill, Drilled, NoDrill, Reply, Tried},
+    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError, Reply, TestNotificationResult},
     config::Config,
-    delivery::{Basis, Deliveries, End, Errand, Finished, Hashes, Plan},
+    delivery::{Basis, Deliveries, DeliveryPurpose, End, Finished, Hashes, Plan},
     id::{CallId, DeliveryId},
     label::Labels,
-    limits::{DRILL_TIME, DRILLS_MAX},
+    limits::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
     nflog,
-    notify::{Integration, Notification, Told, render::Broken},
+    notify::{Integration, Notification, NotificationAlert, render::TemplateFailure},
     time::{Now, Stamp, Timestamp},
 };
 
@@ -47,7 +47,7 @@ struct RunningTest {
     notification: Notification,
     integrations: Vec<Arc<Integration>>,
     /// The outcomes of the firing and the resolved notification, per integration.
-    outcomes: Vec<[Option<Tried>; 2]>,
+    outcomes: Vec<[Option<TestNotificationResult>; 2]>,
     /// The number of unfinished deliveries.
     left: usize,
 }
@@ -72,7 +72,7 @@ impl ReceiverTests {
         &mut self,
         id: DeliveryId,
         response: Option<String>,
-        failures: &[Broken],
+        failures: &[TemplateFailure],
     ) {
         let Some(delivery) = self.deliveries.get(&id) else { return };
         let Some(test) = self.running.get_mut(&delivery.call) else { return };
@@ -106,16 +106,18 @@ impl ReceiverTests {
     }
 
     /// Removes a finished test and returns its results.
-    fn take(&mut self, call: CallId) -> Option<Vec<Drilled>> {
+    fn take(&mut self, call: CallId) -> Option<Vec<IntegrationTestResult>> {
         if self.running.get(&call).is_none_or(|test| test.left > 0) {
             return None;
         }
         let test = self.running.remove(&call)?;
         let results =
-            test.integrations.iter().zip(test.outcomes).map(|(it, [firing, resolved])| Drilled {
-                integration: observers::name(it),
-                firing: firing.unwrap_or_default(),
-                resolved,
+            test.integrations.iter().zip(test.outcomes).map(|(it, [firing, resolved])| {
+                IntegrationTestResult {
+                    integration: observers::name(it),
+                    firing: firing.unwrap_or_default(),
+                    resolved,
+                }
             });
         Some(results.collect())
     }
@@ -125,16 +127,16 @@ impl ReceiverTests {
         &mut self,
         now: Now,
         call: CallId,
-        request: &Drill,
+        request: &ReceiverTest,
         config: &Config,
         deliveries: &mut Deliveries,
-    ) -> Result<(), NoDrill> {
+    ) -> Result<(), ReceiverTestError> {
         let Some(receiver) = config.receiver(&request.receiver) else {
             let known = config.receivers.iter().map(|receiver| receiver.name.clone()).collect();
-            return Err(NoDrill::Unknown(known));
+            return Err(ReceiverTestError::Unknown(known));
         };
-        if self.running.len() >= DRILLS_MAX {
-            return Err(NoDrill::Busy);
+        if self.running.len() >= RECEIVER_TESTS_MAX {
+            return Err(ReceiverTestError::Busy);
         }
         let alert = alert(now, request);
         let group_labels =
@@ -189,9 +191,9 @@ impl ReceiverTests {
             since: now.instant,
             due: now.instant,
             patience: now.instant,
-            deadline: now.instant + DRILL_TIME,
-            errand: Errand::Test,
-            repeat_interval: DRILL_TIME,
+            deadline: now.instant + RECEIVER_TEST_TIMEOUT,
+            errand: DeliveryPurpose::Test,
+            repeat_interval: RECEIVER_TEST_TIMEOUT,
             basis: Basis { wall: now.wall, entry: None },
             log_key,
             hashes: Hashes::default(),
@@ -235,13 +237,13 @@ impl ReceiverTests {
 
 impl RunningTest {
     /// Returns the slot for a delivery's outcome.
-    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<Tried> {
+    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<TestNotificationResult> {
         &mut self.outcomes[delivery.index][usize::from(delivery.is_resolved)]
     }
 }
 
 /// Creates the alert of a receiver test. Its labels and annotations identify it as a test.
-fn alert(now: Now, request: &Drill) -> Told {
+fn alert(now: Now, request: &ReceiverTest) -> NotificationAlert {
     let mut labels: BTreeMap<&str, &str> = [("alertname", "CampanaTest"), ("test", "true")].into();
     labels.extend(request.labels.iter());
     let labels = Labels::from_pairs(labels);
@@ -264,5 +266,5 @@ fn alert(now: Now, request: &Drill) -> Told {
         updated_at: Timestamp::default(),
         timeout: false,
     };
-    Told::new(alert, fingerprint, hash, now.wall)
+    NotificationAlert::new(alert, fingerprint, hash, now.wall)
 }

@@ -27,11 +27,11 @@ use self::{
 use super::{Output, effects::Effects, observation::ObserverContext};
 use crate::{
     cli::Options,
-    client::{Answer, Fed, SendError},
+    client::{HttpResponse, SendError, SessionInput},
     cluster::Cluster,
     config::Config,
     event::Event,
-    id::{Counter, FlightId, GroupId, ReadId, RecordId, SendId},
+    id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
     limits::{EVENT_DRAIN, EVENTS_PER_WRITE_MAX, EVENTS_WAITING_MAX},
     metrics::Recorder as Counts,
     rng::Rng,
@@ -54,7 +54,7 @@ pub(super) struct Recorder {
     /// The UUID of each group in events, with the group's key because group ids are reused.
     names: BTreeMap<GroupId, (Arc<str>, uuid::Uuid)>,
     /// The notification log hashes of the muted alerts of each flush in progress.
-    muted: BTreeMap<FlightId, Arc<[u64]>>,
+    muted: BTreeMap<FlushId, Arc<[u64]>>,
     is_shutting_down: bool,
     counts: Counts,
 }
@@ -251,10 +251,10 @@ impl Recorder {
         &mut self,
         now: Now,
         id: SendId,
-        result: &Result<Answer, SendError>,
+        result: &Result<HttpResponse, SendError>,
         fx: &mut Effects,
     ) -> bool {
-        self.feed_webhook(now, fx, State::Sending(id), || Fed::Sent(result.clone()))
+        self.feed_webhook(now, fx, State::Sending(id), || SessionInput::Sent(result.clone()))
     }
 
     /// Handles the content of a file. Returns whether a webhook request waited for it.
@@ -265,7 +265,7 @@ impl Recorder {
         content: &Result<Vec<u8>, String>,
         fx: &mut Effects,
     ) -> bool {
-        self.feed_webhook(now, fx, State::Reading(id), || Fed::File(content.clone()))
+        self.feed_webhook(now, fx, State::Reading(id), || SessionInput::File(content.clone()))
     }
 
     fn feed_webhook(
@@ -273,7 +273,7 @@ impl Recorder {
         now: Now,
         fx: &mut Effects,
         state: State,
-        fed: impl Fn() -> Fed,
+        fed: impl Fn() -> SessionInput,
     ) -> bool {
         let mut is_found = false;
         self.with_webhooks(now, fx, |webhook, cx| {

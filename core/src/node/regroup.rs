@@ -13,7 +13,7 @@ use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 use self::job::NewGroups;
 pub use self::job::{Regroup, Regrouped};
 use super::{
-    Done, Input, Output, Work,
+    Input, Output, Work, WorkResult,
     effects::Effects,
     notification_log::{Change, NotificationLog},
     state::State,
@@ -23,7 +23,7 @@ use crate::{
     call::Call,
     cli::Options,
     config::Config,
-    id::{AlertId, Asker, GroupId, WorkId},
+    id::{AlertId, GroupId, Requester, WorkId},
     nflog,
     rng::Seed,
     time::Now,
@@ -217,10 +217,10 @@ impl Regrouper {
             return Some(input);
         }
         let waits = match &input {
-            Input::Call(_, Call::Drill(_)) | Input::Worked(_, Done::Step(_)) => true,
-            Input::Worked(id, Done::Panicked(_)) => !self.awaits(*id),
-            Input::Read(id, _) => id.asker() == Asker::Deliveries,
-            Input::Sent(id, _) => id.asker() == Asker::Deliveries,
+            Input::Call(_, Call::Drill(_)) | Input::Worked(_, WorkResult::Step(_)) => true,
+            Input::Worked(id, WorkResult::Panicked(_)) => !self.awaits(*id),
+            Input::Read(id, _) => id.asker() == Requester::Deliveries,
+            Input::Sent(id, _) => id.asker() == Requester::Deliveries,
             _ => false,
         };
         if !waits {

@@ -13,13 +13,13 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Output, Rehearsal, Work, effects::Effects};
+use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
     call::Reply,
     cli::Options,
     config::{Config, ConfigError, TemplateFile},
     event::Event,
-    id::{Asker, CallId, ReadId, WorkId},
+    id::{CallId, ReadId, Requester, WorkId},
     view::View,
 };
 
@@ -161,7 +161,7 @@ impl Reloads {
         if !self.is_rehearsal {
             fx.log(Event::ConfigurationLoading { file: path.to_string() });
         }
-        let id = ReadId::of(Asker::Reload, fx.ids().read.next());
+        let id = ReadId::of(Requester::Reload, fx.ids().read.next());
         self.phase = Phase::Reading(id);
         fx.push(Output::Read(id, path));
     }
@@ -206,7 +206,7 @@ impl Reloads {
         match result {
             // The template files are not read yet.
             Ok(config) if config.templates.is_none() => {
-                let id = ReadId::of(Asker::Reload, fx.ids().read.next());
+                let id = ReadId::of(Requester::Reload, fx.ids().read.next());
                 fx.push(Output::Glob(id, Box::new(config.needs())));
                 self.phase = Phase::Globbing(id, Box::new(config));
                 Loading::Continues
@@ -244,7 +244,7 @@ impl Reloads {
         options: &Arc<Options>,
         fx: &mut Effects,
     ) {
-        let job = Rehearsal { view, options: options.clone(), config };
+        let job = ReloadDryRun { view, options: options.clone(), config };
         let callers = self.end();
         self.foreseen.insert(fx.work(Work::Rehearse(Box::new(job))), callers);
         self.begin_reload(options, fx);
@@ -264,7 +264,7 @@ impl Reloads {
             Err(err) => Reply::Reloaded(Err(err)),
             Ok(()) if !config.untold.is_empty() => {
                 let file = options.config_file.as_deref().unwrap_or_default();
-                Reply::ReloadedWithWarnings(config.untold_text(file))
+                Reply::ReloadedWithWarnings(config.missed_notifications_text(file))
             }
             Ok(()) => Reply::Reloaded(Ok(())),
         };

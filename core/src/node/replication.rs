@@ -9,7 +9,7 @@ use super::{
     notifier::{LEASES, LeaseMessage},
 };
 use crate::{
-    cluster::{self, Cluster, Effect, Source, Wanted},
+    cluster::{self, Cluster, Effect, Source, StateRequest},
     event::Event,
     limits::GOSSIP_INLINE_BYTES_MAX,
     metrics::Metrics,
@@ -33,7 +33,7 @@ pub(super) enum Notice {
     /// A peer sent a few records.
     Records(Records, Source),
     /// A peer requests the full state.
-    StateWanted(Wanted),
+    StateWanted(StateRequest),
     MemberLeft,
     /// The wait for the state of the peers is over.
     Settled,

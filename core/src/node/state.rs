@@ -18,7 +18,7 @@ use crate::{
     group::Groups,
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
-    notify::Told,
+    notify::NotificationAlert,
     rng::{Rng, Seed, Stream},
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
@@ -233,15 +233,20 @@ impl StateRef<'_> {
     }
 
     /// Finds the stored alert of which a notification has a copy.
-    pub(super) fn find(&self, copy: &Told) -> Option<AlertId> {
+    pub(super) fn find(&self, copy: &NotificationAlert) -> Option<AlertId> {
         self.alerts.find(copy.fingerprint, copy.alert.labels.as_bytes())
     }
 
     /// Copies alerts for a notification.
-    pub(super) fn copy(&self, alerts: &[AlertId]) -> Arc<[Told]> {
+    pub(super) fn copy(&self, alerts: &[AlertId]) -> Arc<[NotificationAlert]> {
         let copy = |&id: &AlertId| {
             let entry = self.alert(id);
-            Told::new(entry.alert.clone(), entry.fingerprint, entry.nflog_hash, self.now.wall)
+            NotificationAlert::new(
+                entry.alert.clone(),
+                entry.fingerprint,
+                entry.nflog_hash,
+                self.now.wall,
+            )
         };
         alerts.iter().map(copy).collect()
     }

@@ -6,7 +6,7 @@
 //! therefore does not keep peers from learning about the delivery.
 //!
 //! A notification's intent (the alerts that it is about to change at the receiver) is written
-//! before it is sent, unless that takes longer than [`INTENT_PATIENCE`] or the runtime does not let
+//! before it is sent, unless that takes longer than [`INTENT_TIMEOUT`] or the runtime does not let
 //! writes overtake syncs.
 //!
 //! A post of alerts waits for [`POST_DISK_WAIT`] at most, and then reports that its alerts are not
@@ -32,11 +32,11 @@ use crate::{
     event::Event,
     group::Group,
     id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
-    limits::{INTENT_PATIENCE, JOURNAL_RETRY, POST_DISK_WAIT, POST_SLOW_DISK_WAIT},
+    limits::{INTENT_TIMEOUT, JOURNAL_RETRY, POST_DISK_WAIT, POST_SLOW_DISK_WAIT},
     nflog,
     persist::{
-        Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Promise, Record, Round, Saved,
-        Schedule, Urgency,
+        AckCondition, Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Record, Round,
+        Saved, Schedule, Urgency,
     },
     route::Tree,
     silence::{self, Silences},
@@ -231,7 +231,7 @@ impl Storage {
             self.has_intents = true;
             return None;
         }
-        Some(IntentWrite { append: self.journal.unwritten()?, until: now + INTENT_PATIENCE })
+        Some(IntentWrite { append: self.journal.unwritten()?, until: now + INTENT_TIMEOUT })
     }
 
     /// Returns, once, whether intents were journaled that no notification waits for.
@@ -258,9 +258,11 @@ impl Storage {
     fn defer(&mut self, now: Instant, ack: Ack) -> Option<Ack> {
         let is_alerts = matches!(ack, Ack::Reply(_, Reply::AlertsPosted(_), _));
         match self.journal.promise(is_alerts) {
-            Promise::Kept => return Some(ack),
-            awaited @ (Promise::After(append) | Promise::Written(append)) if is_alerts => {
-                let needs_sync = matches!(awaited, Promise::After(_));
+            AckCondition::Kept => return Some(ack),
+            awaited @ (AckCondition::After(append) | AckCondition::Written(append))
+                if is_alerts =>
+            {
+                let needs_sync = matches!(awaited, AckCondition::After(_));
                 self.posts.push_back(WaitingPost {
                     append,
                     needs_sync,
@@ -269,9 +271,9 @@ impl Storage {
                     reply: ack,
                 });
             }
-            Promise::After(number) => self.until_synced.push_back((number, ack)),
-            Promise::Written(number) => self.until_written.push_back((number, ack)),
-            Promise::Broken(err) => return Some(ack.into_failure(&err)),
+            AckCondition::After(number) => self.until_synced.push_back((number, ack)),
+            AckCondition::Written(number) => self.until_written.push_back((number, ack)),
+            AckCondition::Broken(err) => return Some(ack.into_failure(&err)),
         }
         None
     }

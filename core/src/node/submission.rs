@@ -5,18 +5,18 @@ use core::time::Duration;
 
 use crate::{
     delivery::Hashes,
-    id::{FlightId, GroupId},
-    notify::{Notification, Told},
+    id::{FlushId, GroupId},
+    notify::{Notification, NotificationAlert},
 };
 
 /// The flush id of a delivery that no group waits for.
-pub(super) const NO_FLUSH: FlightId = FlightId(u64::MAX);
+pub(super) const NO_FLUSH: FlushId = FlushId(u64::MAX);
 
 /// A flush's notification, for all integrations of its receiver.
 pub(super) struct Submission {
     /// The group; `None` for a fallback digest.
     pub(super) group: Option<GroupId>,
-    pub(super) flight: FlightId,
+    pub(super) flight: FlushId,
     pub(super) notification: Arc<Notification>,
     pub(super) hashes: Hashes,
     pub(super) group_interval: Duration,
@@ -24,7 +24,7 @@ pub(super) struct Submission {
 }
 
 /// Returns the notification log's hashes of alerts.
-pub(super) fn hashes(alerts: &[Told]) -> Hashes {
+pub(super) fn hashes(alerts: &[NotificationAlert]) -> Hashes {
     let of = |resolved: bool| {
         let chosen = alerts.iter().filter(|it| it.resolved == resolved).map(|it| it.hash);
         let mut hashes = Vec::with_capacity(chosen.clone().count());

@@ -12,7 +12,7 @@ use alloc::{
 use core::ops::Range;
 
 use super::Records;
-use crate::{cluster::Source, id::WorkId, limits::CHORE_HELPING, nflog, silence::Silence};
+use crate::{cluster::Source, id::WorkId, limits::TASK_BATCH_SIZE, nflog, silence::Silence};
 
 /// The cost of merging a record, removing a silence or grouping an alert, in visited items.
 pub(super) const EXPENSIVE_ITEM_COST: usize = 16;
@@ -83,7 +83,7 @@ pub(super) enum Task {
 
 impl Default for Tasks {
     fn default() -> Self {
-        Self { list: VecDeque::new(), batch_size: CHORE_HELPING }
+        Self { list: VecDeque::new(), batch_size: TASK_BATCH_SIZE }
     }
 }
 

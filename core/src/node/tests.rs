@@ -19,12 +19,12 @@ mod tracing;
 use super::*;
 use crate::{
     alert::AlertBatch,
-    client::{Answer, Exchange, SendError, SendErrorKind},
-    foresee::{Run, World, smoothly},
+    client::{Exchange, HttpResponse, SendError, SendErrorKind},
     label::{Labels, Matcher, Matchers, Op},
     persist::{self, Saved},
     rng::Seed,
     silence::Draft,
+    simulation::{Run, World, successful_result},
     time::{Instant, Stamp},
 };
 
@@ -84,7 +84,7 @@ impl World for Seen {
         let now_ms = now.instant.as_nanos().div_ceil(1_000_000);
         match output {
             Output::Work(id, Work::PackHistory(_)) if self.packing_panics => {
-                Some(Input::Worked(id, Done::Panicked("broken".into())))
+                Some(Input::Worked(id, WorkResult::Panicked("broken".into())))
             }
             Output::Work(id, work) => {
                 self.works += 1;
@@ -97,7 +97,7 @@ impl World for Seen {
                 if self.status == HANGS {
                     return None;
                 }
-                let response = Answer { status: self.status, ..Answer::default() };
+                let response = HttpResponse { status: self.status, ..HttpResponse::default() };
                 let refused = || SendError {
                     kind: SendErrorKind::Connection,
                     message: "connection refused".into(),
@@ -106,11 +106,11 @@ impl World for Seen {
             }
             Output::Mail(id, session, deadline) => {
                 self.sent.push((now_ms, session.mail().to.join(",")));
-                smoothly(Output::Mail(id, session, deadline))
+                successful_result(Output::Mail(id, session, deadline))
             }
             Output::Grpc(id, call, _) => {
                 self.calls.push(*call);
-                Some(Input::Sent(id, Ok(Answer { status: 200, ..Answer::default() })))
+                Some(Input::Sent(id, Ok(HttpResponse { status: 200, ..HttpResponse::default() })))
             }
             Output::Trace(is_on) => {
                 self.is_traced = is_on;
@@ -175,7 +175,7 @@ impl World for Seen {
             Output::Datagram { .. } | Output::Resolve(..) | Output::Stream(..) => {
                 panic!("a node without a cluster gossips")
             }
-            output @ (Output::Glob(..) | Output::Cancel(_)) => smoothly(output),
+            output @ (Output::Glob(..) | Output::Cancel(_)) => successful_result(output),
         }
     }
 }

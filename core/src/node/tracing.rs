@@ -24,12 +24,12 @@ use self::{
 };
 use super::{Output, effects::Effects, observation::Observation};
 use crate::{
-    client::{Answer, Environment, Exchange, Secret, SendError, grpc::Call},
+    client::{Environment, Exchange, HttpResponse, Secret, SendError, grpc::Call},
     config::{Config, raw::tracing::Tracing},
     delivery::{Deliveries, Finished, Ids},
     event::Event,
     hash::hex,
-    id::{Asker, DeliveryId, FlightId, SendId},
+    id::{DeliveryId, FlushId, Requester, SendId},
     limits::{SPAN_TRIES_MAX, SPAN_WAIT, SPANS_PER_EXPORT_MAX, SPANS_WAITING_MAX},
     notify::Notification,
     rng::Rng,
@@ -47,7 +47,7 @@ pub(super) struct Tracer {
     target: Option<Target>,
     settings: Option<Tracing>,
     /// The open spans.
-    flushes: BTreeMap<FlightId, Span>,
+    flushes: BTreeMap<FlushId, Span>,
     notifications: BTreeMap<DeliveryId, Span>,
     requests: BTreeMap<SendId, Span>,
     waiting: VecDeque<Span>,
@@ -149,7 +149,7 @@ impl Tracer {
         now: Now,
         id: SendId,
         exchange: &mut Exchange,
-        (delivery, notification, flight, integration): (DeliveryId, &str, FlightId, &str),
+        (delivery, notification, flight, integration): (DeliveryId, &str, FlushId, &str),
     ) {
         if self.target.is_none() {
             return;
@@ -183,7 +183,7 @@ impl Tracer {
         &mut self,
         now: Now,
         id: SendId,
-        result: Option<&Result<Answer, SendError>>,
+        result: Option<&Result<HttpResponse, SendError>>,
     ) {
         let Some(mut span) = self.requests.remove(&id) else { return };
         match result {
@@ -221,7 +221,7 @@ impl Tracer {
             }
         };
         batch.tries += 1;
-        let id = SendId::of(Asker::Tracer, ids.send.next());
+        let id = SendId::of(Requester::Tracer, ids.send.next());
         let body = encode(&batch.spans, &self.resource);
         let deadline = now.instant + target.timeout;
         self.export = Some((id, batch));
@@ -254,7 +254,7 @@ impl Tracer {
     }
 
     /// Starts the span of a flush that has deliveries.
-    fn begin_flush(&mut self, now: Now, id: FlightId, notification: &Notification) {
+    fn begin_flush(&mut self, now: Now, id: FlushId, notification: &Notification) {
         let name = "dispatch.AggregationGroup.flush";
         let Some(mut span) = self.begin(now.wall, Kind::Internal, name, None) else { return };
         let alerts = notification.alerts.len() as u64;
@@ -346,7 +346,7 @@ impl Tracer {
         &mut self,
         now: Now,
         id: SendId,
-        result: &Result<Answer, SendError>,
+        result: &Result<HttpResponse, SendError>,
         is_shutting_down: bool,
         fx: &mut Effects,
     ) -> bool {

@@ -12,15 +12,15 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::{Output, Parted, WhatIf, Work, effects::Effects, history::History};
+use super::{Output, PartResult, WhatIf, Work, effects::Effects, history::History};
 use crate::{
-    call::{Reply, WhatIfAsk},
+    call::{Reply, WhatIfRequest},
     cli::Options,
     history::detail::mark_live,
-    id::{Asker, CallId, ReadId, WorkId},
+    id::{CallId, ReadId, Requester, WorkId},
     limits::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
     time::{Instant, Now},
-    view::compared::{Comparison, Question},
+    view::compared::{Comparison, WhatIfJob},
 };
 
 /// The state of the latest what-if job.
@@ -66,15 +66,15 @@ impl WhatIfs {
     }
 
     /// Returns the status of the latest job.
-    pub(super) fn last(&self) -> Option<Question> {
+    pub(super) fn last(&self) -> Option<WhatIfJob> {
         self.state(self.number)
     }
 
-    fn state(&self, number: u64) -> Option<Question> {
+    fn state(&self, number: u64) -> Option<WhatIfJob> {
         if number != self.number {
             return None;
         }
-        let state = |progress, answer| Question { number, progress, answer };
+        let state = |progress, answer| WhatIfJob { number, progress, answer };
         match &self.phase {
             Phase::None => None,
             Phase::Reading(..) => Some(state(0.0, None)),
@@ -88,13 +88,13 @@ impl WhatIfs {
         &mut self,
         now: Now,
         call: CallId,
-        ask: WhatIfAsk,
+        ask: WhatIfRequest,
         history: Option<&History>,
         options: &Arc<Options>,
         fx: &mut Effects,
     ) {
         let reply = match ask {
-            WhatIfAsk::Begin { config, since } => {
+            WhatIfRequest::Begin { config, since } => {
                 match self.begin(now, (config, since), history, options, fx) {
                     Ok(()) => {
                         self.caller = Some(call);
@@ -103,8 +103,8 @@ impl WhatIfs {
                     Err(error) => Err(error.to_string()),
                 }
             }
-            WhatIfAsk::Look(number) => Ok(self.state(number)),
-            WhatIfAsk::Cancel(number) => {
+            WhatIfRequest::Look(number) => Ok(self.state(number)),
+            WhatIfRequest::Cancel(number) => {
                 let state = self.state(number);
                 if state.is_some() && self.is_running() {
                     self.phase = Phase::Ended(Err("the what-if job was cancelled".to_string()));
@@ -155,7 +155,7 @@ impl WhatIfs {
         fx: &mut Effects,
     ) {
         if let Some((_, path)) = files.front() {
-            let id = ReadId::of(Asker::WhatIf, fx.ids().read.next());
+            let id = ReadId::of(Requester::WhatIf, fx.ids().read.next());
             fx.push(Output::Read(id, path.clone()));
             self.phase = Phase::Reading(id, job, files);
         } else {
@@ -188,7 +188,7 @@ impl WhatIfs {
     }
 
     /// Continues the job after one part, or stores its result.
-    pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: Parted, fx: &mut Effects) {
+    pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: PartResult, fx: &mut Effects) {
         let is_awaited = matches!(self.phase, Phase::Working(working, _) if working == id);
         if !is_awaited {
             // The job was cancelled, so its remaining work is dropped.
@@ -196,13 +196,13 @@ impl WhatIfs {
         }
         let began = self.began.unwrap_or(now.instant);
         match parted {
-            Parted::GoesOn(..) if now.instant.since(began) > WHAT_IF_TIME => {
+            PartResult::GoesOn(..) if now.instant.since(began) > WHAT_IF_TIME => {
                 self.end(Err("the what-if job timed out; choose a shorter period".to_string()));
             }
-            Parted::GoesOn(done, rest) => {
+            PartResult::GoesOn(done, rest) => {
                 self.phase = Phase::Working(fx.work(Work::Part(rest)), done)
             }
-            Parted::Ended(answer) => self.end(answer),
+            PartResult::Ended(answer) => self.end(answer),
         }
         self.reply_to_caller(fx);
     }
@@ -233,7 +233,7 @@ impl WhatIfs {
     ) -> bool {
         let is_awaited = matches!(self.phase, Phase::Working(working, _) if working == id);
         if is_awaited {
-            self.on_part(now, id, Parted::Ended(Err(error.to_string())), fx);
+            self.on_part(now, id, PartResult::Ended(Err(error.to_string())), fx);
         }
         is_awaited
     }

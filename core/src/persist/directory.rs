@@ -7,7 +7,7 @@ use crate::event::Event;
 
 /// A file of the data directory, with its full content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct DataFile {
     /// Its name, without the directory.
     pub name: String,
     /// Its content.
@@ -25,7 +25,7 @@ pub enum Step {
         to: String,
     },
     /// Replace a file: write a temporary file, sync, rename, sync the directory.
-    Write(Found),
+    Write(DataFile),
     /// Remove a file, if it exists.
     Remove(String),
 }

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use super::{
     CHECKPOINT_FILE, Saved,
-    directory::{Found, Recovery, Step},
+    directory::{DataFile, Recovery, Step},
     encode,
     error::{ImportError, RecoveryError},
 };
@@ -29,7 +29,7 @@ pub(super) fn is_alertmanager_file(name: &str) -> bool {
 }
 
 /// Imports Alertmanager's files from the data directory.
-pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, RecoveryError> {
+pub(super) fn import(files: &[DataFile], repair: bool) -> Result<Recovery, RecoveryError> {
     let mut saved = Saved { journal: 1, oldest: 1, ..Saved::default() };
     let mut events = Vec::new();
     for file in files {
@@ -65,7 +65,7 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, Recovery
     if !files.is_empty() {
         // From now on the data directory is campana's, and the files are not read again.
         let bytes = encode(&saved);
-        steps.push(Step::Write(Found { name: CHECKPOINT_FILE.into(), bytes }));
+        steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
     }
     Ok(Recovery { saved, events, steps })
 }

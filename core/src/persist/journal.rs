@@ -22,8 +22,8 @@ use crate::{
     alert::{Change, Store},
     id::{AlertId, AppendId, Counter},
     limits::{
-        JOURNAL_APPEND_BYTES, JOURNAL_PATIENCE, JOURNAL_PENDING_BYTES_MAX, JOURNAL_REPETITIONS,
-        JOURNAL_SYNC_INTERVAL,
+        JOURNAL_APPEND_BYTES, JOURNAL_PENDING_BYTES_MAX, JOURNAL_REPETITIONS,
+        JOURNAL_SYNC_INTERVAL, JOURNAL_TIMEOUT,
     },
     time::{Deadline, Instant, Reason},
 };
@@ -56,7 +56,7 @@ pub enum Urgency {
 
 /// The condition for sending a durable acknowledgement.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Promise {
+pub enum AckCondition {
     /// The response may be sent now.
     Kept,
     /// The response waits until the append with this number is fsynced.
@@ -202,23 +202,23 @@ impl Journal {
 
     /// Returns the condition for durably acknowledging the changes noted so far. Alerts are fsynced
     /// before their acknowledgement only with [`Sync::Always`].
-    pub fn promise(&self, about_alerts: bool) -> Promise {
+    pub fn promise(&self, about_alerts: bool) -> AckCondition {
         if let Health::Failed { err, .. } = &self.health {
-            return Promise::Broken(err.clone());
+            return AckCondition::Broken(err.clone());
         }
         match self.sync {
             Some(Sync::Always) => {}
             Some(Sync::Mixed) if !about_alerts => {}
             // The start or resolution of an alert waits until it is written to the operating
             // system, so that only a host crash can lose it.
-            _ => return self.unwritten().map_or(Promise::Kept, Promise::Written),
+            _ => return self.unwritten().map_or(AckCondition::Kept, AckCondition::Written),
         }
         if self.urgency == Urgency::Promised {
-            return Promise::After(self.next);
+            return AckCondition::After(self.next);
         }
         // Another request may have noted the same change just before.
         let in_flight = self.in_flight.as_ref().filter(|in_flight| in_flight.sync);
-        in_flight.map_or(Promise::Kept, |in_flight| Promise::After(in_flight.number))
+        in_flight.map_or(AckCondition::Kept, |in_flight| AckCondition::After(in_flight.number))
     }
 
     /// Returns the number of the append that completes writing all urgent changes, or `None` if
@@ -375,10 +375,10 @@ impl Journal {
 
     /// Fails the journal if an append has timed out. Returns whether it did.
     pub fn on_timeout(&mut self, now: Instant) -> bool {
-        let is_late = |in_flight: &InFlight| in_flight.since + JOURNAL_PATIENCE <= now;
+        let is_late = |in_flight: &InFlight| in_flight.since + JOURNAL_TIMEOUT <= now;
         let gives_up = self.in_flight.as_ref().is_some_and(is_late) && self.is_healthy();
         if gives_up {
-            self.fail(&format!("the disk has not responded for {JOURNAL_PATIENCE:?}"));
+            self.fail(&format!("the disk has not responded for {JOURNAL_TIMEOUT:?}"));
         }
         gives_up
     }
@@ -439,7 +439,7 @@ impl Journal {
         if !self.is_healthy() {
             return None;
         }
-        let in_flight = self.in_flight.as_ref().map(|in_flight| in_flight.since + JOURNAL_PATIENCE);
+        let in_flight = self.in_flight.as_ref().map(|in_flight| in_flight.since + JOURNAL_TIMEOUT);
         Some(Deadline { at: in_flight.or(self.due)?, reason: Reason::Journal })
     }
 

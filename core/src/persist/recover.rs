@@ -17,7 +17,7 @@ use super::{
     CHECKPOINT_FILE, Saved,
     block::{self, HEADER, Header, HeaderError},
     decode,
-    directory::{Found, Recovery, Step},
+    directory::{DataFile, Recovery, Step},
     encode,
     error::{Corruption, RecoveryError},
     import,
@@ -40,11 +40,11 @@ pub fn is_state(name: &str) -> bool {
 ///
 /// # Errors
 /// A message that describes the corruption, with the file, the offset and the remedy.
-pub fn recover(found: Vec<Found>, repair: bool) -> Result<Recovery, String> {
+pub fn recover(found: Vec<DataFile>, repair: bool) -> Result<Recovery, String> {
     recover_files(found, repair).map_err(|error| error.to_string())
 }
 
-fn recover_files(found: Vec<Found>, repair: bool) -> Result<Recovery, RecoveryError> {
+fn recover_files(found: Vec<DataFile>, repair: bool) -> Result<Recovery, RecoveryError> {
     let mut recoverer = Recoverer { repair, ..Recoverer::default() };
     let mut checkpoint = None;
     let mut journals = BTreeMap::new();
@@ -80,7 +80,7 @@ struct Recoverer {
 }
 
 impl Recoverer {
-    fn checkpoint(&mut self, file: Found) -> Result<Saved, RecoveryError> {
+    fn checkpoint(&mut self, file: DataFile) -> Result<Saved, RecoveryError> {
         if let Some(version) = newer_version(&file.bytes) {
             return Err(RecoveryError::NewerFormat { file: file.name, version });
         }
@@ -97,7 +97,7 @@ impl Recoverer {
     fn journals(
         mut self,
         saved: Saved,
-        mut journals: BTreeMap<u64, Found>,
+        mut journals: BTreeMap<u64, DataFile>,
     ) -> Result<Recovery, RecoveryError> {
         let first = saved.journal;
         let wanted = journals.split_off(&first);
@@ -116,7 +116,7 @@ impl Recoverer {
         if !steps.is_empty() {
             // Save the recovered state before any of its source files is removed.
             let bytes = encode(&saved);
-            steps.push(Step::Write(Found { name: CHECKPOINT_FILE.into(), bytes }));
+            steps.push(Step::Write(DataFile { name: CHECKPOINT_FILE.into(), bytes }));
             steps.extend((oldest..=last).map(|it| Step::Remove(file_name(it))));
             saved.oldest = saved.journal;
         }
@@ -129,7 +129,7 @@ impl Recoverer {
         &mut self,
         saved: Saved,
         first: u64,
-        files: BTreeMap<u64, Found>,
+        files: BTreeMap<u64, DataFile>,
     ) -> Result<Saved, RecoveryError> {
         let mut replay = Replay::new(saved);
         let mut before = None;
@@ -146,7 +146,7 @@ impl Recoverer {
         replay: &mut Replay,
         (first, generation): (u64, u64),
         before: Option<u64>,
-        file: &Found,
+        file: &DataFile,
     ) -> Result<(), RecoveryError> {
         let name = &file.name;
         let mut at = match Header::decode(&file.bytes) {
@@ -189,7 +189,7 @@ impl Recoverer {
     /// offset to resume at if the corruption may be skipped.
     fn gap(
         &mut self,
-        file: &Found,
+        file: &DataFile,
         generation: u64,
         at: usize,
     ) -> Result<Option<usize>, RecoveryError> {
@@ -222,7 +222,7 @@ impl Recoverer {
     /// `corruption` is that of the file `named`, which is `file` or a missing one that it needs.
     fn refuse(
         &mut self,
-        file: &Found,
+        file: &DataFile,
         named: &str,
         corruption: Corruption,
     ) -> Result<(), RecoveryError> {

@@ -24,7 +24,7 @@ pub(super) struct Replay {
     silences: BTreeMap<silence::Id, Silence>,
     nflog: BTreeMap<nflog::Key, nflog::Entry>,
     groups: BTreeMap<GroupMark, GroupState>,
-    health: Vec<health::Kept>,
+    health: Vec<health::StoredHealth>,
 }
 
 impl Replay {

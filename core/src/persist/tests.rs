@@ -83,8 +83,8 @@ fn entry(n: i64) -> Record<'static> {
     Record::Log(Cow::Owned(key), Cow::Owned(entry))
 }
 
-fn found(name: &str, bytes: &[u8]) -> Found {
-    Found { name: name.into(), bytes: bytes.to_vec() }
+fn found(name: &str, bytes: &[u8]) -> DataFile {
+    DataFile { name: name.into(), bytes: bytes.to_vec() }
 }
 
 /// Returns which entries a recovery found.
@@ -267,7 +267,7 @@ fn alertmanagers_files_are_exported_and_imported_once() {
         ..Saved::default()
     };
     let files = export(&state, core::time::Duration::from_secs(3600));
-    let all: Vec<Found> = files.iter().map(|(_, name, _, bytes)| found(name, bytes)).collect();
+    let all: Vec<DataFile> = files.iter().map(|(_, name, _, bytes)| found(name, bytes)).collect();
     let recovery = recover(all.clone(), false).expect("imported");
     assert_eq!((&recovery.saved.silences, &recovery.saved.nflog), (&state.silences, &state.nflog));
     assert_eq!(recovery.events.len(), 2);

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{label::Op, time::duration::format_go_span};
+use crate::{label::Op, time::duration::format_go_duration};
 
 fn matcher(name: &str, op: Op, value: &str) -> Matcher {
     Matcher::new(name, op, value).expect("a valid expression")
@@ -86,9 +86,9 @@ fn shown(route: &Route) -> Value {
         "continue": route.continues,
         "group_by": names,
         "group_by_all": all,
-        "group_interval": format_go_span(route.group_interval),
-        "group_wait": format_go_span(route.group_wait),
-        "repeat_interval": format_go_span(route.repeat_interval),
+        "group_interval": format_go_duration(route.group_interval),
+        "group_wait": format_go_duration(route.group_wait),
+        "repeat_interval": format_go_duration(route.repeat_interval),
         "key": &*route.key,
         "matchers": route.matchers.to_string(),
         "receiver": &*route.receiver,

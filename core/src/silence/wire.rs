@@ -9,7 +9,7 @@ use crate::{
     hash::hex,
     label::{Matcher, Matchers, Op},
     time::Timestamp,
-    wire::mesh::{self, MatcherKind, MatcherRecord, SilenceRecord, from_digits},
+    wire::mesh::{self, MatcherKind, MatcherRecord, SilenceRecord, from_hex},
 };
 
 /// The annotation that holds a silence's unknown fields from later versions, in hexadecimal. They
@@ -20,7 +20,7 @@ impl Silence {
     /// Returns whether a field from a later version restricts the silence to some receivers.
     pub fn is_for_some_receivers(&self) -> bool {
         let others = self.annotations.get(OTHERS);
-        others.is_some_and(|text| mesh::is_for_some_receivers(&from_digits(text)))
+        others.is_some_and(|text| mesh::is_for_some_receivers(&from_hex(text)))
     }
 }
 
@@ -61,7 +61,7 @@ pub fn to_wire(silence: &Silence, expires_at: Timestamp) -> SilenceRecord<'_> {
             .collect(),
         matcher_sets,
         expires_at: Some(expires_at.into()),
-        others: silence.annotations.get(OTHERS).map_or_else(Vec::new, |text| from_digits(text)),
+        others: silence.annotations.get(OTHERS).map_or_else(Vec::new, |text| from_hex(text)),
     }
 }
 

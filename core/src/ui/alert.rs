@@ -25,18 +25,18 @@ use super::{
 };
 use crate::{
     alert::{Alert, Entry},
-    health::Slot,
-    history::{Asked, End, Past, What},
+    decision_log::WAITING,
+    health::IntegrationKey,
+    history::{EventKind, HistoryFilter, RecordedHistory, Resolution},
     id::AlertId,
     label::Labels,
     limits::{
-        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, FORECAST_ITEMS_MAX, FORECAST_SPAN,
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, FORECAST_HORIZON, FORECAST_ITEMS_MAX,
     },
     route::{GroupBy, Route},
     silence::Silence,
     time::{Stamp, Timestamp},
-    trail::WAITING,
-    view::{ahead::Forecast, why::Why},
+    view::{explanation::Explanation, forecast::Forecast},
 };
 
 /// The maximum number of history steps in the timeline. The history page shows older ones.
@@ -67,7 +67,7 @@ impl Step {
 pub(super) fn page(
     cx: Context<'_>,
     fingerprint: &str,
-    past: Option<&Past>,
+    past: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Rendered {
     match cx.view.why(cx.now, fingerprint) {
@@ -76,7 +76,12 @@ pub(super) fn page(
     }
 }
 
-fn current_alert(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>) -> Markup {
+fn current_alert(
+    cx: Context<'_>,
+    why: &Explanation<'_>,
+    past: Option<&RecordedHistory>,
+    days: Option<u32>,
+) -> Markup {
     let alert = &why.entry.alert;
     let print = why.entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
@@ -149,7 +154,7 @@ fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
 }
 
 /// Summarizes the alert's status in a sentence.
-fn status_line(cx: Context<'_>, why: &Why<'_>, ack: Option<&notified::Ack<'_>>) -> Markup {
+fn status_line(cx: Context<'_>, why: &Explanation<'_>, ack: Option<&notified::Ack<'_>>) -> Markup {
     let alert = &why.entry.alert;
     let class = severity_of(&alert.labels);
     let name = match class {
@@ -237,7 +242,7 @@ fn actions(
 
 fn receiver_list(
     cx: Context<'_>,
-    why: &Why<'_>,
+    why: &Explanation<'_>,
     id: AlertId,
     forecast: Option<&Forecast>,
 ) -> Markup {
@@ -327,7 +332,7 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
         };
         steps.push(next(item.at.max(cx.now), text));
     }
-    if forecast.first.len() < FORECAST_ITEMS_MAX && forecast.until < cx.now + FORECAST_SPAN {
+    if forecast.first.len() < FORECAST_ITEMS_MAX && forecast.until < cx.now + FORECAST_HORIZON {
         steps.push(next(forecast.until.max(cx.now), "The forecast ends here".to_owned()));
     }
     steps
@@ -336,16 +341,16 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
 /// Builds the timeline from the history and the forecast, latest first.
 fn steps(
     cx: Context<'_>,
-    why: &Why<'_>,
+    why: &Explanation<'_>,
     id: AlertId,
-    past: Option<&Past>,
+    past: Option<&RecordedHistory>,
     forecast: Option<&Forecast>,
 ) -> Vec<Step> {
     let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
     for (group, _) in &why.groups {
         let receiver = &cx.view.config.tree.route(group.route).receiver;
         for (integration, _) in cx.view.told(group) {
-            let slot = Slot { receiver: receiver.clone(), integration };
+            let slot = IntegrationKey { receiver: receiver.clone(), integration };
             if let Some(at) = cx.view.health.get(&slot).and_then(|health| health.paused(cx.now)) {
                 let text = format!("{receiver} is rate limited until then (Retry-After)");
                 steps.push(Step { class: "next", ..Step::new(at, "wait", String::new(), text) });
@@ -409,28 +414,31 @@ fn fired(at: Timestamp, labels: &Labels) -> Step {
 }
 
 /// Builds the timeline steps of an alert from history.
-fn history_steps(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
+fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Vec<Step> {
     let at = Timestamp::from_micros;
     let mut steps: Vec<Step> = Vec::new();
     let is_it = |id: u32| past.alerts[id as usize].0 == *labels;
     for event in &past.events {
         let now = at(event.at);
         match event.what {
-            What::Fires { alert, starts_at, is_known: false, .. }
+            EventKind::Fires { alert, starts_at, is_known: false, .. }
                 if is_it(alert) && !past.is_update(event) =>
             {
                 steps.push(fired(at(starts_at).min(now), labels));
             }
-            What::Ends { alert, ended_at, how } if is_it(alert) && how != End::Again => {
+            EventKind::Ends { alert, ended_at, how }
+                if is_it(alert) && how != Resolution::Again =>
+            {
                 let more = match how {
-                    End::Silent => ": its sender stopped refreshing it".to_owned(),
+                    Resolution::Silent => ": its sender stopped refreshing it".to_owned(),
                     _ => String::new(),
                 };
                 steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
             }
-            What::Told(index) => {
+            EventKind::Told(index) => {
                 let sent = &past.told[index as usize];
-                let Some((_, has_ended)) = past.told_alerts(sent).iter().find(|(id, _)| is_it(*id))
+                let Some((_, has_ended)) =
+                    past.notified_alerts(sent).iter().find(|(id, _)| is_it(*id))
                 else {
                     continue;
                 };
@@ -453,7 +461,7 @@ fn history_steps(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                     });
                     continue;
                 }
-                let all = past.told_alerts(sent).len();
+                let all = past.notified_alerts(sent).len();
                 let more = match (has_ended, &*past.text(sent.reason), all) {
                     (true, ..) if sent.is_by_peer() => " of the resolution by a peer".to_owned(),
                     (true, ..) => " of the resolution".to_owned(),
@@ -465,7 +473,7 @@ fn history_steps(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 };
                 steps.push(Step::new(now, "ok", format!("{receiver} was notified"), more));
             }
-            What::Silence(index, false) => {
+            EventKind::Silence(index, false) => {
                 let silence = &past.silences[index as usize];
                 if silence.matches(labels) && !notified::is_ack(silence) {
                     steps.push(silenced(cx, now, silence));
@@ -579,7 +587,7 @@ fn last_days(
     cx: Context<'_>,
     print: &str,
     labels: &Labels,
-    past: Option<&Past>,
+    past: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Markup {
     let link = cx.link(&format!("/alerts/{print}"), &[("days", "7")]);
@@ -607,10 +615,10 @@ fn last_days(
     }
 }
 
-fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
+fn week(cx: Context<'_>, past: &RecordedHistory, days: u32) -> Markup {
     let span = Duration::from_secs(u64::from(days) * 86_400);
     let from = cx.now - span;
-    let asked = Asked { since: from, limit: usize::MAX, ..Asked::default() };
+    let asked = HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
     let at = Timestamp::from_micros;
     let fired: Vec<(Timestamp, Timestamp)> = past
         .problems(&asked)
@@ -707,7 +715,7 @@ fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
 fn from_history(
     cx: Context<'_>,
     fingerprint: &str,
-    past: Option<&Past>,
+    past: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Rendered {
     let wanted = u64::from_str_radix(fingerprint, 16).ok();
@@ -736,10 +744,10 @@ fn from_history(
             layout::frame(cx, Head::new(Tab::Alerts, "Alert not found"), &main),
         );
     };
-    let asked = Asked { limit: 1, ..Asked::default() };
+    let asked = HistoryFilter { limit: 1, ..HistoryFilter::default() };
     let problem = past.problems(&asked).into_iter().find(|it| it.alert == id);
     let at = Timestamp::from_micros;
-    let words = problem.as_ref().map_or_else(Labels::empty, |it| past.words(it.words));
+    let words = problem.as_ref().map_or_else(Labels::empty, |it| past.annotation_set(it.words));
     let over = Alert {
         labels: known.clone(),
         annotations: words,

@@ -11,7 +11,7 @@ use core::cmp::Reverse;
 
 use super::filter::Filters;
 use crate::{
-    label::{Mode, Regex, holds_word},
+    label::{Mode, Regex, contains_ignore_case},
     limits::{CHIP_LINK_MAX, COMPLETIONS_MAX},
     notify::data::quote_meta,
     view::View,
@@ -144,7 +144,7 @@ fn search(view: &View, text: &str) -> Vec<String> {
     let mut counts: BTreeMap<(&str, &str), u32> = BTreeMap::new();
     for (_, entry) in view.alerts.iter() {
         for (name, value) in entry.alert.labels.iter_bytes() {
-            if holds_word(value, wanted.as_bytes())
+            if contains_ignore_case(value, wanted.as_bytes())
                 && let (Ok(name), Ok(value)) = (str::from_utf8(name), str::from_utf8(value))
             {
                 *counts.entry((name, value)).or_default() += 1;

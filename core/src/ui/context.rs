@@ -8,7 +8,7 @@ use crate::{
     label::Mode,
     metrics::Build,
     time::Timestamp,
-    view::{View, ahead::Forecast},
+    view::{View, forecast::Forecast},
 };
 
 /// The server's settings and build information that pages need.

@@ -13,7 +13,7 @@ use thiserror::Error;
 use crate::{
     id::AlertId,
     label::{
-        Labels, Matcher, Mode, holds_word, lookalike,
+        Labels, Matcher, Mode, contains_ignore_case, lookalike,
         parse::{self, ParseError},
     },
     limits::FILTERS_MAX,
@@ -21,7 +21,7 @@ use crate::{
         Timestamp,
         duration::{self, DurationError},
     },
-    view::{Glimpse, View},
+    view::{AlertSummary, View},
 };
 
 /// The parsed filters of a search.
@@ -173,7 +173,7 @@ impl Filters {
         &self,
         view: &View,
         id: AlertId,
-        seen: Glimpse,
+        seen: AlertSummary,
         muted: bool,
         now: Timestamp,
     ) -> bool {
@@ -251,7 +251,7 @@ fn as_at_filter(view: &View, text: &str) -> Option<String> {
 
 /// Returns whether a label or annotation value contains `word`, which must be lowercase.
 fn holds(texts: &Labels, word: &str) -> bool {
-    texts.iter_bytes().any(|(_, value)| holds_word(value, word.as_bytes()))
+    texts.iter_bytes().any(|(_, value)| contains_ignore_case(value, word.as_bytes()))
 }
 
 /// The valid values of `@state`.

@@ -17,7 +17,7 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep},
 };
 use crate::{
-    history::{Asked, Gap, Past},
+    history::{Gap, HistoryFilter, RecordedHistory},
     limits::CHIP_TEXT_MAX,
     time::{
         Timestamp,
@@ -147,14 +147,14 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         return layout::frame(cx, Head::new(Tab::History, "History"), &main);
     }
     let (since, until) = choice.span(cx.now, cx.offset);
-    let asked = Asked {
+    let asked = HistoryFilter {
         since,
         until: Some(until),
         matchers: filters.matchers.clone(),
         limit: usize::MAX,
-        ..Asked::default()
+        ..HistoryFilter::default()
     };
-    let past = Past::read_about(files, &asked);
+    let past = RecordedHistory::read_about(files, &asked);
     let selection = Selection::new(&past, &asked, &filters, &choice.receiver);
     let (lanes, sums) = (selection.lanes(cx), selection.sums(cx));
     let gaps = past.gaps(since, until);

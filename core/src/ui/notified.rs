@@ -8,7 +8,7 @@ use super::{context::Context, formatting::short, layout::labelled_icon};
 use crate::{
     alert::Alert,
     group::Group,
-    health::{Slot, State},
+    health::{IntegrationKey, State},
     id::AlertId,
     label::{Labels, Matcher, Op},
     silence::{Silence, State as Phase},
@@ -116,7 +116,7 @@ pub(super) fn delivery_status(
             last = last.max(Some(entry.timestamp));
             continue;
         }
-        let slot = Slot { receiver: route.receiver.clone(), integration };
+        let slot = IntegrationKey { receiver: route.receiver.clone(), integration };
         if let Some(State::Fails { since, .. }) = view.health.get(&slot).map(|it| &it.state) {
             fails = Some(*since);
         }

@@ -22,7 +22,7 @@ use crate::{
     map::Map,
     route::GroupBy,
     time::Timestamp,
-    view::{AlertFilter, Glimpse, View},
+    view::{AlertFilter, AlertSummary, View},
 };
 
 /// The severity classes, most severe first.
@@ -79,7 +79,7 @@ pub(super) const TABS: [(States, &str, &str); 5] = [
 
 impl States {
     /// Returns whether an alert is shown. `muted` is whether all its groups are muted.
-    const fn admit(self, seen: Glimpse, muted: bool) -> bool {
+    const fn admit(self, seen: AlertSummary, muted: bool) -> bool {
         match self {
             Self::Firing => !seen.is_muted() && !muted,
             Self::Silenced => seen.is_silenced,
@@ -200,25 +200,28 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
     let glance = cx.view.glance(query.filter, cx.now, |labels| ranks.of(labels));
     let muted = Muted::of(cx);
     let mut all: Vec<Problem<'a>> = Vec::new();
-    let add = |all: &mut Vec<Problem<'a>>, at: usize, id: AlertId, entry: &Entry, seen: Glimpse| {
-        let is_muted = muted.has(id);
-        let problem = &mut all[at];
-        for (bit, (states, ..)) in TABS.iter().enumerate() {
-            problem.tabs |= u8::from(states.admit(seen, is_muted)) << bit;
-        }
-        if !query.states.admit(seen, is_muted) {
-            return false;
-        }
-        let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
-        if problem.alerts.is_empty() || (rank, since) < (problem.rank, problem.worst_since) {
-            (problem.rank, problem.worst, problem.worst_since) = (rank, id, since);
-        }
-        problem.since = if problem.alerts.is_empty() { since } else { problem.since.min(since) };
-        problem.alerts.push(id);
-        true
+    let add =
+        |all: &mut Vec<Problem<'a>>, at: usize, id: AlertId, entry: &Entry, seen: AlertSummary| {
+            let is_muted = muted.has(id);
+            let problem = &mut all[at];
+            for (bit, (states, ..)) in TABS.iter().enumerate() {
+                problem.tabs |= u8::from(states.admit(seen, is_muted)) << bit;
+            }
+            if !query.states.admit(seen, is_muted) {
+                return false;
+            }
+            let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
+            if problem.alerts.is_empty() || (rank, since) < (problem.rank, problem.worst_since) {
+                (problem.rank, problem.worst, problem.worst_since) = (rank, id, since);
+            }
+            problem.since =
+                if problem.alerts.is_empty() { since } else { problem.since.min(since) };
+            problem.alerts.push(id);
+            true
+        };
+    let admits = |id: AlertId, seen: AlertSummary| {
+        query.filters.admits(cx.view, id, seen, muted.has(id), cx.now)
     };
-    let admits =
-        |id: AlertId, seen: Glimpse| query.filters.admits(cx.view, id, seen, muted.has(id), cx.now);
     if *query.rows == Rows::Groups {
         let routes = cx.view.chosen_routes(query.filter);
         let mut counted = Vec::new();

@@ -21,15 +21,15 @@ use super::{
     warnings,
 };
 use crate::{
-    health::{Health, Slot, State},
+    decision_log::IntegrationId,
+    health::{Health, IntegrationKey, State},
     id::RouteId,
     label::{
         Labels, Matcher, Op,
         parse::{self, ParseError},
         split_labels,
     },
-    limits::PICTURE_ROUTES_MAX,
-    trail::Who,
+    limits::DIAGRAM_ROUTES_MAX,
     view::{ClusterView, Scratch},
 };
 
@@ -83,8 +83,8 @@ fn receivers(cx: Context<'_>) -> Markup {
     let mut rows: Vec<_> = used
         .map(|receiver| {
             let all = receiver.integrations.iter().map(|it| {
-                let integration = Who { name: it.name, index: it.index };
-                let slot = Slot { receiver: receiver.name.clone(), integration };
+                let integration = IntegrationId { name: it.name, index: it.index };
+                let slot = IntegrationKey { receiver: receiver.name.clone(), integration };
                 cx.view.health.get(&slot).cloned().unwrap_or_default()
             });
             let kinds: BTreeSet<&str> = receiver.integrations.iter().map(|it| it.name).collect();
@@ -299,7 +299,7 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
 
 fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
     let count = cx.view.config.tree.iter().count();
-    if count > PICTURE_ROUTES_MAX {
+    if count > DIAGRAM_ROUTES_MAX {
         return html! {
             p { "The tree has " (count) " routes, too many to display; "
                 code { "campanactl config routes" } " lists them." }

@@ -5,7 +5,6 @@ use crate::{
     alert::AlertBatch,
     api::Call,
     cli::Options,
-    foresee::{Ears, Run, printing, undisturbed},
     id::CallId,
     label::{Labels, Matcher, Matchers, Mode, Op},
     metrics::Build,
@@ -13,6 +12,7 @@ use crate::{
     persist::Saved,
     rng::Seed,
     silence::Silence,
+    simulation::{RecordingReceivers, Run, simulation_options, with_logging_integrations},
     time::{Instant, Now, Stamp},
 };
 
@@ -34,8 +34,8 @@ fn view(alerts: &[(&[(&str, &str)], &str)], silences: Vec<Silence>) -> Arc<View>
     let options = Options::default();
     let config = load_config(CONFIG.as_bytes(), &options).expect("valid");
     let start = Start {
-        options: Arc::new(undisturbed(&options)),
-        config: Arc::new(printing(config)),
+        options: Arc::new(simulation_options(&options)),
+        config: Arc::new(with_logging_integrations(config)),
         external_url: Arc::default(),
         hostname: Arc::default(),
         gossip: None,
@@ -43,7 +43,7 @@ fn view(alerts: &[(&[(&str, &str)], &str)], silences: Vec<Silence>) -> Arc<View>
         seed: Seed::from_number(0),
     };
     let first = Now { instant: Instant::from_nanos(0), wall: NOW };
-    let mut run = Run::begin(first, start, Ears::default());
+    let mut run = Run::begin(first, start, RecordingReceivers::default());
     let mut batch = AlertBatch::new();
     for (labels, summary) in alerts {
         let annotations = Labels::from_pairs([("summary", *summary)]);

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, WHAT_IF_ITEMS_MAX},
-    view::compared::{Changed, Comparison, Counts, Difference, Question},
+    view::compared::{Changed, Comparison, Counts, Difference, WhatIfJob},
 };
 
 /// The query parameters of the what-if page.
@@ -102,7 +102,7 @@ fn config_form(cx: Context<'_>) -> Markup {
     }
 }
 
-fn job_status(cx: Context<'_>, choice: &Choice, job: &Question) -> Markup {
+fn job_status(cx: Context<'_>, choice: &Choice, job: &WhatIfJob) -> Markup {
     match &job.answer {
         None => html! {
             p #working role="status" {

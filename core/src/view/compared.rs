@@ -272,7 +272,7 @@ impl Comparison {
 
 /// The status of a what-if job, which replays history with another configuration.
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct WhatIfJob {
     /// The job ID.
     pub number: u64,
     /// The progress, from 0 to 1.
@@ -280,3 +280,8 @@ pub struct Question {
     /// The comparison or the error; `None` while the job is running.
     pub answer: Option<Result<Arc<Comparison>, String>>,
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::WhatIfJob as Question;

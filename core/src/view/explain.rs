@@ -5,9 +5,9 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{View, ahead::Forecast, why::said};
+use super::{View, explanation::last_notified_state, forecast::Forecast};
 use crate::{
-    nflog::belief,
+    nflog::notified,
     time::{Timestamp, rfc3339::utc_millis},
     wire::json::Json,
 };
@@ -78,9 +78,9 @@ pub(crate) fn explain(
                 json.list(view.told(group), |json, (who, entry)| {
                     json.object(|json| {
                         json.text("integration", &who.to_string());
-                        let at = entry.and_then(belief::last_told).map(utc_millis);
+                        let at = entry.and_then(notified::last_notified_at).map(utc_millis);
                         json.text("at", &at.unwrap_or_default());
-                        json.text("what", said(entry, why.entry.nflog_hash));
+                        json.text("what", last_notified_state(entry, why.entry.nflog_hash));
                     });
                 });
                 texts(json, "mutedBy", muted);

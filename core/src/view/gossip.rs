@@ -2,7 +2,7 @@
 
 use super::ClusterView;
 use crate::{
-    cluster::{Secured, Traffic},
+    cluster::{TlsStats, Traffic},
     metrics::{Counter, Gossip, Kind, Page},
 };
 
@@ -210,7 +210,7 @@ impl ClusterView {
 }
 
 /// Adds the metrics of the TLS gossip transport to a scrape.
-fn collect_secured(secured: &Secured, page: &mut Page) {
+fn collect_secured(secured: &TlsStats, page: &mut Page) {
     for (name, help, counter) in [
         (
             "alertmanager_tls_transport_packet_bytes_sent_total",

@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use crate::{
     config::Config,
-    history::{Asked, Gap, Past, Problem, What},
+    history::{Episode, EventKind, Gap, HistoryFilter, RecordedHistory},
     silence::Silence,
     time::{Timestamp, civil::Civil, zone::LocalZone},
 };
@@ -110,7 +110,7 @@ impl<'a> Rows<'a> {
     }
 }
 
-fn alertname(past: &Past, alert: u32) -> &str {
+fn alertname(past: &RecordedHistory, alert: u32) -> &str {
     past.alerts[alert as usize].0.get("alertname").unwrap_or_default()
 }
 
@@ -118,13 +118,18 @@ impl Report {
     /// Builds the report of a period. `past` must begin at [`needed_since`]. The routes come from
     /// `config`.
     pub fn new(
-        past: &Past,
+        past: &RecordedHistory,
         period: (Timestamp, Timestamp),
         clock: &Clock,
         config: Option<&Config>,
     ) -> Self {
         let (since, until) = period;
-        let asked = Asked { since, until: Some(until), limit: usize::MAX, ..Asked::default() };
+        let asked = HistoryFilter {
+            since,
+            until: Some(until),
+            limit: usize::MAX,
+            ..HistoryFilter::default()
+        };
         let episodes = past.problems(&asked);
         Self::of_episodes(past, period, clock, &episodes, &|_| true)
             .with_unused(past, &episodes, config)
@@ -133,8 +138,8 @@ impl Report {
     /// Adds the silences and routes that match no episode. `episodes` must be unfiltered.
     pub(crate) fn with_unused(
         self,
-        past: &Past,
-        episodes: &[Problem],
+        past: &RecordedHistory,
+        episodes: &[Episode],
         config: Option<&Config>,
     ) -> Self {
         Self {
@@ -147,19 +152,19 @@ impl Report {
     /// Counts the given episodes, and the notifications that contain an alert for which `is_chosen`
     /// holds.
     pub(crate) fn of_episodes(
-        past: &Past,
+        past: &RecordedHistory,
         (since, until): (Timestamp, Timestamp),
         clock: &Clock,
-        episodes: &[Problem],
+        episodes: &[Episode],
         is_chosen: &dyn Fn(u32) -> bool,
     ) -> Self {
         let before = needed_since(since, until);
         let mut rows = Rows::default();
         let mut has_peers = false;
         for event in past.events.iter().filter(|it| (before..=until).contains(&it.time())) {
-            let What::Told(index) = event.what else { continue };
+            let EventKind::Told(index) = event.what else { continue };
             let notification = &past.told[index as usize];
-            let alerts = past.told_alerts(notification);
+            let alerts = past.notified_alerts(notification);
             let chosen = alerts.iter().filter(|(alert, _)| is_chosen(*alert));
             let names: BTreeSet<&str> = chosen.map(|(alert, _)| alertname(past, *alert)).collect();
             let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
@@ -179,7 +184,7 @@ impl Report {
         }
         // The first file begins with alerts whose starts and notifications may be unknown.
         let first = past.events.first().map_or(i64::MIN, |event| event.at);
-        let is_new = |it: &&Problem| it.starts_at >= since.as_micros() && it.starts_at != first;
+        let is_new = |it: &&Episode| it.starts_at >= since.as_micros() && it.starts_at != first;
         count_episodes(&mut rows, past, episodes.iter().filter(is_new));
         let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
             receiver,
@@ -224,8 +229,8 @@ impl Report {
 
 fn count_episodes<'a>(
     rows: &mut Rows<'a>,
-    past: &'a Past,
-    episodes: impl Iterator<Item = &'a Problem>,
+    past: &'a RecordedHistory,
+    episodes: impl Iterator<Item = &'a Episode>,
 ) {
     let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
     for episode in episodes {
@@ -258,8 +263,8 @@ fn count_episodes<'a>(
 
 /// Returns the silences that were active in the period and matched no alert meanwhile.
 fn unused_silences(
-    past: &Past,
-    episodes: &[Problem],
+    past: &RecordedHistory,
+    episodes: &[Episode],
     (since, until): (Timestamp, Timestamp),
 ) -> Vec<Silence> {
     // The last version of each silence counts.
@@ -275,7 +280,11 @@ fn unused_silences(
 }
 
 /// Returns the routes that none of the alerts reaches.
-fn unused_routes(past: &Past, episodes: &[Problem], config: &Config) -> Vec<(String, String)> {
+fn unused_routes(
+    past: &RecordedHistory,
+    episodes: &[Episode],
+    config: &Config,
+) -> Vec<(String, String)> {
     let (tree, mut reached) = (&config.tree, BTreeSet::new());
     let mut found = Vec::new();
     for alert in episodes.iter().map(|episode| episode.alert).collect::<BTreeSet<u32>>() {

@@ -138,7 +138,7 @@ pub fn is_for_some_receivers(others: &[u8]) -> bool {
 }
 
 /// Decodes the hexadecimal string in which unknown fields are stored; empty if it is invalid.
-pub fn from_digits(text: &str) -> Vec<u8> {
+pub fn from_hex(text: &str) -> Vec<u8> {
     let pairs = text.as_bytes().chunks(2);
     let byte = |pair: &[u8]| match pair {
         [_, _] => u8::from_str_radix(core::str::from_utf8(pair).ok()?, 16).ok(),
@@ -561,3 +561,8 @@ fn push<T>(items: &mut Vec<T>, item: T) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests;
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::from_hex as from_digits;

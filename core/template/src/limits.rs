@@ -23,8 +23,13 @@ pub const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
 pub const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
 
 /// Maximum static errors reported per template string; the next load reports the remaining ones.
-pub const TEMPLATE_FLAWS_MAX: usize = 10;
+pub const TEMPLATE_ERRORS_MAX: usize = 10;
 
 /// Maximum nesting of the lists and maps that a template builds. Printing and dropping them
 /// recurses.
 pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::TEMPLATE_ERRORS_MAX as TEMPLATE_FLAWS_MAX;

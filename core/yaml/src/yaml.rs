@@ -11,8 +11,13 @@ pub mod scalar;
 mod scan;
 
 pub use self::{
-    decode::{Abort, At, Log, Problem},
+    decode::{Abort, Cursor, Log, Problem},
     emit::Out,
     load::load,
     node::{Form, Node, Scalar, Value},
 };
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::Cursor as At;

@@ -82,7 +82,7 @@ fn ok(body: &str) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nX-A: b\r\n\r\n{body}", body.len())
 }
 
-fn send(client: &'static Client, exchange: Exchange) -> Result<Answer, SendError> {
+fn send(client: &'static Client, exchange: Exchange) -> Result<HttpResponse, SendError> {
     let at = Instant::now().checked_add(Duration::from_secs(5));
     async_io::block_on(client.deliver(exchange, at))
 }
@@ -174,10 +174,10 @@ fn large_responses_are_truncated() {
     let (url, _) = server(vec![vec![ok(&"x".repeat(100_000)), ok("next")]]);
     let client = client();
     let response = send(client, exchange(&url)).expect("a response");
-    assert_eq!(response.body.len(), ANSWER_BYTES_MAX);
+    assert_eq!(response.body.len(), RESPONSE_BYTES_MAX);
     assert_eq!(send(client, exchange(&url)).expect("a response").body, b"next");
     let (url, _) = server(vec![vec![ok(&"x".repeat(5_000_000))], vec![ok("new")]]);
-    assert_eq!(send(client, exchange(&url)).expect("a response").body.len(), ANSWER_BYTES_MAX);
+    assert_eq!(send(client, exchange(&url)).expect("a response").body.len(), RESPONSE_BYTES_MAX);
 }
 
 /// Starts a TLS server that uses HTTP/2 if it is offered. It responds with the number of the

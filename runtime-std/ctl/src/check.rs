@@ -61,9 +61,12 @@ fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
                     if is_strict && !config.untold.is_empty() {
                         failed += 1;
                         let why = "some notifications will not be sent, or not as configured";
-                        out.push_str(&format!("  FAILED: {why}:\n{}\n", config.untold_text(file)));
+                        out.push_str(&format!(
+                            "  FAILED: {why}:\n{}\n",
+                            config.missed_notifications_text(file)
+                        ));
                     }
-                    let advice = campana_core::config::advise(&config, &text);
+                    let advice = campana_core::config::lint_warnings(&config, &text);
                     for warning in config.warnings.iter().chain(&advice) {
                         if !is_strict || !config.untold.contains(warning) {
                             session.warn(format_args!("{file}:{warning}"));

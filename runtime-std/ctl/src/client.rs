@@ -11,9 +11,9 @@ use campana_core::{
     cli::ENVIRONMENT,
     client::{
         Environment, HttpConfig, Secret, SecretSource,
+        connection_plan::ConnectionPlan,
         http::{Auth, ProxyConfig, TextSource},
         proxy::Proxies,
-        way::Way,
     },
     config::{self, Origin},
     label::quote::quote,
@@ -196,7 +196,7 @@ impl Client {
     pub(crate) fn warn_of_skew(&self, session: &Session) {
         if let Some(ahead) = self.skew() {
             let span = Duration::from_secs(ahead.unsigned_abs());
-            let span = campana_core::time::duration::format_go_span(span);
+            let span = campana_core::time::duration::format_go_duration(span);
             let side = if ahead > 0 { "ahead of" } else { "behind" };
             session.warn(format_args!(
                 "this host's clock is {span} {side} the server's; start and end are computed \
@@ -281,13 +281,13 @@ fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
 }
 
 /// Returns the connection target for the server, with the proxy that the settings select for it.
-fn way(address: &Address, http: &HttpConfig) -> Result<Way, Failure> {
+fn way(address: &Address, http: &HttpConfig) -> Result<ConnectionPlan, Failure> {
     let known = ENVIRONMENT.iter().filter_map(|name| Some((*name, env::var(name).ok()?)));
     let known = known.filter(|(_, value)| !value.is_empty());
     let environment: Environment =
         known.map(|(name, value)| (name.to_owned(), Secret::new(value))).collect();
     let proxies = Proxies::new(&http.proxy, &environment)?;
-    let mut way = Way::new(&address.url, None).map_err(|e| e.to_string())?;
+    let mut way = ConnectionPlan::new(&address.url, None).map_err(|e| e.to_string())?;
     way.proxy = proxies.of(way.https, &way.host, way.port).cloned();
     Ok(way)
 }

@@ -2,7 +2,7 @@
 
 use campana_core::cli::{
     Command, Flag, Kind,
-    shell::{self, words_of},
+    shell::{self, possible_values},
 };
 
 use crate::table::PROGRAM;
@@ -33,9 +33,9 @@ pub(crate) fn candidates(words: &[String]) -> String {
     }
     let mut found = Vec::new();
     if let Some(flag) = wants {
-        found.extend(words_of(flag));
+        found.extend(possible_values(flag));
     } else if let Some((name, _)) = last.split_once('=').filter(|_| last.starts_with("--")) {
-        let choices = flag(&flags, name).map(words_of).unwrap_or_default();
+        let choices = flag(&flags, name).map(possible_values).unwrap_or_default();
         found.extend(choices.into_iter().map(|word| format!("{name}={word}")));
     } else if last.starts_with('-') {
         found.extend(offered(command, &flags));

@@ -2,7 +2,7 @@
 
 use campana_core::{
     cli::Options,
-    config::{self, Config, Origin, Rules},
+    config::{self, Config, LoadOptions, Origin},
 };
 
 use crate::{
@@ -32,7 +32,7 @@ pub(crate) fn load(session: &Session) -> Result<Config, Failure> {
 /// Reads a configuration's text.
 pub(crate) fn parse(session: &Session, file: &str, text: &[u8]) -> Result<Config, Failure> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    let rules = Rules { mode: session.mode, retention: Options::default().data_retention };
+    let rules = LoadOptions { mode: session.mode, retention: Options::default().data_retention };
     let config = config::load(text, &Origin { file, directory }, &rules);
     Ok(config.map_err(|e| e.to_string())?.in_zone(&session.local_zone()))
 }

@@ -6,10 +6,10 @@ mod timeline;
 use std::{fs, io::Write as _, path::Path, time::Duration};
 
 use campana_core::{
-    foresee::{compare::verify, excerpt::excerpt, past::repeat},
-    history::{Asked, Gap, Past, bundle, event_json},
+    history::{Gap, HistoryFilter, RecordedHistory, bundle, event_json},
     label::Regex,
-    limits::SAME_TIME,
+    limits::REPLAY_TOLERANCE,
+    simulation::{compare::verify, excerpt::excerpt, past::repeat},
     time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
     wire::{
         json::{Escape, Json},
@@ -69,8 +69,11 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
 }
 
 /// Reads history, and warns about the parts that cannot be read.
-pub(crate) fn read_history(session: &Session, since: Timestamp) -> Result<Past, Failure> {
-    let mut past = Past::read(files(session, since)?);
+pub(crate) fn read_history(
+    session: &Session,
+    since: Timestamp,
+) -> Result<RecordedHistory, Failure> {
+    let mut past = RecordedHistory::read(files(session, since)?);
     if session.optional("history").is_some() {
         past.end_at_last_record();
     }
@@ -79,7 +82,7 @@ pub(crate) fn read_history(session: &Session, since: Timestamp) -> Result<Past, 
 }
 
 /// Builds the history query from the flags and arguments.
-pub(crate) fn query(session: &Session) -> Result<Asked, Failure> {
+pub(crate) fn query(session: &Session) -> Result<HistoryFilter, Failure> {
     let texts = args::matcher_texts(session)?;
     let matchers = texts.iter().map(|text| session.matcher(text)).collect::<Result<_, _>>()?;
     // Commands for which a receiver makes no sense do not have this flag.
@@ -92,18 +95,18 @@ pub(crate) fn query(session: &Session) -> Result<Asked, Failure> {
     if until.is_some_and(|until| until < since) {
         return Err("--since must be before --until".to_owned());
     }
-    Ok(Asked {
+    Ok(HistoryFilter {
         since,
         until,
         matchers,
         receiver: receiver.transpose()?,
         limit: usize::MAX,
-        ..Asked::default()
+        ..HistoryFilter::default()
     })
 }
 
 /// Returns the gaps of a period that ends now at the latest.
-fn gaps(past: &Past, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
+fn gaps(past: &RecordedHistory, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
     past.gaps(since, until.map_or_else(now, |until| until.min(now())))
 }
 
@@ -178,7 +181,7 @@ pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
     let past = read_history(session, since)?;
     let period = (since, until.unwrap_or(Timestamp::MAX));
     let replayed = repeat(&past, period, |done| show_progress(session, done))?;
-    let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);
+    let verdict = verify(&past, &replayed.past, replayed.span, REPLAY_TOLERANCE);
     let noun = if verdict.told == 1 { "notification" } else { "notifications" };
     let mut out =
         format!("{} {noun} in history, {} identical in the replay\n", verdict.told, verdict.same);
@@ -194,7 +197,7 @@ pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
     if skipped > 0 {
         session.warn(format!(
             "notifications in the first and last {}s were not compared: {skipped}",
-            SAME_TIME.as_secs()
+            REPLAY_TOLERANCE.as_secs()
         ));
     }
     match verdict.differences.len() {

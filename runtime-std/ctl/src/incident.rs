@@ -10,11 +10,13 @@ use std::{
 use campana_core::{
     alert::Alert,
     config::{Config, shareable},
-    foresee::past::read_recorded_config,
-    history::{Asked, Course, Gap, GapCause, Past, Step, What, course},
+    history::{
+        EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
+    },
     label::{Labels, Matcher},
     route::GroupBy,
     silence::Silence,
+    simulation::past::read_recorded_config,
     time::{Stamp, Timestamp, duration::format_prometheus, zone::LocalZone},
     wire::text::export::for_terminal,
     yaml::{Out, emit::Key},
@@ -38,7 +40,8 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
     let until = query.until.unwrap_or_else(now);
     let past = read_history(session, query.since)?;
-    let course = course(&past, query.since, until).ok_or("history has no record of this period")?;
+    let course =
+        replay_input(&past, query.since, until).ok_or("history has no record of this period")?;
     let mut reloads = course.steps.iter().filter_map(|timed| match &timed.step {
         Step::Config(text) if timed.at <= query.since => Some(text),
         _ => None,
@@ -100,14 +103,14 @@ struct Delivered {
 }
 
 impl Delivered {
-    fn of(past: &Past, query: &Asked) -> Self {
+    fn of(past: &RecordedHistory, query: &HistoryFilter) -> Self {
         let mut all = Self::default();
         for event in past.select(query) {
-            let What::Told(index) = event.what else { continue };
+            let EventKind::Told(index) = event.what else { continue };
             let notification = &past.told[index as usize];
             if notification.error.is_empty() {
                 all.count += 1;
-                let firing = past.told_alerts(notification).iter().filter(|it| !it.1);
+                let firing = past.notified_alerts(notification).iter().filter(|it| !it.1);
                 let firing = firing.map(|it| it.0);
                 let selected = firing.filter(|it| query.matches(&past.alerts[*it as usize].0));
                 let receiver = past.text(notification.receiver).into_owned();
@@ -145,8 +148,8 @@ struct Incident {
 
 impl Incident {
     fn new(
-        course: &Course,
-        query: &Asked,
+        course: &ReplayInput,
+        query: &HistoryFilter,
         config: &Config,
         crashes: &[Gap],
     ) -> Result<Self, Failure> {
@@ -453,7 +456,7 @@ impl Incident {
 
 /// Returns the distinct labels of the selected alerts that fired from `since` on.
 fn targets(
-    course: &Course,
+    course: &ReplayInput,
     since: Timestamp,
     is_selected: impl Fn(&Labels) -> bool,
 ) -> Vec<&Labels> {

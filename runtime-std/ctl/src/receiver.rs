@@ -210,15 +210,15 @@ impl Tester {
     }
 }
 
-impl From<api::Drilled> for Drilled {
-    fn from(it: api::Drilled) -> Self {
+impl From<api::IntegrationTestResult> for Drilled {
+    fn from(it: api::IntegrationTestResult) -> Self {
         let integration = it.integration.to_string();
         Self { integration, firing: it.firing.into(), resolved: it.resolved.map(Tried::from) }
     }
 }
 
-impl From<api::Tried> for Tried {
-    fn from(it: api::Tried) -> Self {
+impl From<api::TestNotificationResult> for Tried {
+    fn from(it: api::TestNotificationResult) -> Self {
         Self {
             delivered: it.error.is_none(),
             attempts: it.attempts,

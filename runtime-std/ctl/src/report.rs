@@ -2,8 +2,8 @@
 
 use campana_core::{
     config::Config,
-    foresee::past::read_recorded_config,
-    history::{Past, Text, What},
+    history::{EventKind, RecordedHistory, Text},
+    simulation::past::read_recorded_config,
     time::{Timestamp, zone::LocalZone},
     view::noise::{Clock, Report, needed_since},
 };
@@ -42,12 +42,12 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
 }
 
 /// Returns the configuration that was active at a time.
-fn config_at(past: &Past, time: Timestamp) -> Result<Option<Config>, Failure> {
+fn config_at(past: &RecordedHistory, time: Timestamp) -> Result<Option<Config>, Failure> {
     let (mut config, mut flags) = (None, Text::default());
     for event in past.events.iter().filter(|event| event.time() <= time) {
         match event.what {
-            What::Config(_, text) => config = Some((text, flags)),
-            What::Run(_, text, _) => flags = text,
+            EventKind::Config(_, text) => config = Some((text, flags)),
+            EventKind::Run(_, text, _) => flags = text,
             _ => {}
         }
     }

@@ -9,7 +9,7 @@ use campana_core::{
     label::Labels,
     route::{GroupBy, Route},
     template::Time,
-    time::{Stamp, Timestamp, duration::format_go_span, duration::format_prometheus},
+    time::{Stamp, Timestamp, duration::format_go_duration, duration::format_prometheus},
 };
 use campana_host::trust;
 
@@ -136,12 +136,12 @@ fn show(out: &mut String, flushes: &[&Flush], plan: &Plan, layout: &str) {
         let same = |other: &&&Flush| other.sent.is_empty() && other.why == flush.why;
         let count = flushes[at..].iter().take_while(same).count().max(1);
         let last = flushes[at + count - 1];
-        let offset = format!("+{}", format_go_span(rounded(flush.at.since(plan.start))));
+        let offset = format!("+{}", format_go_duration(rounded(flush.at.since(plan.start))));
         let _ = write!(out, "  {offset:<13} {}  ", date(flush.at, layout));
         if flush.sent.is_empty() {
             let _ = write!(out, "nothing is sent: {}", flush.why);
             if count > 1 {
-                let until = format_go_span(rounded(last.at.since(plan.start)));
+                let until = format_go_duration(rounded(last.at.since(plan.start)));
                 let _ = write!(out, " ({count} flushes, until +{until})");
             }
             out.push('\n');

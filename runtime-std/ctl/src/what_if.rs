@@ -3,12 +3,12 @@
 
 use campana_core::{
     cli::Options,
-    foresee::{
+    history::RecordedHistory,
+    node::load_config,
+    simulation::{
         compare::Comparison,
         what_if::{Candidate, Job, Period, Report},
     },
-    history::Past,
-    node::load_config,
 };
 use campana_host::files;
 
@@ -64,7 +64,12 @@ fn candidate(path: &str) -> Result<Candidate, Failure> {
 }
 
 /// Returns why a report is not enough to pass a check.
-fn obstacle(session: &Session, report: &Report, past: &Past, period: Period) -> Option<String> {
+fn obstacle(
+    session: &Session,
+    report: &Report,
+    past: &RecordedHistory,
+    period: Period,
+) -> Option<String> {
     const ADVICE: &str = "add --allow-partial-history to accept that";
     let asked = period.until.since(period.since);
     if report.comparison.alerts == 0 {

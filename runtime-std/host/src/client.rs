@@ -13,10 +13,10 @@ use std::{
 use campana_core::{
     client::{
         SendError, SendErrorKind,
+        connection_plan::{ConnectionPlan, Tunnel, TunnelStep},
         egress::Egress,
         http::TlsConfig,
         proxy::Proxy,
-        way::{Tunnel, TunnelStep, Way},
     },
     limits::CONNECT_WAIT,
 };
@@ -71,8 +71,8 @@ impl PartialEq for ConnectionSettings {
 
 impl ConnectionSettings {
     /// Returns the route to a URL: direct or through the proxy.
-    pub fn way(&self, uri: &Uri) -> Result<Way, Error> {
-        Way::new(&uri.to_string(), self.proxy.clone()).map_err(error)
+    pub fn way(&self, uri: &Uri) -> Result<ConnectionPlan, Error> {
+        ConnectionPlan::new(&uri.to_string(), self.proxy.clone()).map_err(error)
     }
 }
 
@@ -184,7 +184,7 @@ fn step_timeout(request: NextTimeout, deadline: Option<Instant>) -> NextTimeout 
 fn open_tunnel(
     stream: Box<dyn Transport>,
     mut tunnel: Tunnel,
-    way: &Way,
+    way: &ConnectionPlan,
     details: &ConnectionDetails<'_>,
     deadline: Option<Instant>,
 ) -> Result<Box<dyn Transport>, Error> {

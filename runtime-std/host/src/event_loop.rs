@@ -7,11 +7,11 @@ use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time
 
 use campana_core::{
     api::{Call, Reply},
-    client::{Exchange, dialogue::Dialogue},
+    client::{Exchange, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     drive::{self, Execute},
     id::{CallId, ResolveId, SendId, StreamId},
-    node::{Done, Input, Node, Output, Work},
+    node::{Input, Node, Output, Work, WorkResult},
     time::Instant,
     view::View,
 };
@@ -85,7 +85,7 @@ pub trait Backend {
     fn start_dialogue(
         &self,
         id: SendId,
-        dialogue: Box<dyn Dialogue>,
+        dialogue: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Self::Delivery;
 
@@ -292,7 +292,7 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
         }
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         run_work(work)
     }
 }

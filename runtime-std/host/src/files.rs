@@ -13,7 +13,7 @@ use std::{
 
 use campana_core::{
     config::{TemplateFile, glob},
-    limits::{FILE_BYTES_MAX, FILE_PATIENCE},
+    limits::{FILE_BYTES_MAX, FILE_READ_TIMEOUT},
     persist::TOKENS_FILE,
     wire::text,
 };
@@ -58,7 +58,7 @@ impl<'a> ActiveRead<'a> {
         let mut active_reads = active_reads();
         let of_file = active_reads.entry(path.to_owned()).or_default();
         let longest = of_file.iter().map(|since| now.saturating_duration_since(*since)).max();
-        if let Some(elapsed) = longest.filter(|elapsed| *elapsed > FILE_PATIENCE) {
+        if let Some(elapsed) = longest.filter(|elapsed| *elapsed > FILE_READ_TIMEOUT) {
             let seconds = elapsed.as_secs();
             return Err(format!(
                 "open {path}: an earlier read has been blocked for {seconds} s; check that the \
@@ -239,8 +239,8 @@ mod tests {
         let start = Instant::now();
         let begin = |after: Duration| ActiveRead::begin("hangs", start + after);
         let first = begin(Duration::ZERO).expect("no read is in progress");
-        let second = begin(FILE_PATIENCE).expect("the first read has not timed out");
-        let later = FILE_PATIENCE + Duration::from_secs(1);
+        let second = begin(FILE_READ_TIMEOUT).expect("the first read has not timed out");
+        let later = FILE_READ_TIMEOUT + Duration::from_secs(1);
         let error = begin(later).err().expect("the first hangs");
         assert!(error.contains("open hangs: an earlier read has been blocked for 11 s"), "{error}");
         assert!(ActiveRead::begin("other", start + later).is_ok());

@@ -8,7 +8,7 @@ use std::{
 };
 
 use campana_core::{
-    history::{HEADER, file_name, look, number_of},
+    history::{HEADER, file_name, identify_file, number_of},
     persist::HistoryFile,
     time::Timestamp,
 };
@@ -27,7 +27,7 @@ pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
         }
         let mut head = Vec::new();
         File::open(entry.path())?.take(HEADER as u64).read_to_end(&mut head)?;
-        found.extend(look(&name, entry.metadata()?.len(), &head));
+        found.extend(identify_file(&name, entry.metadata()?.len(), &head));
     }
     found.sort_unstable_by_key(|file| file.number);
     Ok(found)

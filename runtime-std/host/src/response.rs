@@ -3,10 +3,10 @@
 use std::{borrow::Cow, path::Path, sync::Arc, thread};
 
 use campana_core::{
-    api::{Head, Query, Response, Rest, Side, Site},
-    foresee::forecast,
-    limits::ANSWER_PIECE_BYTES,
+    api::{Head, Query, QueryContext, Response, ResponseStream, Site},
+    limits::RESPONSE_CHUNK_BYTES,
     metrics::{Process, Traffic},
+    simulation::forecast,
     view::View,
 };
 
@@ -21,19 +21,19 @@ pub fn respond(
     view: &Arc<View>,
     packets_dropped: u64,
     traffic: impl FnOnce() -> Traffic,
-) -> (Response, Option<Rest>) {
+) -> (Response, Option<ResponseStream>) {
     let is_scrape = head.target.split('?').next().is_some_and(|path| path.ends_with("/metrics"));
     let (traffic, process) = if is_scrape {
         (traffic(), process::metrics())
     } else {
         (Traffic::new(0), Process::default())
     };
-    let side = Side {
+    let side = QueryContext {
         traffic: &traffic,
         process,
         packets_dropped,
         give_way: thread::yield_now,
-        foresee: forecast::look,
+        foresee: forecast::make_forecast,
     };
     let now = clock::wall();
     let query = match query.wants_history(site, now) {
@@ -45,7 +45,7 @@ pub fn respond(
             }
         },
     };
-    let (mut response, rest) = query.begin(site, view, now, &side, ANSWER_PIECE_BYTES);
+    let (mut response, rest) = query.begin(site, view, now, &side, RESPONSE_CHUNK_BYTES);
     if response.compressible && rest.is_none() && accepts_gzip(head) {
         response.body = compress::gzip(&response.body);
         response.headers.push(("Content-Encoding", "gzip".into()));

@@ -12,7 +12,7 @@ use socket2::SockRef;
 pub fn listeners() -> Result<Vec<TcpListener>, String> {
     let pid = env::var("LISTEN_PID").ok();
     let fds = env::var("LISTEN_FDS").ok();
-    let files = cli::handed_over(getpid().as_raw_pid(), pid.as_deref(), fds.as_deref())?;
+    let files = cli::activation_fds(getpid().as_raw_pid(), pid.as_deref(), fds.as_deref())?;
     let mut inherited = ListenFd::from_env();
     let take = |(index, file)| {
         let listener = inherited.take_tcp_listener(index).ok().flatten();

@@ -220,7 +220,7 @@ pub fn serve_at(
     if options.config_file.is_none() {
         log.welcome(&cli::welcome(&first, external_url));
         if let Some(path) = CONFIG_PATHS.iter().find(|path| Path::new(path).is_file()) {
-            log.welcome(&cli::unused(path));
+            log.welcome(&cli::unused_config_message(path));
         }
     }
     Ok(())

@@ -18,7 +18,7 @@ use campana_core::{
     cli::Options,
     event::{Event, Part},
     node::{Input, Node},
-    persist::{self, Append, Found, Recovery, Saved, Step},
+    persist::{self, Append, DataFile, Recovery, Saved, Step},
 };
 
 use crate::{files, history, log::Log, pool::Pool};
@@ -99,7 +99,7 @@ fn recover(options: &Options) -> Result<Recovery, Event> {
         .map_err(|text| failed(format!("{directory}/{text}")))
 }
 
-fn read_all(directory: &Path) -> Result<Vec<Found>, String> {
+fn read_all(directory: &Path) -> Result<Vec<DataFile>, String> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory).map_err(|e| format!("{}: {e}", directory.display()))? {
         let entry = entry.map_err(|e| format!("{}: {e}", directory.display()))?;
@@ -107,7 +107,7 @@ fn read_all(directory: &Path) -> Result<Vec<Found>, String> {
         if persist::is_state(&name) {
             let path = entry.path();
             let bytes = fs::read(&path).map_err(|e| format!("{}: {e}", path.display()))?;
-            found.push(Found { name, bytes });
+            found.push(DataFile { name, bytes });
         }
     }
     Ok(found)

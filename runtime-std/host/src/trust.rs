@@ -17,7 +17,7 @@ use campana_core::{
         exchange::Signing,
         http::{TextSource, TlsConfig, TlsVersion},
     },
-    config::{ClientAuth, Needs, ServerTls, TemplateFile},
+    config::{ClientAuth, RequiredFiles, ServerTls, TemplateFile},
     event::Event,
 };
 use rustls::{
@@ -103,7 +103,7 @@ pub fn server(
 /// Checks that the files that a configuration needs are usable, and reads its templates. Reports
 /// secret files that are missing.
 pub fn check_and_read_files(
-    needs: &Needs,
+    needs: &RequiredFiles,
     report: impl Fn(&Event),
 ) -> Result<Vec<TemplateFile>, String> {
     for path in &needs.secrets {

@@ -5,11 +5,11 @@ use std::{
     panic::{self, AssertUnwindSafe},
 };
 
-use campana_core::node::{Done, Work};
+use campana_core::node::{Work, WorkResult};
 
-/// Runs work to completion; a panic becomes `Done::Panicked`.
-pub fn run_work(work: Work) -> Done {
-    catch_panic(|| work.run()).unwrap_or_else(Done::Panicked)
+/// Runs work to completion; a panic becomes `WorkResult::Panicked`.
+pub fn run_work(work: Work) -> WorkResult {
+    catch_panic(|| work.run()).unwrap_or_else(WorkResult::Panicked)
 }
 
 /// Runs a computation; the error is its panic message.

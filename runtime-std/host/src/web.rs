@@ -8,10 +8,10 @@ use std::{
 };
 
 use campana_core::{
-    api::{Checked, Guard, Head, Proof, Response},
+    api::{Checked, Guard, Head, PasswordCheck, Response},
     config::{Origin, ServerTls, Web, web},
     event::Event,
-    limits::WEB_LOOK_INTERVAL,
+    limits::WEB_RELOAD_INTERVAL,
 };
 use rustls::ServerConfig;
 
@@ -69,14 +69,14 @@ impl WebConfig {
         // If the lock is held, another thread is already reloading.
         self.last_check
             .try_lock()
-            .is_ok_and(|last_check| last_check.at.elapsed() >= WEB_LOOK_INTERVAL)
+            .is_ok_and(|last_check| last_check.at.elapsed() >= WEB_RELOAD_INTERVAL)
     }
 
     /// Reads the files again; may block. A file that cannot be used keeps its previous content,
     /// and does not hold back changes of the others.
     pub fn reload(&self) {
         let mut last_check = locked(&self.last_check);
-        if last_check.at.elapsed() < WEB_LOOK_INTERVAL {
+        if last_check.at.elapsed() < WEB_RELOAD_INTERVAL {
             return;
         }
         last_check.at = Instant::now();
@@ -130,7 +130,7 @@ impl WebConfig {
 
     /// Verifies a password with bcrypt, which is slow; calls are serialized. The error is the
     /// response to a rejected request.
-    pub fn verify_password(&self, proof: &Proof) -> Result<(), Response> {
+    pub fn verify_password(&self, proof: &PasswordCheck) -> Result<(), Response> {
         let permit = locked(&self.verify_lock);
         let password = proof.password.expose();
         let verify = |hash: &str| hint::black_box(bcrypt::verify(password, hash).unwrap_or(false));

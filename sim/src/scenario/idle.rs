@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use campana_core::{config::Config, foresee::pending, route::Route, time::Timestamp, view::View};
+use campana_core::{
+    config::Config, route::Route, simulation::pending, time::Timestamp, view::View,
+};
 
 /// How far a test looks ahead.
 const HORIZON: Duration = Duration::from_secs(366 * 86_400);

@@ -11,7 +11,7 @@ use campana_core::{
     label::{Mode, Op, parse},
     node::load_config,
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
-    yaml::{self, At, Node, Out, Problem, Value},
+    yaml::{self, Cursor, Node, Out, Problem, Value},
 };
 
 use super::{
@@ -121,7 +121,7 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
     for document in documents::split(text) {
         let root = yaml::load(&document).map_err(|problem| vec![problem])?;
         let Some(root) = root.filter(|root| !root.is_null()) else { continue };
-        let root = At::root(&root, &log);
+        let root = Cursor::root(&root, &log);
         let complaints = root.complaints();
         let local_zone = context.local_zone.clone();
         let mut reader =
@@ -141,7 +141,7 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
 }
 
 /// Returns whether there is a value, and notes a problem if not.
-fn has_value(value: &At<'_>) -> bool {
+fn has_value(value: &Cursor<'_>) -> bool {
     if value.node.is_null() {
         value.note("the value is missing");
     }
@@ -149,7 +149,7 @@ fn has_value(value: &At<'_>) -> bool {
 }
 
 /// Returns the values of a map with fixed keys.
-fn fields<'a>(value: &At<'a>, keys: &[&str]) -> BTreeMap<String, At<'a>> {
+fn fields<'a>(value: &Cursor<'a>, keys: &[&str]) -> BTreeMap<String, Cursor<'a>> {
     let mut found = BTreeMap::new();
     let visited = value.fields(keys, |key, at| {
         if MAY_BE_EMPTY.contains(&key) || has_value(&at) {
@@ -162,7 +162,7 @@ fn fields<'a>(value: &At<'a>, keys: &[&str]) -> BTreeMap<String, At<'a>> {
 }
 
 /// Returns the elements of a list, or a single value as the only one.
-fn elements<'a>(value: &At<'a>) -> Vec<At<'a>> {
+fn elements<'a>(value: &Cursor<'a>) -> Vec<Cursor<'a>> {
     if !matches!(value.node.value, Value::List(_)) {
         return if value.node.is_null() { Vec::new() } else { vec![value.clone()] };
     }
@@ -175,12 +175,12 @@ fn elements<'a>(value: &At<'a>) -> Vec<At<'a>> {
     found
 }
 
-fn texts(value: &At<'_>) -> Vec<String> {
-    elements(value).iter().filter_map(At::text).map(str::to_owned).collect()
+fn texts(value: &Cursor<'_>) -> Vec<String> {
+    elements(value).iter().filter_map(Cursor::text).map(str::to_owned).collect()
 }
 
 /// Returns a map of strings.
-fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
+fn pairs(value: &Cursor<'_>) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     let visited = value.entries(|name, at| {
         found.extend(
@@ -196,8 +196,8 @@ fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
 }
 
 /// Reads alerts. Each is an alert name, a map of labels, or a map with `labels:` and further keys.
-fn items(value: &At<'_>) -> Vec<Item> {
-    let read = |value: At<'_>| {
+fn items(value: &Cursor<'_>) -> Vec<Item> {
+    let read = |value: Cursor<'_>| {
         let is_long = |entries: &[(Node, Node)]| {
             let labels = entries.iter().find(|(key, _)| key.text() == Some("labels"));
             labels.is_some_and(|(_, value)| matches!(value.value, Value::Map(_)))
@@ -227,7 +227,7 @@ fn items(value: &At<'_>) -> Vec<Item> {
 }
 
 /// Reads label sets that refer to posted alerts.
-fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
+fn references(value: &Cursor<'_>) -> Vec<BTreeMap<String, String>> {
     let items = items(value);
     if items.iter().any(|item| item.lasts.or(item.age).is_some() || !item.annotations.is_empty()) {
         value.note(
@@ -238,7 +238,7 @@ fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
     items.into_iter().map(|item| item.labels).collect()
 }
 
-fn span(value: &At<'_>) -> Option<f64> {
+fn span(value: &Cursor<'_>) -> Option<f64> {
     match parse_prometheus(value.text()?) {
         Ok(span) => Some(span.as_secs_f64()),
         Err(error) => {
@@ -248,7 +248,7 @@ fn span(value: &At<'_>) -> Option<f64> {
     }
 }
 
-fn time_zone(value: &At<'_>) -> Option<LocalZone> {
+fn time_zone(value: &Cursor<'_>) -> Option<LocalZone> {
     let text = value.text()?;
     let zone = LocalZone::parse(text);
     if zone.is_none() {
@@ -258,7 +258,7 @@ fn time_zone(value: &At<'_>) -> Option<LocalZone> {
 }
 
 /// Reads a point in time: a duration since the start, or an RFC 3339 timestamp.
-fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
+fn moment(value: &Cursor<'_>, begins: Timestamp) -> Option<f64> {
     let text = value.text()?;
     if let Ok(stamp) = parse_rfc3339(text) {
         if stamp.at < begins {
@@ -280,7 +280,7 @@ fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
 }
 
 /// Reads the labels of a routing test: `team=db, severity=page`.
-fn sample(value: &At<'_>, text: &str) -> Option<Vec<(String, String)>> {
+fn sample(value: &Cursor<'_>, text: &str) -> Option<Vec<(String, String)>> {
     let matchers = match parse::matchers(Mode::default(), text) {
         Ok(parsed) => parsed.matchers,
         Err(error) => {
@@ -308,7 +308,7 @@ struct Reader<'r, 'c> {
 }
 
 impl Reader<'_, '_> {
-    fn file(&mut self, root: &At<'_>) -> Vec<Scenario> {
+    fn file(&mut self, root: &Cursor<'_>) -> Vec<Scenario> {
         let fields = fields(root, &["config", "templates", "flags", "timezone", "routes", "tests"]);
         if let Some(zone) = fields.get("timezone").and_then(time_zone) {
             self.local_zone = zone;
@@ -345,7 +345,7 @@ impl Reader<'_, '_> {
     }
 
     /// Reads a configuration: the path of a file, or the text itself.
-    fn configuration(&mut self, value: &At<'_>) -> Option<Setup> {
+    fn configuration(&mut self, value: &Cursor<'_>) -> Option<Setup> {
         let text = match &value.node.value {
             Value::Map(_) => Out::from(value.node).emit(),
             _ => {
@@ -363,7 +363,7 @@ impl Reader<'_, '_> {
     }
 
     /// Loads a configuration as if its file were at `path`, with the template files that exist.
-    fn load(&mut self, value: &At<'_>, name: &str, path: &str, text: String) -> Option<Setup> {
+    fn load(&mut self, value: &Cursor<'_>, name: &str, path: &str, text: String) -> Option<Setup> {
         let options = Options { config_file: Some(path.to_owned()), ..Options::default() };
         let note = |error: &dyn ToString| value.note(error.to_string());
         let mut config = load_config(text.as_bytes(), &options).map_err(|it| note(&it)).ok()?;
@@ -378,7 +378,7 @@ impl Reader<'_, '_> {
         Some(Setup { name: name.to_owned(), text, config, unmatched_globs })
     }
 
-    fn begin(&self, value: &At<'_>, name: &str, flags: &[String]) -> Option<(Scenario, Setup)> {
+    fn begin(&self, value: &Cursor<'_>, name: &str, flags: &[String]) -> Option<(Scenario, Setup)> {
         let Some(setup) = self.config.clone() else {
             value.note(
                 "missing configuration; add `config:` to this test or at the top of the file",
@@ -395,7 +395,7 @@ impl Reader<'_, '_> {
     }
 
     /// Reads a routing-only test.
-    fn route(&self, labels: &str, receivers: &At<'_>, flags: &[String]) -> Option<Scenario> {
+    fn route(&self, labels: &str, receivers: &Cursor<'_>, flags: &[String]) -> Option<Scenario> {
         let pairs = sample(receivers, labels)?;
         let (mut scenario, setup) = self.begin(receivers, labels, flags)?;
         let names = texts(receivers);
@@ -407,7 +407,7 @@ impl Reader<'_, '_> {
         Some(scenario.step(Step::Post(vec![alert])).step(routed).until(0.0))
     }
 
-    fn test(&mut self, value: &At<'_>, flags: &[String]) -> Option<Scenario> {
+    fn test(&mut self, value: &Cursor<'_>, flags: &[String]) -> Option<Scenario> {
         let keys = [
             "name", "config", "flags", "begins", "members", "events", "alerts", "expect", "others",
             "until", "timezone",
@@ -421,7 +421,7 @@ impl Reader<'_, '_> {
         {
             self.config = self.configuration(own);
         }
-        let name = fields.get("name").and_then(At::text).unwrap_or("test");
+        let name = fields.get("name").and_then(Cursor::text).unwrap_or("test");
         let mut flags = flags.to_vec();
         flags.extend(fields.get("flags").map(texts).unwrap_or_default());
         let begun = (value.complaints() == complaints).then(|| self.begin(value, name, &flags));
@@ -491,7 +491,7 @@ impl Reader<'_, '_> {
     /// Reads an event: its time and exactly one action.
     fn event(
         &mut self,
-        value: &At<'_>,
+        value: &Cursor<'_>,
         scenario: &mut Scenario,
         begins: Timestamp,
         setups: &mut Vec<Setup>,
@@ -528,12 +528,12 @@ impl Reader<'_, '_> {
     fn action(
         &mut self,
         action: &str,
-        value: &At<'_>,
+        value: &Cursor<'_>,
         scenario: &Scenario,
         (time, begins): (f64, Timestamp),
         setups: &mut Vec<Setup>,
     ) -> Option<Step> {
-        let member = |value: &At<'_>| {
+        let member = |value: &Cursor<'_>| {
             let number = value.unsigned().and_then(|number| u32::try_from(number).ok())?;
             if (1..=scenario.members).contains(&number) {
                 return Some(number);
@@ -544,7 +544,7 @@ impl Reader<'_, '_> {
             ));
             None
         };
-        let receiver = |value: &At<'_>, behaviour: Behaviour| {
+        let receiver = |value: &Cursor<'_>, behaviour: Behaviour| {
             let name = value.text()?.to_owned();
             check_receivers(value, std::slice::from_ref(&name), setups);
             Some(Step::SetBehaviour(name, behaviour))
@@ -603,7 +603,7 @@ impl Reader<'_, '_> {
 }
 
 /// Rejects a test that would pass with every configuration.
-fn check_substance(value: &At<'_>, scenario: &Scenario) {
+fn check_substance(value: &Cursor<'_>, scenario: &Scenario) {
     let checks_routes = scenario.steps.iter().any(|it| matches!(it.step, Step::Routed { .. }));
     if posted(scenario).is_empty() {
         value.note("this test checks nothing: it posts no alert");
@@ -625,7 +625,7 @@ fn named(labels: &BTreeMap<String, String>) -> String {
     AlertSelector::Labels(labels.clone()).to_string()
 }
 
-fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
+fn check_receivers(value: &Cursor<'_>, names: &[String], setups: &[Setup]) {
     let receivers = setups.iter().flat_map(|setup| &setup.config.receivers);
     let known: Vec<&str> = receivers.map(|receiver| &*receiver.name).collect();
     for name in names.iter().filter(|name| !known.contains(&name.as_str())) {
@@ -634,7 +634,7 @@ fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
 }
 
 /// Reads a silence: only matchers, or a map with matchers, a name and times.
-fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> {
+fn silence(value: &Cursor<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> {
     let (texts, fields) = match &value.node.value {
         Value::Map(_) => {
             let fields = fields(value, &["name", "matchers", "starts", "for", "until"]);
@@ -669,14 +669,14 @@ fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> 
         value.note("this silence ends before it begins");
         return None;
     }
-    let name = fields.get("name").and_then(At::text);
+    let name = fields.get("name").and_then(Cursor::text);
     let name = name.map_or_else(|| texts.join(", "), str::to_owned);
     Some(SilenceSpec::of(&name, matchers).starts(starts).ends(ends))
 }
 
 /// Reads a test of routing and inhibition: alerts that fire together, each with its expected
 /// receivers.
-fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
+fn alerts(value: &Cursor<'_>, scenario: &mut Scenario, setups: &[Setup]) {
     let mut posted = Vec::new();
     let mut checks = Vec::new();
     for value in elements(value) {
@@ -689,7 +689,7 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
             check_receivers(value, &names, setups);
             names
         });
-        let is_inhibited = fields.get("expected_inhibited").and_then(At::boolean);
+        let is_inhibited = fields.get("expected_inhibited").and_then(Cursor::boolean);
         let annotations = fields.get("annotations").map(pairs).unwrap_or_default();
         let item =
             Item { labels: labels.iter().cloned().collect(), annotations, lasts: None, age: None };
@@ -709,7 +709,7 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
 
 /// Reads an expected notification.
 fn expectation(
-    value: &At<'_>,
+    value: &Cursor<'_>,
     begins: Timestamp,
     setups: &[Setup],
     posted: &[AlertSpec],
@@ -740,7 +740,7 @@ fn expectation(
     if let Some(value) = fields.get("group") {
         content = content.group(pairs(value));
     }
-    if let Some(reason) = fields.get("reason").and_then(At::text) {
+    if let Some(reason) = fields.get("reason").and_then(Cursor::text) {
         content = content.reason(reason);
     }
     let Some(receiver) = fields.get("receiver") else {

@@ -6,9 +6,9 @@ use campana_core::{
     client::{Secret, secret::TemplateUrl},
     config::{Config, is_undefined_template},
     event::{Event, Format},
-    foresee::doing,
     label::Labels,
     notify::{Kind, WebhookConfig},
+    simulation::replace_integrations,
     template,
     time::Timestamp,
 };
@@ -184,7 +184,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
 
 /// Replaces every integration with a webhook, using one simulated server per receiver.
 fn to_servers(config: Config) -> Config {
-    let mut config = doing(config, |receiver, integration| {
+    let mut config = replace_integrations(config, |receiver, integration| {
         let send_resolved = integration.send_resolved;
         let path = format!("{}{}", integration.name, integration.index);
         let url = TemplateUrl(Secret::new(format!("http://{}/{path}", server(receiver))));

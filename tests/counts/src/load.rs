@@ -10,13 +10,13 @@ use campana_core::{
     alert::AlertBatch,
     api::Call,
     cli::Options,
-    foresee::{Run, World, smoothly},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
     node::{Input, Output, Start, load_config},
     persist::Saved,
     rng::Seed,
     silence::Draft,
+    simulation::{Run, World, successful_result},
     time::{Instant, Now, Stamp, Timestamp},
 };
 
@@ -261,6 +261,6 @@ impl World for Receivers {
             Output::Mail(..) | Output::Send(..) => self.effort.sent += 1,
             _ => {}
         }
-        smoothly(output)
+        successful_result(output)
     }
 }

@@ -4,9 +4,8 @@ use std::{collections::VecDeque, hint::black_box, time::Duration};
 
 use campana_core::{
     alert::{AlertBatch, Entry},
-    api::{Action, Call, Head, Side, Site},
+    api::{Action, Call, Head, QueryContext, Site},
     cli::{Options, resolve_external_url},
-    foresee::forecast,
     hash::xxh64,
     id::CallId,
     label::Labels,
@@ -14,9 +13,10 @@ use campana_core::{
     metrics::{Process, Traffic},
     nflog::{self, Reason},
     node::{Input, Output, Work, load_config},
-    notify::{Notification, Told, data::Data, render::Render},
-    persist::{CHECKPOINT_FILE, Found, Saved, recover},
+    notify::{Notification, NotificationAlert, data::Data, render::Render},
+    persist::{CHECKPOINT_FILE, DataFile, Saved, recover},
     silence,
+    simulation::forecast,
     template::Set,
     view,
 };
@@ -230,7 +230,7 @@ fn route() -> Box<dyn FnMut()> {
 fn notification() -> Notification {
     let host = Host::with_alerts(CONFIG, 1, 10);
     let notified = |(_, entry): (u32, &Entry)| {
-        Told::new(entry.alert.clone(), entry.fingerprint, entry.nflog_hash, START)
+        NotificationAlert::new(entry.alert.clone(), entry.fingerprint, entry.nflog_hash, START)
     };
     Notification {
         receiver: "team-checkout".into(),
@@ -299,7 +299,7 @@ fn restart() -> Box<dyn FnMut()> {
     host.silence(100);
     host.pass(Duration::from_secs(30));
     assert_eq!(host.settle().sent, 1000);
-    let file = Found { name: CHECKPOINT_FILE.into(), bytes: host.end() };
+    let file = DataFile { name: CHECKPOINT_FILE.into(), bytes: host.end() };
     let mut found = Some(vec![file]);
     Box::new(move || {
         let recovery = recover(found.take().expect("done once"), false).expect("not damaged");
@@ -349,12 +349,12 @@ fn get(target: &'static str) -> Box<dyn FnMut()> {
     Box::new(move || {
         let head = Head { method: "GET", target, headers: &[] };
         let Action::Query(query) = site.handle(&head, b"").action else { panic!("a query") };
-        let side = Side {
+        let side = QueryContext {
             traffic: &traffic,
             process: Process::default(),
             packets_dropped: 0,
             give_way: || (),
-            foresee: forecast::look,
+            foresee: forecast::make_forecast,
         };
         black_box(query.answer(&site, &view, now, &side));
     })

@@ -14,14 +14,14 @@ use campana_core::{
     cli::Options,
     cluster::Settings,
     drive::{self, Execute},
-    foresee::smoothly,
     id::{CallId, WorkId},
     label::{Matcher, Matchers, Op},
     nflog,
-    node::{Done, Input, Node, Output, Start, Work, load_config},
+    node::{Input, Node, Output, Start, Work, WorkResult, load_config},
     persist::Saved,
     rng::Seed,
     silence::{Draft, Id},
+    simulation::successful_result,
     time::{Instant, Now},
 };
 
@@ -281,7 +281,7 @@ impl LargeNode {
                     self.sent.push(output);
                     None
                 }
-                output => smoothly(output),
+                output => successful_result(output),
             };
             self.inputs.extend(answer);
         }
@@ -355,7 +355,7 @@ impl Execute for Outputs {
         self.0.push(output);
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         work.run()
     }
 }

@@ -12,7 +12,7 @@ use campana_core::{
     api::{Action, Call, Guard, Head, Side, Site},
     cli::{ExternalUrl, Options},
     config::{Origin, web},
-    foresee::{Ears, Run, forecast},
+    simulation::{Ears, Run, forecast},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
     metrics::{Process, Traffic},

@@ -7,7 +7,7 @@ use campana_core::client::{
     Environment, Secret,
     http::ProxyConfig,
     proxy::Proxies,
-    way::{TunnelStep, Way},
+    connection_plan::{TunnelStep, Way},
 };
 use libfuzzer_sys::fuzz_target;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use campana_core::{
-    config::{self, Config, Needs, Origin, Rules, parts},
+    config::{self, Config, LoadOptions, Origin, RequiredFiles, parts},
     interval::Spec,
 };
 use campana_host::{files, trust};
@@ -13,7 +13,7 @@ use super::{Answer, Failure, ProbeRequest, fields, time};
 
 /// Loads the configuration in the request's `yaml` field.
 pub(super) fn load(request: &ProbeRequest) -> Result<Config, Failure> {
-    let rules = Rules { mode: request.mode()?, retention: Duration::from_secs(120 * 3600) };
+    let rules = LoadOptions { mode: request.mode()?, retention: Duration::from_secs(120 * 3600) };
     let origin = Origin { file: "config.yml", directory: "" };
     let text = request.bytes("yaml")?;
     config::load(&text, &origin, &rules).map_err(|error| Failure::at("load", error))
@@ -28,7 +28,7 @@ pub(super) fn config(request: &ProbeRequest) -> Answer {
         let fail = |error: String| Failure::at("templates", error);
         let found = files::glob(&config.template_globs).map_err(fail)?;
         config = config.complete(&found).map_err(|error| fail(error.to_string()))?;
-        let needs = Needs { globs: Vec::new(), ..config.needs() };
+        let needs = RequiredFiles { globs: Vec::new(), ..config.needs() };
         trust::check_and_read_files(&needs, |_| {}).map_err(|error| Failure::at("build", error))?;
         let mut built = Map::new();
         for receiver in &config.receivers {

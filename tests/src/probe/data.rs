@@ -9,7 +9,7 @@ use campana_core::{
     client::HttpConfig,
     label::{Labels, Mode},
     nflog::Reason,
-    notify::{Integration, Job, Kind, Notification, Told, data::Data, render},
+    notify::{Integration, Job, Kind, Notification, NotificationAlert, data::Data, render},
     template::{self, Set},
     time::{Stamp, Timestamp},
 };
@@ -75,7 +75,7 @@ pub(super) fn notification(
     let notified = alerts(request)?.into_iter().map(|alert| {
         let fingerprint = alert.labels.fingerprint();
         let hash = alert.labels.nflog_hash();
-        Told::new(alert, fingerprint, hash, now)
+        NotificationAlert::new(alert, fingerprint, hash, now)
     });
     Ok(Notification {
         receiver: receiver.into(),

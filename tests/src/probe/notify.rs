@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use campana_core::{
-    client::{Answer as Reply, Exchange, Fed, Outcome},
+    client::{Exchange, HttpResponse as Reply, Outcome, SessionInput},
     nflog,
     notify::{Attempt, Integration, Job, Notification, Step},
     template::Set,
@@ -71,7 +71,7 @@ fn run_integration(
     let mut requests = Vec::new();
     let mut mocks = MockResponses::new(request, integration.name)?;
     let mut attempt = Attempt::new(now, 7, Arc::default());
-    let mut fed = Fed::Start;
+    let mut fed = SessionInput::Start;
     let outcome = loop {
         fed = match attempt.step(&job, fed) {
             Step::Done(outcome) => break outcome,
@@ -81,12 +81,12 @@ fn run_integration(
             }
             Step::Mail(session) => {
                 requests.push(mail::show(&session));
-                Fed::Sent(Ok(Reply { status: 250, ..Reply::default() }))
+                SessionInput::Sent(Ok(Reply { status: 250, ..Reply::default() }))
             }
-            Step::Read(path) => Fed::File(files::read(&path)),
+            Step::Read(path) => SessionInput::File(files::read(&path)),
             Step::Send(exchange) => {
                 requests.push(show(&exchange, integration.name));
-                Fed::Sent(Ok(mocks.next(&exchange)))
+                SessionInput::Sent(Ok(mocks.next(&exchange)))
             }
         };
     };

@@ -9,7 +9,7 @@ use campana_core::{
     inhibit::{Inhibitor, Scratch},
     label::Labels,
     route::{GroupBy, Route, Tree},
-    time::duration::format_go_span,
+    time::duration::format_go_duration,
 };
 use serde_json::{Value as Json, json};
 
@@ -74,9 +74,9 @@ fn show(route: &Route, order: &BTreeMap<u32, usize>) -> Json {
         "continue": route.continues,
         "group_by": group_by,
         "group_by_all": all,
-        "group_wait": format_go_span(route.group_wait),
-        "group_interval": format_go_span(route.group_interval),
-        "repeat_interval": format_go_span(route.repeat_interval),
+        "group_wait": format_go_duration(route.group_wait),
+        "group_interval": format_go_duration(route.group_interval),
+        "repeat_interval": format_go_duration(route.repeat_interval),
         "mute_time_intervals": names(&route.mute_time_intervals),
         "active_time_intervals": names(&route.active_time_intervals),
     })

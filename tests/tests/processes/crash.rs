@@ -23,7 +23,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::persist::{Found, Saved, is_state, recover};
+use campana_core::persist::{DataFile, Saved, is_state, recover};
 use campana_tests::{
     drivers::{Program, built_program, peer},
     http,
@@ -354,7 +354,7 @@ fn read(data: &Path) -> Saved {
     let files = fs::read_dir(data).expect("it is there").map(|entry| entry.expect("it is ours"));
     let found = files.filter_map(|entry| {
         let name = entry.file_name().into_string().ok().filter(|name| is_state(name))?;
-        Some(Found { name, bytes: fs::read(entry.path()).ok()? })
+        Some(DataFile { name, bytes: fs::read(entry.path()).ok()? })
     });
     recover(found.collect(), false).expect("a crash leaves nothing that is refused").saved
 }

@@ -21,14 +21,14 @@ use campana_core::{
     alert::AlertBatch,
     api::Call,
     cli::Options,
-    client::Answer,
-    foresee::{Run, World, printing, smoothly},
+    client::HttpResponse,
     id::CallId,
     label::Labels,
-    limits::SAME_TIME,
+    limits::REPLAY_TOLERANCE,
     node::{Input, Output, Start, load_config},
     persist::Saved,
     rng::Seed,
+    simulation::{Run, World, successful_result, with_logging_integrations},
     time::{Now, Stamp, Timestamp},
 };
 use campana_tests::{
@@ -79,7 +79,7 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
         (response.status, response.body)
     };
     // A replay compares no notification at the edges of history.
-    thread::sleep(SAME_TIME);
+    thread::sleep(REPLAY_TOLERANCE);
     let alert = json!([{"labels": {"alertname": "DiskFull", "team": "db"}}]);
     assert_eq!(ask("POST", "/api/v2/alerts", &alert).0, 200);
     let recorded = |kind: &str| {
@@ -162,7 +162,7 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     let new = new.to_str().expect("a plain path");
     let (code, out, err) = ctl(home, &[&url, "what-if", new, "--since=1h", "--fail-if=lost"]);
     assert!(code == Some(1) && out.contains("1 OF THEM WOULD REACH NOBODY"), "{out}{err}");
-    thread::sleep(SAME_TIME);
+    thread::sleep(REPLAY_TOLERANCE);
     let (code, _, err) = ctl(home, &[&url, "silence", "add", "team=other", "-cx"]);
     assert_eq!(code, Some(0), "{err}");
     recorded("silence");
@@ -256,9 +256,9 @@ impl World for Files {
                 Some(Input::Recorded(id, Ok(())))
             }
             Output::Send(id, request, _) if request.url.expose() == DOWN => {
-                Some(Input::Sent(id, Ok(Answer { status: 500, ..Answer::default() })))
+                Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
             }
-            output => smoothly(output),
+            output => successful_result(output),
         }
     }
 }
@@ -281,7 +281,7 @@ fn a_week_of_history() {
     let wall = Timestamp::from_parts(BEGINS, 0);
     let start = Start {
         options: Arc::new(options),
-        config: Arc::new(printing(config)),
+        config: Arc::new(with_logging_integrations(config)),
         external_url: Arc::default(),
         hostname: Arc::default(),
         gossip: None,

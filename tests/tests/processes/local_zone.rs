@@ -9,7 +9,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use campana_core::limits::SAME_TIME;
+use campana_core::limits::REPLAY_TOLERANCE;
 use campana_tests::{
     drivers::{Program, built_program},
     sink::Sink,
@@ -60,7 +60,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     });
     let mut server = start(executable, directory.path(), "Asia/Tokyo", &config);
     // A replay does not compare notifications this close to either end of the recording.
-    thread::sleep(SAME_TIME);
+    thread::sleep(REPLAY_TOLERANCE);
     for (count, name) in [(1, "BeforeReload"), (2, "AfterReload")] {
         let alerts = json!([{"labels": {"alertname": name}}]).to_string();
         let response = server.request("POST", "/api/v2/alerts", alerts.as_bytes());
@@ -73,7 +73,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
         assert_eq!(server.request("POST", "/-/reload", b"").expect("a response").status, 200);
     }
     assert!(sink.received().iter().all(|request| request.line.contains("/JST")));
-    thread::sleep(SAME_TIME);
+    thread::sleep(REPLAY_TOLERANCE);
     assert_eq!(server.stop(), Ok(0));
     let replayed = campanactl(directory.path(), "UTC", &["replay", "--history=data"]);
     assert!(replayed.starts_with("2 notifications in history, 2 identical"), "{replayed}");

@@ -8,7 +8,7 @@ use std::{
 };
 
 use campana_core::{
-    config::{self, Origin, Rules},
+    config::{self, LoadOptions, Origin},
     label::Mode,
     schema::Any,
     yaml,
@@ -100,7 +100,7 @@ impl Sample {
     fn is_valid_config(&self) -> bool {
         let origin = Origin { file: &self.name, directory: "" };
         [Mode::Fallback, Mode::Classic, Mode::Utf8].into_iter().any(|mode| {
-            let rules = Rules { mode, retention: Duration::from_secs(120 * 3600) };
+            let rules = LoadOptions { mode, retention: Duration::from_secs(120 * 3600) };
             config::load(self.text.as_bytes(), &origin, &rules).is_ok()
         })
     }

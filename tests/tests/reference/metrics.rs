@@ -9,7 +9,7 @@ use std::{
 };
 
 use campana_core::{
-    cluster::{Oversized, Secured, Stats, Status},
+    cluster::{Oversized, Stats, Status, TlsStats},
     metrics::{
         AlertStates, Counter, Detail, Gossip, Metrics, Process, Recorder, Suppressed, Traffic,
         scrape,
@@ -132,7 +132,7 @@ fn scrape_samples(detail: Detail) -> String {
         stats: Stats {
             alive_messages: [(name, Counter(0))].into(),
             oversized: [("x", Oversized::default())].into(),
-            secured: Some(Secured::default()),
+            secured: Some(TlsStats::default()),
             ..Stats::default()
         },
     };

@@ -21,8 +21,19 @@ const RANKS: [&[&str]; 11] = [
     &["wire", "event", "instrument"],
     &["label"],
     &[
-        "interval", "template", "yaml", "schema", "nflog", "alert", "silence", "inhibit", "trail",
-        "health", "persist", "history", "cluster",
+        "interval",
+        "template",
+        "yaml",
+        "schema",
+        "nflog",
+        "alert",
+        "silence",
+        "inhibit",
+        "decision_log",
+        "health",
+        "persist",
+        "history",
+        "cluster",
     ],
     &["client"],
     &["notify", "compat", "metrics", "route", "group", "delivery"],
@@ -30,7 +41,7 @@ const RANKS: [&[&str]; 11] = [
     &["view"],
     &["call", "cli", "node", "drive"],
     &["ui", "api"],
-    &["foresee", "work"],
+    &["simulation", "work"],
 ];
 
 /// What breaks the order and may, each with its reason: `(user, used, reason)`.

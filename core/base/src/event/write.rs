@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     limits::LOG_VALUE_BYTES_MAX,
-    time::{Stamp, Timestamp, duration::format_go_span, rfc3339},
+    time::{Stamp, Timestamp, duration::format_go_duration, rfc3339},
     wire::{
         json::{Escape, Json},
         literal::push_quoted,
@@ -102,7 +102,7 @@ fn plain(value: &Value<'_>, out: &mut String) {
         Value::Text(text) => out.push_str(text),
         Value::Count(n) => write!(out, "{n}").expect("writing to a String cannot fail"),
         Value::Flag(b) => out.push_str(if *b { "true" } else { "false" }),
-        Value::Span(span) => out.push_str(&format_go_span(*span)),
+        Value::Span(span) => out.push_str(&format_go_duration(*span)),
         Value::Time(at) => rfc3339::write_seconds(out, Stamp::utc(*at)),
         Value::List(list) => {
             out.push('[');

@@ -241,7 +241,7 @@ pub fn format_go(ns: i64) -> String {
 }
 
 /// Returns Go's form of a duration, saturating at 292 years.
-pub fn format_go_span(span: Duration) -> String {
+pub fn format_go_duration(span: Duration) -> String {
     format_go(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX))
 }
 
@@ -267,6 +267,11 @@ fn go_quote(text: &str) -> String {
     out.push('"');
     out
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::format_go_duration as format_go_span;
 
 #[cfg(test)]
 mod tests {
@@ -363,7 +368,7 @@ mod tests {
         ] {
             assert_eq!(parse_go(text).expect_err(text).to_string(), error);
         }
-        assert_eq!(format_go_span(Duration::MAX), "2562047h47m16.854775807s");
+        assert_eq!(format_go_duration(Duration::MAX), "2562047h47m16.854775807s");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{SendError, SendErrorKind, way::Way};
+use super::{SendError, SendErrorKind, connection_plan::ConnectionPlan};
 
 /// Named sets of ranges. The first is denied whenever the filter is enabled.
 const NAMED_RANGES: [(&str, &[&str]); 3] = [
@@ -159,7 +159,7 @@ impl Egress {
     ///
     /// # Errors
     /// As [`check`](Self::check).
-    pub fn check_target(&self, way: &Way) -> Result<(), SendError> {
+    pub fn check_target(&self, way: &ConnectionPlan) -> Result<(), SendError> {
         way.host.parse().map_or(Ok(()), |ip| self.check(ip))
     }
 }
@@ -255,7 +255,7 @@ mod tests {
         assert_eq!(error.kind, SendErrorKind::Invalid);
         assert!(error.message.contains("10.0.0.1 are denied by --notify.deny-egress"));
         assert_eq!(on.pass(Vec::new()).expect("nothing was refused"), []);
-        let way = |url| Way::new(url, None).expect("a URL");
+        let way = |url| ConnectionPlan::new(url, None).expect("a URL");
         assert!(on.check_target(&way("http://10.9.9.9/x")).is_err());
         assert!(on.check_target(&way("http://[::ffff:a00:1]:8/x")).is_err());
         assert!(on.check_target(&way("http://ten.example/x")).is_ok());

@@ -69,12 +69,16 @@ impl Exchange {
     ///
     /// # Errors
     /// `error`, if the response is a 2xx whose body is needed.
-    pub fn broken_off(&self, response: Answer, error: SendError) -> Result<Answer, SendError> {
+    pub fn broken_off(
+        &self,
+        response: HttpResponse,
+        error: SendError,
+    ) -> Result<HttpResponse, SendError> {
         if self.reads_answer && (200..300).contains(&response.status) {
             let message = format!("could not read response body: {}", error.message);
             return Err(SendError { kind: error.kind, message });
         }
-        Ok(Answer { body: Vec::new(), ..response })
+        Ok(HttpResponse { body: Vec::new(), ..response })
     }
 }
 
@@ -101,16 +105,16 @@ impl fmt::Debug for Signing {
 /// An HTTP response with any status. `Debug` omits the headers and the body, which may contain
 /// tokens.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct Answer {
+pub struct HttpResponse {
     /// The status code.
     pub status: u16,
     /// The headers, with names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body, truncated to [`crate::limits::ANSWER_BYTES_MAX`].
+    /// The body, truncated to [`crate::limits::RESPONSE_BYTES_MAX`].
     pub body: Vec<u8>,
 }
 
-impl fmt::Debug for Answer {
+impl fmt::Debug for HttpResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Answer")
             .field("status", &self.status)
@@ -119,7 +123,7 @@ impl fmt::Debug for Answer {
     }
 }
 
-impl Answer {
+impl HttpResponse {
     /// Returns the first value of a header; `name` in lower case.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str())
@@ -155,3 +159,8 @@ impl fmt::Display for SendError {
 }
 
 impl core::error::Error for SendError {}
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::HttpResponse as Answer;

@@ -1,6 +1,6 @@
 //! A sans-IO client for one unary gRPC call on a dedicated connection.
 //!
-//! The runtime drives it as a [`Dialogue`]. The server's `grpc-status` is the result of the call;
+//! The runtime drives it as a [`StreamProtocol`]. The server's `grpc-status` is the result of the call;
 //! the response message is discarded.
 
 #[cfg(test)]
@@ -16,13 +16,13 @@ use alloc::{
 use core::mem;
 
 use super::{
-    Answer, Secret, SendError, SendErrorKind,
-    dialogue::{Dialogue, Want},
-    hidden::shorten,
+    HttpResponse, Secret, SendError, SendErrorKind,
     http::TlsConfig,
+    redactor::shorten,
+    stream_protocol::{IoRequest, StreamProtocol},
 };
 use crate::{
-    limits::{ERROR_DETAIL_BYTES_MAX, GRPC_ANSWER_MAX, GRPC_HEADERS_MAX, GRPC_WAIT},
+    limits::{ERROR_DETAIL_BYTES_MAX, GRPC_HEADERS_MAX, GRPC_RESPONSE_MAX, GRPC_WAIT},
     wire::{
         http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
         url,
@@ -76,7 +76,7 @@ pub struct Call {
     status: Option<u16>,
     grpc_status: Option<u32>,
     grpc_message: String,
-    result: Option<Result<Answer, SendError>>,
+    result: Option<Result<HttpResponse, SendError>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -352,7 +352,7 @@ impl Call {
         let error = match self.grpc_status {
             _ if status != 200 => format!("unexpected status code {status}"),
             Some(0) => {
-                self.result = Some(Ok(Answer { status, ..Answer::default() }));
+                self.result = Some(Ok(HttpResponse { status, ..HttpResponse::default() }));
                 self.state = State::Finished;
                 return;
             }
@@ -367,7 +367,7 @@ impl Call {
     }
 }
 
-impl Dialogue for Call {
+impl StreamProtocol for Call {
     fn place(&self) -> (&str, u16) {
         (&self.settings.host, self.settings.port)
     }
@@ -384,24 +384,24 @@ impl Dialogue for Call {
         Some(b"h2")
     }
 
-    fn next(&mut self) -> Want {
+    fn next(&mut self) -> IoRequest {
         match self.state {
             State::Connecting if self.settings.tls.is_some() => {
                 self.state = State::Handshaking;
-                return Want::StartTls;
+                return IoRequest::StartTls;
             }
             State::Connecting | State::Handshaking if self.settings.gzip => {
                 self.state = State::Compressing;
-                return Want::Pack(mem::take(&mut self.message));
+                return IoRequest::Pack(mem::take(&mut self.message));
             }
             State::Connecting | State::Handshaking => self.begin(0),
             State::Compressing | State::Open => {}
-            State::Finished => return Want::Done(self.result()),
+            State::Finished => return IoRequest::Done(self.result()),
         }
         if self.out.is_empty() {
-            Want::Read(GRPC_WAIT)
+            IoRequest::Read(GRPC_WAIT)
         } else {
-            Want::Write(mem::take(&mut self.out))
+            IoRequest::Write(mem::take(&mut self.out))
         }
     }
 
@@ -418,7 +418,7 @@ impl Dialogue for Call {
             return self.fail("EOF: the server closed the connection".to_owned());
         }
         self.received_bytes += bytes.len();
-        if self.received_bytes > GRPC_ANSWER_MAX {
+        if self.received_bytes > GRPC_RESPONSE_MAX {
             return self.fail("the response is too large".to_owned());
         }
         self.received.extend_from_slice(bytes);
@@ -444,7 +444,7 @@ impl Dialogue for Call {
         self.result.get_or_insert_with(|| Err(error.clone()));
     }
 
-    fn result(&self) -> Result<Answer, SendError> {
+    fn result(&self) -> Result<HttpResponse, SendError> {
         self.result.clone().unwrap_or_else(|| {
             let message = "internal error: the call ended without a result".to_owned();
             Err(SendError { kind: SendErrorKind::Connection, message })

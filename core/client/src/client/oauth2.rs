@@ -19,13 +19,13 @@ use sha2::{Digest as _, Sha256};
 
 use self::error::{RequestError, ResponseError};
 use super::{
-    Answer, Environment, Exchange, HttpConfig, Secret,
+    Environment, Exchange, HttpConfig, HttpResponse, Secret,
     exchange::Signing,
     files::Files,
-    hidden::Hidden,
     http::{JWT_BEARER, OAuth2},
-    memory::{Account, Exclusive, Memory},
     proxy::Proxies,
+    redactor::Redactor,
+    secret_cache::{Account, Exclusive, SecretCache},
     url,
 };
 use crate::{
@@ -67,7 +67,7 @@ pub(super) struct AuthStyle {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TokenResult {
     /// The value of `Authorization`, and the updated cache.
-    Token(Secret, Memory),
+    Token(Secret, SecretCache),
     /// Repeat the request with this style.
     Retry(AuthStyle),
     /// The request failed with this error.
@@ -123,7 +123,7 @@ impl<'a> Client<'a> {
     }
 
     /// Returns the memory without the access token, which was refused.
-    pub(super) fn forget(&self, memory: &Memory) -> Memory {
+    pub(super) fn forget(&self, memory: &SecretCache) -> SecretCache {
         memory.without(&self.entry(TOKEN))
     }
 
@@ -137,14 +137,14 @@ impl<'a> Client<'a> {
     }
 
     /// Returns the value of `Authorization` for a cached token that is still valid.
-    pub(super) fn recall(&self, memory: &Memory, now: Timestamp) -> Option<Secret> {
+    pub(super) fn recall(&self, memory: &SecretCache, now: Timestamp) -> Option<Secret> {
         let (credentials_hash, value) =
             memory.recall(&self.entry(TOKEN), now)?.expose().split_once(' ')?;
         (credentials_hash == self.credentials_hash()).then(|| Secret::new(value))
     }
 
     /// Returns the authentication style to try first.
-    pub(super) fn first_style(&self, memory: &Memory, now: Timestamp) -> AuthStyle {
+    pub(super) fn first_style(&self, memory: &SecretCache, now: Timestamp) -> AuthStyle {
         let known =
             memory.recall(&self.entry(STYLE), now).and_then(|style| style.expose().split_once(' '));
         match known {
@@ -164,7 +164,7 @@ impl<'a> Client<'a> {
         &self,
         auth_style: AuthStyle,
         context: &RequestContext<'_>,
-        hidden: &mut Hidden,
+        hidden: &mut Redactor,
     ) -> Result<Exchange, RequestError> {
         let config = self.config;
         hidden.add(self.secret);
@@ -292,8 +292,8 @@ impl<'a> Client<'a> {
     pub(super) fn read(
         &self,
         auth_style: AuthStyle,
-        response: &Answer,
-        memory: &Memory,
+        response: &HttpResponse,
+        memory: &SecretCache,
         now: Timestamp,
     ) -> TokenResult {
         match parse(response) {
@@ -335,7 +335,7 @@ pub(super) struct RequestContext<'a> {
     pub(super) timeout: Option<Duration>,
     pub(super) now: Timestamp,
     pub(super) nonce: u64,
-    pub(super) memory: &'a Memory,
+    pub(super) memory: &'a SecretCache,
 }
 
 /// Returns a unique UUID for the `jti` claim.
@@ -366,7 +366,7 @@ struct Token {
     refresh: Option<String>,
 }
 
-fn parse(response: &Answer) -> Result<Token, ResponseError> {
+fn parse(response: &HttpResponse) -> Result<Token, ResponseError> {
     let kind = response.header("content-type").unwrap_or_default();
     let kind = kind.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     let text = String::from_utf8_lossy(&response.body);
@@ -420,7 +420,7 @@ mod tests {
     fn token_response_variants_are_parsed() {
         let read = |kind: &str, body: &str| {
             let headers = [("content-type".into(), kind.into())].into();
-            parse(&Answer { status: 200, headers, body: body.into() })
+            parse(&HttpResponse { status: 200, headers, body: body.into() })
                 .map(|token| (token.value, token.seconds))
         };
         let is = |value: &str, seconds| Ok((value.to_string(), seconds));

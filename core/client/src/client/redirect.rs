@@ -10,7 +10,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    Answer, Exchange, Secret, SendError, SendErrorKind,
+    Exchange, HttpResponse, Secret, SendError, SendErrorKind,
     url::{self, host},
 };
 use crate::{
@@ -76,8 +76,8 @@ impl Redirects {
     /// another request to send.
     pub fn advance(
         &mut self,
-        result: Result<Answer, SendError>,
-    ) -> Option<Result<Answer, SendError>> {
+        result: Result<HttpResponse, SendError>,
+    ) -> Option<Result<HttpResponse, SendError>> {
         let response = match result {
             Ok(response) => response,
             Err(error) => return Some(self.conclude(Err(error))),
@@ -104,7 +104,7 @@ impl Redirects {
     }
 
     /// Derives the final result from that of the last request.
-    fn conclude(&self, result: Result<Answer, SendError>) -> Result<Answer, SendError> {
+    fn conclude(&self, result: Result<HttpResponse, SendError>) -> Result<HttpResponse, SendError> {
         let body = match result {
             Ok(response) if is_success(&response) => {
                 if self.has_login_url && login::is_html(&response.body) {
@@ -112,7 +112,7 @@ impl Redirects {
                 }
                 return Ok(if self.is_accepted { response.with_see_other() } else { response });
             }
-            Ok(Answer { status: 401 | 403, .. }) => return result,
+            Ok(HttpResponse { status: 401 | 403, .. }) => return result,
             _ if !self.is_accepted => return result,
             _ if self.has_login_url => return Err(login_error(self.request())),
             Ok(response) => {
@@ -120,11 +120,12 @@ impl Redirects {
             }
             Err(_) => "303 See Other; its target could not be read".to_string(),
         };
-        Ok(Answer { status: 200, headers: Vec::new(), body: body.into_bytes() }.with_see_other())
+        Ok(HttpResponse { status: 200, headers: Vec::new(), body: body.into_bytes() }
+            .with_see_other())
     }
 }
 
-impl Answer {
+impl HttpResponse {
     /// Returns whether the request was accepted with a 303. The body is then that of another page,
     /// and need not have the format of the service.
     #[doc(hidden)]
@@ -159,7 +160,11 @@ impl Exchange {
     /// # Errors
     /// The target is not an HTTP URL, a 301 or 302 leads to another host, or an earlier redirect
     /// has led to a login form.
-    pub fn redirected(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
+    pub fn redirected(
+        &self,
+        first: &Self,
+        response: &HttpResponse,
+    ) -> Option<Result<Self, SendError>> {
         let is_redirected = self.url != first.url || self.method != first.method;
         let is_login_page =
             || is_success(response) && self.has_login_url(first) && login::is_html(&response.body);
@@ -180,7 +185,7 @@ impl Exchange {
         name.is_some() && name != login::page_name(first.url.expose())
     }
 
-    fn follow(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
+    fn follow(&self, first: &Self, response: &HttpResponse) -> Option<Result<Self, SendError>> {
         if !self.http.follow_redirects || !matches!(response.status, 301 | 302 | 303 | 307 | 308) {
             return None;
         }
@@ -220,11 +225,11 @@ impl Exchange {
     }
 }
 
-fn is_success(response: &Answer) -> bool {
+fn is_success(response: &HttpResponse) -> bool {
     (200..300).contains(&response.status)
 }
 
-fn is_login_form(response: &Answer) -> bool {
+fn is_login_form(response: &HttpResponse) -> bool {
     is_success(response) && login::has_login_form(&response.body)
 }
 
@@ -274,9 +279,9 @@ mod tests {
         }
     }
 
-    fn response(status: u16, location: &str) -> Answer {
+    fn response(status: u16, location: &str) -> HttpResponse {
         let headers = [("location".to_string(), location.to_string())].into();
-        Answer { status, headers, body: Vec::new() }
+        HttpResponse { status, headers, body: Vec::new() }
     }
 
     fn names(exchange: &Exchange) -> Vec<&str> {
@@ -334,12 +339,12 @@ mod tests {
         assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
     }
 
-    fn page(status: u16, body: &str) -> Result<Answer, SendError> {
-        Ok(Answer { status, headers: Vec::new(), body: body.into() })
+    fn page(status: u16, body: &str) -> Result<HttpResponse, SendError> {
+        Ok(HttpResponse { status, headers: Vec::new(), body: body.into() })
     }
 
     /// Returns the final result of a POST. Only the last of `results` may end the chain.
-    fn chain(results: &[Result<Answer, SendError>]) -> Result<Answer, SendError> {
+    fn chain(results: &[Result<HttpResponse, SendError>]) -> Result<HttpResponse, SendError> {
         let mut redirects = Redirects::new(exchange("https://h/a"));
         let (last, before) = results.split_last().expect("a result");
         for result in before {

@@ -8,13 +8,13 @@ use core::time::Duration;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::{
-    Answer, Cause, Environment, Exchange, HttpConfig, Outcome, Secret,
+    Cause, Environment, Exchange, HttpConfig, HttpResponse, Outcome, Secret,
     files::Files,
     header::{self, canonical},
-    hidden::{Hidden, shorten},
     http::{Auth, TextSource},
     outcome::fail,
     proxy::Proxies,
+    redactor::{Redactor, shorten},
     url::Target,
 };
 use crate::{
@@ -119,9 +119,10 @@ pub fn exchange(
     sender: &Sender<'_>,
     files: &Files,
     token: Option<&Secret>,
-    hidden: &mut Hidden,
+    hidden: &mut Redactor,
 ) -> Result<Exchange, Outcome> {
-    let error_prefix = || format!("{}{} \"<redacted>\"", request.prefix, title(request.method));
+    let error_prefix =
+        || format!("{}{} \"<redacted>\"", request.prefix, go_method_name(request.method));
     let target = Target::parse(request.url.expose())
         .map_err(|error| fail(format!("{}: {error}", error_prefix())))?;
     let http = sender.http;
@@ -171,7 +172,7 @@ pub fn exchange(
 }
 
 /// Returns a method as Go's errors write it: `Post`.
-pub fn title(method: &str) -> String {
+pub fn go_method_name(method: &str) -> String {
     let (first, rest) = method.split_at(method.len().min(1));
     format!("{first}{}", rest.to_ascii_lowercase())
 }
@@ -181,10 +182,10 @@ pub fn title(method: &str) -> String {
 /// 2xx is success. 5xx, 429 and the codes in `also_retry` are retried; every other code is a
 /// permanent failure. After a 429, Alertmanager gives up for some services, and the alert waits for
 /// the group's next flush. `now` is needed because `Retry-After` may be a date.
-pub fn judge(
+pub fn classify_response(
     now: Timestamp,
-    response: &Answer,
-    hidden: &Hidden,
+    response: &HttpResponse,
+    hidden: &Redactor,
     also_retry: &[u16],
     detail: &str,
 ) -> Outcome {
@@ -210,7 +211,7 @@ pub fn judge(
 
 /// Returns the wait that the `Retry-After` header of a response asks for.
 #[doc(hidden)]
-pub fn requested_wait(now: Timestamp, response: &Answer) -> Option<Duration> {
+pub fn requested_wait(now: Timestamp, response: &HttpResponse) -> Option<Duration> {
     let wait = retry_after::parse(response.header("retry-after")?, now)?;
     Some(wait.min(RETRY_AFTER_MAX))
 }
@@ -219,7 +220,7 @@ fn authorization(
     target: &Target,
     http: &HttpConfig,
     files: &Files,
-    hidden: &mut Hidden,
+    hidden: &mut Redactor,
 ) -> Option<String> {
     let value = match (&target.user, &http.auth) {
         (Some((user, password)), _) => {
@@ -257,7 +258,7 @@ fn add_configured(
     headers: &mut Vec<(Arc<str>, Secret)>,
     http: &HttpConfig,
     files: &Files,
-    hidden: &mut Hidden,
+    hidden: &mut Redactor,
 ) {
     for (name, header) in &http.headers {
         let name: Arc<str> = canonical(name).into();
@@ -274,3 +275,8 @@ fn add_configured(
         }
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{classify_response as judge, go_method_name as title};

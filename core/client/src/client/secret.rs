@@ -8,7 +8,7 @@ use serde::{Serialize, Serializer};
 use crate::{
     schema::{Context, Field, url},
     template,
-    yaml::{Abort, At, Out},
+    yaml::{Abort, Cursor, Out},
 };
 
 /// What every printed form of a secret shows.
@@ -65,7 +65,7 @@ crate::schema::type_names! {
 }
 
 impl Field for Secret {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text() {
             *self = Self::new(text);
         }
@@ -92,11 +92,11 @@ pub type Environment = BTreeMap<String, Secret>;
 pub struct SecretUrl(pub Secret);
 
 impl Field for SecretUrl {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         let Some(text) = at.text() else { return Ok(()) };
         if text == MASK {
             let why = "the URL is the placeholder <secret>; nothing can be sent to it";
-            context.warn_untold(at, why);
+            context.warn_missed_notifications(at, why);
             self.0 = Secret::new(text);
             return Ok(());
         }
@@ -118,7 +118,7 @@ impl Field for SecretUrl {
 pub struct TemplateUrl(pub Secret);
 
 impl Field for TemplateUrl {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         match at.text() {
             None => Ok(()),
             Some("") => {

@@ -1,11 +1,11 @@
 //! A sans-IO SMTP client.
 //!
 //! A [`Session`] submits one email. The runtime connects, then performs each operation that
-//! [`Session::next`] returns, until [`Want::Done`]. It reports I/O errors with [`Session::broken`].
+//! [`Session::next`] returns, until [`IoRequest::Done`]. It reports I/O errors with [`Session::broken`].
 //! Once the server has accepted the email, no later error fails the session.
 //!
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
-//! the server works. The session's result is then an [`Answer`] with that code as its status.
+//! the server works. The session's result is then an [`HttpResponse`] with that code as its status.
 //!
 //! Commands are not pipelined. Unsolicited bytes could be mistaken for the reply to the next
 //! command, so they end the session. This also prevents plaintext injection before STARTTLS.
@@ -27,16 +27,14 @@ use self::{
     auth::AuthExchange,
     reply::{Buffer, Reply},
 };
-pub use super::dialogue::Want;
+pub use super::stream_protocol::IoRequest;
 use super::{
-    Answer, SendError, SendErrorKind,
-    dialogue::Dialogue,
-    hidden::{Hidden, shorten},
+    HttpResponse, SendError, SendErrorKind,
     http::TlsConfig,
+    redactor::{Redactor, shorten},
+    stream_protocol::StreamProtocol,
 };
-use crate::limits::{
-    ERROR_DETAIL_BYTES_MAX, SMTP_ACCEPT_WAIT, SMTP_FAREWELL_WAIT, SMTP_REPLY_WAIT,
-};
+use crate::limits::{ERROR_DETAIL_BYTES_MAX, SMTP_ACCEPT_WAIT, SMTP_QUIT_WAIT, SMTP_REPLY_WAIT};
 
 /// The settings of an SMTP session.
 #[derive(Clone, Debug)]
@@ -85,14 +83,14 @@ pub struct Session {
     buffer: Buffer,
     extensions: Extensions,
     is_secured: bool,
-    hidden: Hidden,
+    hidden: Redactor,
     /// The recipients accepted since the last `MAIL`.
     accepted: Vec<String>,
     /// The recipients that were rejected or deferred.
     refused: Vec<Refused>,
     /// Whether other recipients got the mail in an earlier session.
     is_follow_up: bool,
-    result: Option<Result<Answer, SendError>>,
+    result: Option<Result<HttpResponse, SendError>>,
 }
 
 /// A recipient that the server rejected or deferred.
@@ -172,7 +170,7 @@ impl Stage {
     const fn timeout(&self) -> Duration {
         match self {
             Self::Content => SMTP_ACCEPT_WAIT,
-            Self::Quit => SMTP_FAREWELL_WAIT,
+            Self::Quit => SMTP_QUIT_WAIT,
             _ => SMTP_REPLY_WAIT,
         }
     }
@@ -212,7 +210,7 @@ impl Extensions {
 impl Session {
     /// Creates a session that has not started.
     pub fn new(settings: Settings, mail: Mail) -> Self {
-        let mut hidden = Hidden::default();
+        let mut hidden = Redactor::default();
         if let Some(login) = &settings.login {
             login.hide(&mut hidden);
         }
@@ -265,7 +263,7 @@ impl Session {
     /// Returns the next operation, once the previous one has completed. The first call signals that
     /// the connection is established.
     #[allow(clippy::should_implement_trait, reason = "it never ends with `None`")]
-    pub fn next(&mut self) -> Want {
+    pub fn next(&mut self) -> IoRequest {
         loop {
             match mem::replace(&mut self.state, State::Finished) {
                 State::Connecting if self.settings.security == Security::Implicit => {
@@ -274,7 +272,7 @@ impl Session {
                 State::Connecting => self.state = State::Reading(Stage::Greeting),
                 State::Upgrading => {
                     self.state = State::Handshaking;
-                    return Want::StartTls;
+                    return IoRequest::StartTls;
                 }
                 State::Handshaking => {
                     self.is_secured = true;
@@ -287,24 +285,27 @@ impl Session {
                     self.state = match stage {
                         // After a failure, do not wait for the reply to QUIT.
                         Stage::Quit
-                            if !matches!(self.result, Some(Ok(Answer { status: 250, .. }))) =>
+                            if !matches!(
+                                self.result,
+                                Some(Ok(HttpResponse { status: 250, .. }))
+                            ) =>
                         {
                             State::Finished
                         }
                         stage => State::Reading(stage),
                     };
-                    return Want::Write(bytes);
+                    return IoRequest::Write(bytes);
                 }
                 State::Reading(stage) => match self.buffer.take() {
                     Ok(None) => {
                         let timeout = stage.timeout();
                         self.state = State::Reading(stage);
-                        return Want::Read(timeout);
+                        return IoRequest::Read(timeout);
                     }
                     Ok(Some(reply)) => self.on_reply(stage, &reply),
                     Err(error) => self.end(&stage, &error.to_string()),
                 },
-                State::Finished => return Want::Done(self.result()),
+                State::Finished => return IoRequest::Done(self.result()),
             }
         }
     }
@@ -343,7 +344,7 @@ impl Session {
     ///
     /// # Errors
     /// The reason why the email was not accepted, or why the outcome is unknown.
-    pub fn result(&self) -> Result<Answer, SendError> {
+    pub fn result(&self) -> Result<HttpResponse, SendError> {
         let mut response = self.result.clone().unwrap_or_else(|| {
             let message = String::from("internal error: the session ended without a result");
             Err(SendError { kind: SendErrorKind::Connection, message })
@@ -397,7 +398,7 @@ impl Session {
             }
             Stage::Content if code == 250 => {
                 let body = reply.text().into_bytes();
-                self.result = Some(Ok(Answer { status: code, headers: Vec::new(), body }));
+                self.result = Some(Ok(HttpResponse { status: code, headers: Vec::new(), body }));
                 let accepted = mem::take(&mut self.accepted);
                 self.refused.retain(|it| !accepted.contains(&it.address));
                 let left = self.refused.iter().filter(|it| it.code == TOO_MANY_RECIPIENTS);
@@ -531,7 +532,7 @@ impl Session {
             Err(SendError { kind: SendErrorKind::Invalid, ..error })
         } else {
             let status = if is_permanent(code) { ALL_REFUSED } else { code };
-            Ok(Answer { status, headers: Vec::new(), body: error.message.into_bytes() })
+            Ok(HttpResponse { status, headers: Vec::new(), body: error.message.into_bytes() })
         };
         self.result.get_or_insert(result);
         self.send("QUIT", Stage::Quit);
@@ -622,7 +623,7 @@ fn is_local(host: &str) -> bool {
     matches!(host, "localhost" | "127.0.0.1" | "::1")
 }
 
-impl Dialogue for Session {
+impl StreamProtocol for Session {
     fn place(&self) -> (&str, u16) {
         self.place()
     }
@@ -635,7 +636,7 @@ impl Dialogue for Session {
         None
     }
 
-    fn next(&mut self) -> Want {
+    fn next(&mut self) -> IoRequest {
         self.next()
     }
 
@@ -647,7 +648,7 @@ impl Dialogue for Session {
         self.broken(error);
     }
 
-    fn result(&self) -> Result<Answer, SendError> {
+    fn result(&self) -> Result<HttpResponse, SendError> {
         self.result()
     }
 }
@@ -674,3 +675,8 @@ impl fmt::Debug for Mail {
             .finish()
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::IoRequest as Want;

@@ -13,7 +13,7 @@ use serde_json::{Map, Number, Value as Json};
 use super::{Context, Field};
 use crate::{
     template::format_float,
-    yaml::{Abort, At, Node, Out, Value, emit::Key, load, scalar::Resolved},
+    yaml::{Abort, Cursor, Node, Out, Value, emit::Key, load, scalar::Resolved},
 };
 
 /// A free-form value with YAML 1.1 types.
@@ -169,7 +169,7 @@ fn print_map(entries: &[(Any, Any)]) -> Out {
 }
 
 /// Reports duplicate map keys, recursively.
-fn report_duplicate_keys(node: &Node, at: &At<'_>) {
+fn report_duplicate_keys(node: &Node, at: &Cursor<'_>) {
     match &node.value {
         Value::Scalar(_) => {}
         Value::List(items) => items.iter().for_each(|item| report_duplicate_keys(item, at)),
@@ -187,7 +187,7 @@ fn report_duplicate_keys(node: &Node, at: &At<'_>) {
 }
 
 impl Field for Any {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         report_duplicate_keys(at.node, at);
         *self = Self::of(at.node);
         Ok(())

@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec};
 
-use super::{Any, Field, GoSpan, Smarthost, Span, TextSpan, Url};
+use super::{Any, Field, GoDuration, GoDurationString, PromDuration, Smarthost, Url};
 use crate::yaml::Out;
 
 /// The keys of each struct of settings, by the name of the struct.
@@ -63,9 +63,9 @@ type_names! {
     i64 => "integer",
     f64 => "number",
     Any => "any",
-    Span => "duration",
-    GoSpan => "go_duration",
-    TextSpan => "go_duration",
+    PromDuration => "duration",
+    GoDuration => "go_duration",
+    GoDurationString => "go_duration",
     Url => "url",
     Smarthost => "host_port",
 }

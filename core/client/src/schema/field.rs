@@ -13,7 +13,7 @@ use core::ops::ControlFlow;
 use super::Context;
 use crate::{
     template::format_float,
-    yaml::{Abort, At, Out, scalar::Resolved},
+    yaml::{Abort, Cursor, Out, scalar::Resolved},
 };
 
 /// A value of the configuration.
@@ -23,7 +23,7 @@ pub trait Field {
     ///
     /// # Errors
     /// The first validation rule that the value violates; fields decoded so far are kept.
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort>;
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort>;
 
     /// Returns the value as it is printed, secrets masked.
     fn print(&self) -> Out;
@@ -33,7 +33,7 @@ pub trait Field {
 }
 
 impl Field for String {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text() {
             text.clone_into(self);
         }
@@ -50,7 +50,7 @@ impl Field for String {
 }
 
 impl Field for Arc<str> {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text() {
             *self = text.into();
         }
@@ -67,7 +67,7 @@ impl Field for Arc<str> {
 }
 
 impl Field for bool {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(value) = at.boolean() {
             *self = value;
         }
@@ -84,7 +84,7 @@ impl Field for bool {
 }
 
 impl Field for u64 {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(value) = at.unsigned() {
             *self = value;
         }
@@ -101,7 +101,7 @@ impl Field for u64 {
 }
 
 impl Field for i64 {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let value = match at.resolved() {
             ControlFlow::Continue(Resolved::Null) => return Ok(()),
             ControlFlow::Continue(Resolved::Int(value)) => Self::try_from(value).ok(),
@@ -128,7 +128,7 @@ impl Field for i64 {
 }
 
 impl Field for f64 {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         match at.resolved() {
             ControlFlow::Continue(Resolved::Null) => {}
             ControlFlow::Continue(Resolved::Int(value)) => *self = value as Self,
@@ -154,7 +154,7 @@ impl Field for f64 {
 
 /// An optional value: null unsets it.
 impl<T: Field + Default> Field for Option<T> {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if at.node.is_unset() {
             *self = None;
             return Ok(());
@@ -172,7 +172,7 @@ impl<T: Field + Default> Field for Option<T> {
 }
 
 impl<T: Field> Field for Box<T> {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         (**self).read(at, context)
     }
 
@@ -186,7 +186,7 @@ impl<T: Field> Field for Box<T> {
 }
 
 impl<T: Field + Default> Field for Vec<T> {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         let mut list = Self::new();
         let is_list = at.items(|_, item| {
             let mut element = T::default();
@@ -211,7 +211,7 @@ impl<T: Field + Default> Field for Vec<T> {
 
 /// The document's entries are added to the existing ones.
 impl<T: Field + Default> Field for BTreeMap<String, T> {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         at.entries(|key, value| {
             let mut element = T::default();
             element.read(&value, context)?;

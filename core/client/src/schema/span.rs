@@ -6,27 +6,27 @@ use core::{ops::ControlFlow, time::Duration};
 use super::{Context, Field};
 use crate::{
     time::duration::{self, format_go, format_prometheus},
-    yaml::{Abort, At, Out, scalar::Resolved},
+    yaml::{Abort, Cursor, Out, scalar::Resolved},
 };
 
 /// A duration in Prometheus' form: `1h30m`, `2d`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Span(pub Duration);
+pub struct PromDuration(pub Duration);
 
 /// Reads a duration in Prometheus' form; `None` for null and after a collected type error.
 ///
 /// # Errors
 /// The string is not a valid duration.
-pub fn read_span(at: &At<'_>) -> Result<Option<Duration>, Abort> {
+pub fn read_duration(at: &Cursor<'_>) -> Result<Option<Duration>, Abort> {
     let Some(text) = at.text() else { return Ok(None) };
     duration::parse_prometheus(text).map(Some).map_err(|error| {
         at.fail(format!("{error}; write whole numbers with units, such as 30s, 5m or 1h30m"))
     })
 }
 
-impl Field for Span {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
-        if let Some(span) = read_span(at)? {
+impl Field for PromDuration {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        if let Some(span) = read_duration(at)? {
             self.0 = span;
         }
         Ok(())
@@ -43,17 +43,17 @@ impl Field for Span {
 
 /// A duration in Go's form, in nanoseconds; a bare number counts nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct GoSpan(pub i64);
+pub struct GoDuration(pub i64);
 
-impl GoSpan {
+impl GoDuration {
     /// Returns the duration as a limit; zero and negative values mean no limit.
     pub fn limit(self) -> Option<Duration> {
         u64::try_from(self.0).ok().filter(|ns| *ns > 0).map(Duration::from_nanos)
     }
 }
 
-impl Field for GoSpan {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+impl Field for GoDuration {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let ns = match at.resolved() {
             ControlFlow::Continue(Resolved::Null) => return Ok(()),
             ControlFlow::Continue(Resolved::Int(ns)) => i64::try_from(ns).ok(),
@@ -86,10 +86,10 @@ impl Field for GoSpan {
 
 /// A duration in Go's form that requires a unit, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TextSpan(pub i64);
+pub struct GoDurationString(pub i64);
 
-impl Field for TextSpan {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+impl Field for GoDurationString {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text().filter(|_| !at.node.is_null()) {
             self.0 = duration::parse_go(text).map_err(|error| {
                 at.fail(format!("{error}; write a number with a unit from ns to h, such as 1.5s"))

@@ -59,7 +59,7 @@ macro_rules! __schema {
         impl $crate::schema::Field for $name {
             fn read(
                 &mut self,
-                at: &$crate::yaml::At<'_>,
+                at: &$crate::yaml::Cursor<'_>,
                 context: &$crate::schema::Context<'_>,
             ) -> Result<(), $crate::yaml::Abort> {
                 const KEYS: &[&str] = &[$( $crate::schema::schema!(@key $field $($key)?), )*];

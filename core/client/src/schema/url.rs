@@ -10,7 +10,7 @@ use super::{Context, Field};
 pub use crate::wire::url::redact;
 use crate::{
     wire::url::{self, escape_query},
-    yaml::{Abort, At, Out},
+    yaml::{Abort, Cursor, Out},
 };
 
 /// A non-secret `http` or `https` URL; empty if unset. A password in it is shown as `xxxxx`.
@@ -68,7 +68,7 @@ impl Url {
 }
 
 impl Field for Url {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text() {
             self.0 = parse(text).map_err(|error| at.fail(error))?;
         }
@@ -141,7 +141,7 @@ impl Smarthost {
 }
 
 impl Field for Smarthost {
-    fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if let Some(text) = at.text() {
             if text.is_empty() {
                 *self = Self::default();

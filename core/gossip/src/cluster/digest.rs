@@ -7,7 +7,7 @@
 
 use alloc::{vec, vec::Vec};
 
-use crate::{hash::xxh64, limits::GOSSIP_SUMS_MAX};
+use crate::{hash::xxh64, limits::GOSSIP_DIGESTS_MAX};
 
 /// The target number of records per bucket. Fewer make the digest larger; more increase the records
 /// sent for each missing one.
@@ -21,7 +21,7 @@ impl Digest {
     /// Creates an empty digest sized for `count` records.
     pub(super) fn for_records(count: usize) -> Self {
         let buckets = (count / RECORDS_PER_BUCKET).next_power_of_two();
-        Self(vec![0; buckets.min(GOSSIP_SUMS_MAX)])
+        Self(vec![0; buckets.min(GOSSIP_DIGESTS_MAX)])
     }
 
     /// Creates an empty digest of the same size; only digests of equal size can be compared.
@@ -52,7 +52,7 @@ impl Digest {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (sums, rest) = bytes.as_chunks::<8>();
         let is_whole = rest.is_empty() && sums.len().is_power_of_two();
-        let is_allowed = is_whole && sums.len() <= GOSSIP_SUMS_MAX;
+        let is_allowed = is_whole && sums.len() <= GOSSIP_DIGESTS_MAX;
         is_allowed.then(|| Self(sums.iter().map(|sum| u64::from_le_bytes(*sum)).collect()))
     }
 
@@ -94,11 +94,11 @@ mod tests {
             let mut sums = Digest::for_records(count);
             sums.add(3, 4);
             let bytes = sums.encode();
-            assert!(bytes.len() <= 8 * GOSSIP_SUMS_MAX);
+            assert!(bytes.len() <= 8 * GOSSIP_DIGESTS_MAX);
             assert_eq!(Digest::decode(&bytes), Some(sums), "{count}");
             assert_eq!(Digest::decode(&bytes[1..]), None);
         }
-        for len in [0, 3 * 8, 16 * GOSSIP_SUMS_MAX] {
+        for len in [0, 3 * 8, 16 * GOSSIP_DIGESTS_MAX] {
             assert_eq!(Digest::decode(&vec![0; len]), None, "{len}");
         }
     }

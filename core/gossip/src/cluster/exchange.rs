@@ -17,7 +17,7 @@ use super::{
     member::{Name, random_duration},
     part,
     purpose::{Dial, Kind, SyncReason},
-    state::{Given, StateMessage, Wanted},
+    state::{StateChunk, StateMessage, StateRequest},
     transfer::{InboundSync, OutboundSync},
     types::Source,
 };
@@ -25,12 +25,12 @@ use crate::{
     event::Event,
     id::{Counter, StreamId, WorkId},
     limits::{
-        GOSSIP_ANSWERS_MAX, GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_HELD_BYTES_MAX,
+        GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_HELD_BYTES_MAX, GOSSIP_INBOUND_SYNCS_MAX,
         GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX,
     },
     time::Instant,
     wire::{
-        gossip::{Outline, Place},
+        gossip::{FrameCursor, Outline},
         memberlist::{
             Ack, NodeState, PushNode, PushPull, StreamError, StreamMessage, StreamReader,
             encode_stream,
@@ -61,7 +61,7 @@ pub(super) struct Exchange {
     /// Whether the local state, or a chunk of it, was written.
     is_state_sent: bool,
     /// The cursor after which the local state continues, if the peer got only part of it.
-    next: Option<Place>,
+    next: Option<FrameCursor>,
     pub(super) kind: Kind,
 }
 
@@ -272,7 +272,8 @@ impl Cluster {
             (Kind::Served, Message::State(theirs)) => {
                 exchange.kind = Kind::Responding(theirs);
                 let is_responding = |e: &&Exchange| matches!(e.kind, Kind::Responding(_));
-                if self.exchanges.values().filter(is_responding).count() <= GOSSIP_ANSWERS_MAX {
+                if self.exchanges.values().filter(is_responding).count() <= GOSSIP_INBOUND_SYNCS_MAX
+                {
                     return self.want_state(id);
                 }
                 self.stats.limited.increase();
@@ -309,11 +310,11 @@ impl Cluster {
     }
 
     /// Returns the selection of the state that a stream must carry; `None` if the stream has ended.
-    pub(super) fn state_wanted(&self, id: StreamId) -> Option<Wanted> {
+    pub(super) fn state_wanted(&self, id: StreamId) -> Option<StateRequest> {
         let exchange = self.exchanges.get(&id)?;
         let nodes = self.push_nodes();
         let mut theirs = None;
-        let mut after = Place::default();
+        let mut after = FrameCursor::default();
         let form = match &exchange.kind {
             Kind::Sync(reason) => match self.transfers.requested_after(exchange.peer) {
                 Some(cursor) if *reason == SyncReason::Chunk => {
@@ -339,8 +340,8 @@ impl Cluster {
                         member.is_some_and(|it| self.transfers.is_requested(it.addr));
                     after = match outline.after {
                         Some(cursor) => cursor,
-                        None if is_requested => Place::LAST,
-                        None => Place::default(),
+                        None if is_requested => FrameCursor::LAST,
+                        None => FrameCursor::default(),
                     };
                 }
                 StateMessage::Response {
@@ -360,12 +361,12 @@ impl Cluster {
             _ => self.label().to_vec(),
         };
         let from = String::from(&*self.name);
-        Some(Wanted { stream: id, form, label, from, theirs, after })
+        Some(StateRequest { stream: id, form, label, from, theirs, after })
     }
 
     /// Sends the selected records of the state.
-    pub(super) fn send_selection(&mut self, now: Instant, given: Given) {
-        let Given { stream, bytes, state_bytes, next, differs, too_large } = given;
+    pub(super) fn send_selection(&mut self, now: Instant, given: StateChunk) {
+        let StateChunk { stream, bytes, state_bytes, next, differs, too_large } = given;
         for (key, record, len) in too_large {
             self.log_too_large(key, record, len);
         }

@@ -16,8 +16,8 @@ use super::{
 use crate::{
     event::Event,
     limits::{
-        GOSSIP_FULL_STATE_RELAYS_MAX, GOSSIP_PACKET_BYTES, GOSSIP_QUEUE_MAX, GOSSIP_TELLS_ALL_MAX,
-        MESH_RECORD_BYTES_MAX,
+        GOSSIP_FULL_FANOUT_MAX, GOSSIP_FULL_STATE_RELAYS_MAX, GOSSIP_PACKET_BYTES,
+        GOSSIP_QUEUE_MAX, MESH_RECORD_BYTES_MAX,
     },
     time::Instant,
     wire::memberlist::{
@@ -260,7 +260,7 @@ impl Cluster {
 
     /// Returns whether there are so few members that records go to all.
     fn is_small(&self) -> bool {
-        self.members.live() <= GOSSIP_TELLS_ALL_MAX
+        self.members.live() <= GOSSIP_FULL_FANOUT_MAX
     }
 
     /// Returns the transmit limits of membership messages and of records. In a small cluster, local

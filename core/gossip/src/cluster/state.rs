@@ -10,12 +10,12 @@ use super::{digest::Digest, part};
 use crate::{
     id::StreamId,
     limits::{
-        GOSSIP_BULK_MESSAGE_BYTES, GOSSIP_PIECE_BYTES, GOSSIP_PIECE_BYTES_MAX,
-        GOSSIP_PIECE_BYTES_PER_RECORD, GOSSIP_STATE_SENT_MAX, MESH_RECORD_BYTES_MAX,
+        GOSSIP_BULK_MESSAGE_BYTES, GOSSIP_CHUNK_BYTES, GOSSIP_CHUNK_BYTES_MAX,
+        GOSSIP_CHUNK_BYTES_PER_RECORD, GOSSIP_STATE_SENT_MAX, MESH_RECORD_BYTES_MAX,
     },
     time::Timestamp,
     wire::{
-        gossip::{Outline, Place},
+        gossip::{FrameCursor, Outline},
         memberlist::{PushNode, PushPull, StreamMessage, encode_stream, encode_stream_plainly},
     },
 };
@@ -37,7 +37,7 @@ pub trait Record {
 
 /// A record, with the metadata that decides whether and when it is sent.
 #[derive(Clone, Copy, Debug)]
-pub struct Listed<R> {
+pub struct RecordInfo<R> {
     /// The key of its state.
     pub key: &'static str,
     /// Its priority; 0 is sent first.
@@ -52,17 +52,17 @@ pub struct Listed<R> {
     pub record: R,
 }
 
-impl<R> Listed<R> {
-    fn cursor(&self) -> Place {
+impl<R> RecordInfo<R> {
+    fn cursor(&self) -> FrameCursor {
         // Timestamps are signed; flipping the sign bit preserves their order.
         let since_first = self.changed_at.as_nanos().cast_unsigned() ^ (1 << 63);
-        Place { rank: self.rank, age: u64::MAX - since_first, name: self.name }
+        FrameCursor { rank: self.rank, age: u64::MAX - since_first, name: self.name }
     }
 }
 
 /// The selection of the full state that a stream must carry.
 #[derive(Clone, Debug)]
-pub struct Wanted {
+pub struct StateRequest {
     pub(super) stream: StreamId,
     pub(super) form: StateMessage,
     /// The cluster's label, if this side opened the stream.
@@ -72,7 +72,7 @@ pub struct Wanted {
     /// The digest of the peer's records, if it sent one.
     pub(super) theirs: Option<Digest>,
     /// Records up to this cursor are skipped: the peer has them or does not want them.
-    pub(super) after: Place,
+    pub(super) after: FrameCursor,
 }
 
 /// The kind of message that carries a state.
@@ -89,16 +89,16 @@ pub(super) enum StateMessage {
     ChunkPush,
 }
 
-/// The records that [`Wanted::give`] selected, encoded for a stream.
+/// The records that [`StateRequest::give`] selected, encoded for a stream.
 #[derive(Clone, Debug)]
-pub struct Given {
+pub struct StateChunk {
     pub(super) stream: StreamId,
     /// The whole stream; empty if there is nothing to push.
     pub(super) bytes: Vec<u8>,
     /// The size of the state in the stream, in bytes.
     pub(super) state_bytes: usize,
     /// The cursor to resume from, if records remain.
-    pub(super) next: Option<Place>,
+    pub(super) next: Option<FrameCursor>,
     /// Whether the peer's records differ from the local ones.
     pub(super) differs: bool,
     /// Records that are too large for any peer, with their sizes.
@@ -109,13 +109,17 @@ pub struct Given {
 #[derive(Debug, Default)]
 struct Selection {
     parts: Vec<(&'static str, Vec<u8>)>,
-    next: Option<Place>,
+    next: Option<FrameCursor>,
     too_large: Vec<(&'static str, String, usize)>,
 }
 
-impl Wanted {
+impl StateRequest {
     /// Selects from all records of the states `keys`, and encodes the message.
-    pub fn give<R: Record>(self, keys: &[&'static str], mut records: Vec<Listed<R>>) -> Given {
+    pub fn give<R: Record>(
+        self,
+        keys: &[&'static str],
+        mut records: Vec<RecordInfo<R>>,
+    ) -> StateChunk {
         let sums = self.sums(&records);
         let budget = self.budget(records.len());
         let mut differs = false;
@@ -134,17 +138,17 @@ impl Wanted {
             && chosen.next.is_some()
         {
             chosen.parts.iter_mut().for_each(|(_, data)| data.clear());
-            chosen.next = Some(Place::default());
+            chosen.next = Some(FrameCursor::default());
         }
         let (state_bytes, bytes) = self.message(&chosen, sums);
         let Self { stream, .. } = self;
         let Selection { next, too_large, .. } = chosen;
-        Given { stream, bytes, state_bytes, next, differs, too_large }
+        StateChunk { stream, bytes, state_bytes, next, differs, too_large }
     }
 
     /// Returns the encoded digest of the records if this is a request, so that the peer can respond
     /// with the missing ones.
-    fn sums<R>(&self, records: &[Listed<R>]) -> Vec<u8> {
+    fn sums<R>(&self, records: &[RecordInfo<R>]) -> Vec<u8> {
         if !matches!(self.form, StateMessage::Request { .. } | StateMessage::ChunkRequest { .. }) {
             return Vec::new();
         }
@@ -159,9 +163,9 @@ impl Wanted {
             StateMessage::Request { requests_chunks: false, .. }
             | StateMessage::Response { requests_chunks: false, .. } => GOSSIP_STATE_SENT_MAX,
             StateMessage::ChunkPush => GOSSIP_BULK_MESSAGE_BYTES,
-            StateMessage::Request { .. } | StateMessage::ChunkRequest { .. } => GOSSIP_PIECE_BYTES,
-            StateMessage::Response { .. } => (records * GOSSIP_PIECE_BYTES_PER_RECORD)
-                .clamp(GOSSIP_PIECE_BYTES, GOSSIP_PIECE_BYTES_MAX),
+            StateMessage::Request { .. } | StateMessage::ChunkRequest { .. } => GOSSIP_CHUNK_BYTES,
+            StateMessage::Response { .. } => (records * GOSSIP_CHUNK_BYTES_PER_RECORD)
+                .clamp(GOSSIP_CHUNK_BYTES, GOSSIP_CHUNK_BYTES_MAX),
         }
     }
 
@@ -169,7 +173,7 @@ impl Wanted {
     fn choose<R: Record>(
         &self,
         keys: &[&'static str],
-        records: &mut [Listed<R>],
+        records: &mut [RecordInfo<R>],
         budget: usize,
     ) -> Selection {
         let mut chosen = Selection::default();
@@ -246,12 +250,12 @@ impl Wanted {
 
 /// Returns the records in sending order. They are sorted lazily, because one chunk holds only a few
 /// percent of a million records.
-fn in_order<R>(mut rest: &mut [Listed<R>]) -> impl Iterator<Item = &Listed<R>> {
+fn in_order<R>(mut rest: &mut [RecordInfo<R>]) -> impl Iterator<Item = &RecordInfo<R>> {
     let blocks = core::iter::from_fn(move || {
         let last = rest.len().min(SORTED_AT_ONCE).checked_sub(1)?;
-        rest.select_nth_unstable_by_key(last, Listed::cursor);
+        rest.select_nth_unstable_by_key(last, RecordInfo::cursor);
         let block = rest.split_off_mut(..=last)?;
-        block.sort_unstable_by_key(Listed::cursor);
+        block.sort_unstable_by_key(RecordInfo::cursor);
         Some(&*block)
     });
     blocks.flatten()
@@ -277,7 +281,7 @@ mod tests {
     fn chunks_grow_with_the_state_up_to_a_limit() {
         // The peer has all but the last 10 MiB.
         for (count, mebibytes) in [(20_000, 2), (1 << 19, 4), (1_200_000, 8)] {
-            let listed = |name| Listed {
+            let listed = |name| RecordInfo {
                 key: "t",
                 rank: 0,
                 name,
@@ -285,7 +289,7 @@ mod tests {
                 changed_at: Timestamp::EPOCH,
                 record: Kilobyte,
             };
-            let wanted = Wanted {
+            let wanted = StateRequest {
                 stream: StreamId(1),
                 form: StateMessage::Response {
                     join: false,

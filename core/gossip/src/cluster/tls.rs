@@ -12,7 +12,7 @@ use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
-    Cluster, Effect, Secured, StreamCommand, StreamEvent, Timer, exchange::Exchange, purpose::Kind,
+    Cluster, Effect, StreamCommand, StreamEvent, Timer, TlsStats, exchange::Exchange, purpose::Kind,
 };
 use crate::{
     id::StreamId,
@@ -73,7 +73,7 @@ impl Cluster {
     }
 
     /// Updates the TLS transport's counters, if TLS is enabled.
-    pub(super) fn count_tls(&mut self, count: impl FnOnce(&mut Secured)) {
+    pub(super) fn count_tls(&mut self, count: impl FnOnce(&mut TlsStats)) {
         if let Some(secured) = &mut self.stats.secured {
             count(secured);
         }

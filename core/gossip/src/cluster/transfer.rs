@@ -29,7 +29,7 @@ use crate::{
     limits::{GOSSIP_FEEDS_MAX, MESH_RECORD_BYTES_MAX},
     time::Instant,
     wire::{
-        gossip::{Outline, Place},
+        gossip::{FrameCursor, Outline},
         memberlist::NodeState,
     },
 };
@@ -60,13 +60,13 @@ pub(super) struct Transfers {
 #[derive(Clone, Copy, Debug)]
 struct Owed {
     /// The cursor to resume from; `None` to request the full state again.
-    after: Option<Place>,
+    after: Option<FrameCursor>,
     retry_at: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct ChunkPush {
-    after: Place,
+    after: FrameCursor,
     is_busy: bool,
     retry_at: Option<Instant>,
 }
@@ -77,7 +77,7 @@ pub(super) struct OutboundSync {
     pub(super) peer: SocketAddr,
     pub(super) reason: SyncReason,
     /// The cursor after which the local state continues, if the peer got only part of it.
-    pub(super) next: Option<Place>,
+    pub(super) next: Option<FrameCursor>,
 }
 
 /// A full exchange that a peer initiated, after the response was sent.
@@ -86,14 +86,14 @@ pub(super) struct InboundSync {
     /// The stream's remote address, which is not the peer's listen address.
     pub(super) peer: SocketAddr,
     /// The cursor after which the local state continues, if the peer got only part of it.
-    pub(super) next: Option<Place>,
+    pub(super) next: Option<FrameCursor>,
     /// Whether the peer's records differ from the local ones.
     pub(super) differs: bool,
 }
 
 impl Transfers {
     /// Returns the cursor from which a member's next chunk is requested.
-    pub(super) fn requested_after(&self, peer: SocketAddr) -> Option<Place> {
+    pub(super) fn requested_after(&self, peer: SocketAddr) -> Option<FrameCursor> {
         self.owed.get(&peer)?.after
     }
 
@@ -105,7 +105,7 @@ impl Transfers {
     }
 
     /// Returns the cursor up to which the local state was pushed to a member.
-    pub(super) fn pushed_to(&self, member: MemberId) -> Option<Place> {
+    pub(super) fn pushed_to(&self, member: MemberId) -> Option<FrameCursor> {
         Some(self.pushes.get(&member)?.after)
     }
 
@@ -203,7 +203,7 @@ impl Cluster {
                 self.set_requests_chunks(addr, true);
                 self.note_listing(addr, listing);
                 if outline.next.is_some() && differs {
-                    self.expect_chunks(now, addr, Place::default(), false);
+                    self.expect_chunks(now, addr, FrameCursor::default(), false);
                 }
             }
             return Ok(());
@@ -248,7 +248,13 @@ impl Cluster {
     }
 
     /// Records that a member has more state after a cursor.
-    fn expect_chunks(&mut self, now: Instant, peer: SocketAddr, after: Place, is_chunk: bool) {
+    fn expect_chunks(
+        &mut self,
+        now: Instant,
+        peer: SocketAddr,
+        after: FrameCursor,
+        is_chunk: bool,
+    ) {
         let new = Owed { after: Some(after), retry_at: None };
         let known = self.transfers.owed.get(&peer).is_some_and(|owed| owed.after.is_some());
         if is_chunk {
@@ -306,7 +312,7 @@ impl Cluster {
     }
 
     /// Starts pushing the state after a cursor to a member, unless a push is in progress.
-    fn start_push(&mut self, now: Instant, member: MemberId, after: Place) {
+    fn start_push(&mut self, now: Instant, member: MemberId, after: FrameCursor) {
         let new = ChunkPush { after, is_busy: false, retry_at: None };
         self.transfers.pushes.entry(member).or_insert(new);
         self.timers.set(Timer::Chunk, now);
@@ -317,7 +323,7 @@ impl Cluster {
         &mut self,
         now: Instant,
         member: MemberId,
-        next: Option<Place>,
+        next: Option<FrameCursor>,
         result: Result<(), ExchangeError>,
     ) {
         self.timers.set(Timer::Chunk, now);
@@ -390,7 +396,7 @@ impl Cluster {
             let is_other = |id, member: &Member| id != me && member.state == NodeState::Alive;
             let chosen = self.members.random(&mut self.rng, 1, is_other);
             if let Some(member) = chosen.first().and_then(|&id| self.members.get(id)) {
-                let after = member.requests_chunks.then(Place::default);
+                let after = member.requests_chunks.then(FrameCursor::default);
                 self.transfers.owed.insert(member.addr, Owed { after, retry_at: None });
             }
         }

@@ -283,7 +283,7 @@ pub struct Oversized {
 
 /// Counters of the TLS transport.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Secured {
+pub struct TlsStats {
     /// Bytes of packets sent, without their frames.
     pub packet_bytes_sent: Counter,
     /// Bytes of packets received.
@@ -336,7 +336,7 @@ pub struct Stats {
     /// Streams of records, by the key of their state.
     pub oversized: BTreeMap<&'static str, Oversized>,
     /// Counters of the TLS transport, if it is enabled.
-    pub secured: Option<Secured>,
+    pub secured: Option<TlsStats>,
     /// Packets, parts of packets, streams and messages with records that were refused.
     pub refused: Counter,
     /// Members, relays and streams rejected because of a limit.

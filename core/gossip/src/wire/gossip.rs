@@ -89,14 +89,14 @@ pub struct Outline<'a> {
     /// The digest of all its records, if the peer is to respond with the missing ones.
     pub sums: &'a [u8],
     /// Requests the records after this cursor.
-    pub after: Option<Place>,
+    pub after: Option<FrameCursor>,
     /// The cursor to resume from, if more records remain.
-    pub next: Option<Place>,
+    pub next: Option<FrameCursor>,
 }
 
 /// A cursor: a record's position in the order in which a state is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct FrameCursor {
     /// The priority; 0 is first.
     pub rank: u8,
     /// Within a rank, the newest record is first.
@@ -139,8 +139,8 @@ impl<'a> Outline<'a> {
             match field {
                 (1, Value::Bytes(from)) => outline.from = from.as_text()?,
                 (2, Value::Bytes(sums)) => outline.sums = sums.as_bytes(),
-                (3, Value::Bytes(place)) => outline.after = Some(Place::read(place)?),
-                (4, Value::Bytes(place)) => outline.next = Some(Place::read(place)?),
+                (3, Value::Bytes(place)) => outline.after = Some(FrameCursor::read(place)?),
+                (4, Value::Bytes(place)) => outline.next = Some(FrameCursor::read(place)?),
                 _ => {}
             }
         }
@@ -148,7 +148,7 @@ impl<'a> Outline<'a> {
     }
 }
 
-impl Place {
+impl FrameCursor {
     /// The maximum cursor: no record comes after it.
     pub const LAST: Self = Self { rank: u8::MAX, age: u64::MAX, name: u64::MAX };
 
@@ -265,6 +265,11 @@ impl<'a> Frame<'a> {
     }
 }
 
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::FrameCursor as Place;
+
 #[cfg(test)]
 mod tests {
     use alloc::{string::String, vec};
@@ -355,7 +360,7 @@ mod tests {
             data: Vec<u8>,
         ) {
             let [after, next] =
-                places.map(|place| place.map(|(rank, age, name)| Place { rank, age, name }));
+                places.map(|place| place.map(|(rank, age, name)| FrameCursor { rank, age, name }));
             let outline = Outline { from: &from, sums: &sums, after, next };
             let part = Part { key: "sil", data: &data };
             let mut bytes = state(&[part]);

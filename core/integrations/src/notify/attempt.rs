@@ -11,18 +11,18 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use super::{
     Integration, Job, Kind,
     email::LoginState,
-    render::{Broken, Diagnostics, Role},
-    service::{Keep, Talk, Turn},
+    render::{Diagnostics, Role, TemplateFailure},
+    service::{AttemptContext, NextAction, SavedState},
 };
-pub use crate::client::Fed;
+pub use crate::client::SessionInput;
 use crate::{
     client::{
-        Answer, Conversation, Exchange, Outcome, Request,
-        conversation::Next,
+        Exchange, HttpResponse, HttpSession, Outcome, Request,
         files::Files,
-        hidden::shorten,
-        memory::{Exclusive, Memory},
         outcome::fail,
+        redactor::shorten,
+        secret_cache::{Exclusive, SecretCache},
+        session::Next,
         smtp::{self, Session},
     },
     limits::{ATTEMPT_REQUESTS_MAX, ERROR_DETAIL_BYTES_MAX},
@@ -47,21 +47,21 @@ pub enum Step {
 /// One delivery attempt of one integration. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Attempt {
-    conversation: Conversation,
-    responses: Vec<Answer>,
-    keep: Keep,
+    conversation: HttpSession,
+    responses: Vec<HttpResponse>,
+    keep: SavedState,
     /// Template failures to report; see [`Attempt::take_replaced`].
-    replaced: Option<Replaced>,
+    replaced: Option<FallbackReport>,
     /// Whether template failures have already been recorded in this attempt.
     has_reported_fallback: bool,
     /// Warnings to report; see [`Attempt::take_remarks`].
-    warnings: Option<Remarks>,
+    warnings: Option<AttemptWarnings>,
     /// All warnings of this attempt so far, for deduplication.
     seen_warnings: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
     single_request: Option<Box<Request>>,
     /// The memory as it was when its changes were last taken.
-    baseline: Arc<Memory>,
+    baseline: Arc<SecretCache>,
     /// Set if the last step asks for a request that is serialized per account.
     exclusive: Option<Exclusive>,
     /// Whether a mail session is in progress.
@@ -72,7 +72,7 @@ pub struct Attempt {
 
 /// Reports a message that is sent with fallback values because templates failed.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Replaced {
+pub struct FallbackReport {
     /// The receiver's name.
     pub receiver: Arc<str>,
     /// The integration that sends the message.
@@ -80,13 +80,13 @@ pub struct Replaced {
     /// The group's key.
     pub group_key: Arc<str>,
     /// The fields whose templates failed; never empty.
-    pub texts: Vec<Broken>,
+    pub texts: Vec<TemplateFailure>,
 }
 
 /// Warnings for the operator about a notification, such as a setting that the service ignores or a
 /// recipient that it does not notify.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Remarks {
+pub struct AttemptWarnings {
     /// The receiver's name.
     pub receiver: Arc<str>,
     /// The integration that sends the notification.
@@ -100,15 +100,15 @@ pub struct Remarks {
 impl Attempt {
     /// Creates an attempt from the wall-clock time, a unique number, and the cache left by the
     /// integration's earlier attempts.
-    pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>) -> Self {
+    pub fn new(now: Timestamp, nonce: u64, memory: Arc<SecretCache>) -> Self {
         Self {
             baseline: memory.clone(),
             exclusive: None,
             is_mailing: false,
             has_replaced_token: false,
-            conversation: Conversation::new(now, nonce, memory, Files::default()),
+            conversation: HttpSession::new(now, nonce, memory, Files::default()),
             responses: Vec::new(),
-            keep: Keep::default(),
+            keep: SavedState::default(),
             replaced: None,
             has_reported_fallback: false,
             warnings: None,
@@ -120,22 +120,22 @@ impl Attempt {
     /// Begins an attempt that sends one request with the `http_config` of the job's integration.
     /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
     #[deprecated(since = "0.2.0", note = "use `client::Conversation`")]
-    pub fn of(now: Timestamp, nonce: u64, memory: Arc<Memory>, request: Request) -> Self {
+    pub fn of(now: Timestamp, nonce: u64, memory: Arc<SecretCache>, request: Request) -> Self {
         Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
     /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
-    pub fn step(&mut self, job: &Job, fed: Fed) -> Step {
+    pub fn step(&mut self, job: &Job, fed: SessionInput) -> Step {
         if let Some(request) = self.single_request.clone() {
             return self.step_single_request(job, fed, request);
         }
-        if matches!(fed, Fed::Start) {
+        if matches!(fed, SessionInput::Start) {
             let integration = &job.integration;
             let optional = integration.kind.optional_files(&job.environment);
             let own = integration.kind.files();
             self.conversation.files = Files::new(own, &integration.http).with_optional(optional);
         }
-        if let Fed::Sent(Err(error)) = &fed {
+        if let SessionInput::Sent(Err(error)) = &fed {
             let diagnostics = Diagnostics::default();
             if let Some(memory) =
                 job.integration.kind.learn(&self.context(job, &diagnostics), error)
@@ -170,25 +170,31 @@ impl Attempt {
     }
 
     /// Returns the state to save after the attempt.
-    pub const fn kept(&self) -> &Keep {
+    pub const fn kept(&self) -> &SavedState {
         &self.keep
     }
 
     /// Returns the status and the start of the last response, with secrets redacted.
-    pub fn last_answer(&self) -> Option<String> {
+    pub fn last_response(&self) -> Option<String> {
         let response = self.responses.last()?;
         let body = String::from_utf8_lossy(&response.body);
         let body = shorten(self.conversation.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
         Some(format!("{} {body}", response.status).trim_end().into())
     }
 
+    #[deprecated(note = "renamed to `last_response`")]
+    #[doc(hidden)]
+    pub fn last_answer(&self) -> Option<String> {
+        self.last_response()
+    }
+
     /// Returns the fields that were replaced by fallback values, once per attempt.
-    pub fn take_replaced(&mut self) -> Option<Replaced> {
+    pub fn take_replaced(&mut self) -> Option<FallbackReport> {
         self.replaced.take()
     }
 
     /// Returns new warnings for the operator. Each is returned once per attempt.
-    pub fn take_remarks(&mut self) -> Option<Remarks> {
+    pub fn take_remarks(&mut self) -> Option<AttemptWarnings> {
         self.warnings.take()
     }
 
@@ -200,13 +206,13 @@ impl Attempt {
 
     /// Returns the memory, with the changes of this attempt.
     #[doc(hidden)]
-    pub fn memory(&self) -> &Memory {
+    pub fn memory(&self) -> &SecretCache {
         &self.conversation.memory
     }
 
     /// Returns the memory as it was at the last call, if it has changed since.
     #[doc(hidden)]
-    pub fn take_baseline(&mut self) -> Option<Arc<Memory>> {
+    pub fn take_baseline(&mut self) -> Option<Arc<SecretCache>> {
         let baseline = core::mem::replace(&mut self.baseline, self.conversation.memory.clone());
         (!Arc::ptr_eq(&baseline, &self.baseline)).then_some(baseline)
     }
@@ -218,9 +224,9 @@ impl Attempt {
     }
 
     /// Discards the request of the last step, which was not sent. The next step, with
-    /// [`Fed::Start`], decides again with these account entries and the responses so far.
+    /// [`SessionInput::Start`], decides again with these account entries and the responses so far.
     #[doc(hidden)]
-    pub fn resume(&mut self, now: Timestamp, accounts: &Memory) {
+    pub fn resume(&mut self, now: Timestamp, accounts: &SecretCache) {
         // The integration's own entries stay: the responses so far are interpreted by them.
         self.conversation.memory = Arc::new(self.conversation.memory.with_shared(accounts));
         self.baseline = self.conversation.memory.clone();
@@ -235,10 +241,12 @@ impl Attempt {
 
     /// Records the login result of a mail session. Returns whether the session is to be repeated
     /// with a new access token, since a token can be revoked before it expires.
-    fn learn_from_login(&mut self, job: &Job, fed: &Fed) -> bool {
+    fn learn_from_login(&mut self, job: &Job, fed: &SessionInput) -> bool {
         let is_accepted = match fed {
-            Fed::Sent(Ok(_)) if self.is_mailing => true,
-            Fed::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => false,
+            SessionInput::Sent(Ok(_)) if self.is_mailing => true,
+            SessionInput::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => {
+                false
+            }
             _ => return false,
         };
         if !is_accepted && self.conversation.token.is_some() {
@@ -259,8 +267,8 @@ impl Attempt {
     }
 
     /// Advances an attempt that was created by [`Attempt::of`].
-    fn step_single_request(&mut self, job: &Job, fed: Fed, request: Box<Request>) -> Step {
-        if matches!(fed, Fed::Start) {
+    fn step_single_request(&mut self, job: &Job, fed: SessionInput, request: Box<Request>) -> Step {
+        if matches!(fed, SessionInput::Start) {
             self.conversation.files = Files::new([], &job.integration.http);
         }
         let step = match self.conversation.feed(&job.sender(), fed) {
@@ -291,7 +299,7 @@ impl Attempt {
         self.seen_warnings.extend(texts.iter().cloned());
         // One step can call the integration twice, if a token is cached.
         texts.splice(..0, self.warnings.take().into_iter().flat_map(|earlier| earlier.texts));
-        self.warnings = Some(Remarks {
+        self.warnings = Some(AttemptWarnings {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
             group_key: job.notification.group_key.clone(),
@@ -309,7 +317,7 @@ impl Attempt {
             return;
         }
         self.has_reported_fallback = true;
-        self.replaced = Some(Replaced {
+        self.replaced = Some(FallbackReport {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
             group_key: job.notification.group_key.clone(),
@@ -317,8 +325,8 @@ impl Attempt {
         });
     }
 
-    fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> Talk<'a> {
-        Talk {
+    fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> AttemptContext<'a> {
+        AttemptContext {
             job,
             now: self.conversation.now,
             nonce: self.conversation.nonce,
@@ -338,20 +346,20 @@ impl Attempt {
         self.record_fallbacks(job, diagnostics);
         let request = match turn {
             Err(outcome) => return Step::Done(outcome),
-            Ok(Turn::Done(outcome, keep)) => {
+            Ok(NextAction::Done(outcome, keep)) => {
                 self.keep = keep;
                 return Step::Done(outcome);
             }
-            Ok(Turn::Print(event)) => return Step::Print(event),
-            Ok(Turn::Mail(session)) => return Step::Mail(session),
-            Ok(Turn::Token) => {
+            Ok(NextAction::Print(event)) => return Step::Print(event),
+            Ok(NextAction::Mail(session)) => return Step::Mail(session),
+            Ok(NextAction::Token) => {
                 return match self.conversation.fetch_token(&job.sender()) {
                     Next::Turn(_) if self.conversation.token.is_some() => self.turn(job),
                     next => next.into(),
                 };
             }
-            Ok(Turn::Send(request)) => request,
-            Ok(Turn::SendKeeping(request, memory)) => {
+            Ok(NextAction::Send(request)) => request,
+            Ok(NextAction::SendKeeping(request, memory)) => {
                 self.keep.memory = Some(memory);
                 request
             }
@@ -374,3 +382,8 @@ impl From<Next> for Step {
         }
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{AttemptWarnings as Remarks, FallbackReport as Replaced, SessionInput as Fed};

@@ -14,7 +14,7 @@ use alloc::{
 };
 use core::fmt;
 
-use super::facts::Markup;
+use super::fallback_message::Markup;
 use crate::template::{truncate_bytes, truncate_chars};
 
 /// The maximum length of a rejected value in a warning.

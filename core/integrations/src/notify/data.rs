@@ -3,7 +3,7 @@
 use alloc::{string::String, vec::Vec};
 use core::cmp::Ordering;
 
-use super::{Job, Notification, Told};
+use super::{Job, Notification, NotificationAlert};
 use crate::{label::Labels, nflog::Reason};
 
 /// The data of one integration's notification.
@@ -14,7 +14,7 @@ pub struct Data<'a> {
     /// Whether any of `alerts` fires.
     pub firing: bool,
     /// The alerts, in the order of [`cmp_alerts`].
-    pub alerts: Vec<&'a Told>,
+    pub alerts: Vec<&'a NotificationAlert>,
     /// The number of alerts omitted because of a limit.
     pub truncated: u64,
     /// Why the notification is sent.
@@ -39,7 +39,7 @@ impl<'a> Data<'a> {
     /// The limit is applied first: the status and the common labels and annotations reflect only
     /// the remaining alerts.
     pub fn new(job: &'a Job, max_alerts: u64) -> Self {
-        let mut alerts = sorted(job.told());
+        let mut alerts = sorted(job.sent_alerts());
         let mut truncated = 0;
         if max_alerts > 0
             && let Ok(max) = usize::try_from(max_alerts)
@@ -56,7 +56,11 @@ impl<'a> Data<'a> {
         Self::about(notification, sorted(notification.alerts.iter()), reason)
     }
 
-    fn about(notification: &'a Notification, alerts: Vec<&'a Told>, reason: Reason) -> Self {
+    fn about(
+        notification: &'a Notification,
+        alerts: Vec<&'a NotificationAlert>,
+        reason: Reason,
+    ) -> Self {
         Self {
             receiver: quote_meta(&notification.receiver),
             firing: alerts.iter().any(|entry| !entry.resolved),
@@ -115,7 +119,7 @@ pub fn key(labels: &Labels) -> Key<'_> {
     (job.is_none(), job, instance.is_none(), instance)
 }
 
-fn sorted<'a>(alerts: impl Iterator<Item = &'a Told>) -> Vec<&'a Told> {
+fn sorted<'a>(alerts: impl Iterator<Item = &'a NotificationAlert>) -> Vec<&'a NotificationAlert> {
     // The keys are looked up once per alert, not once per comparison.
     let mut keyed: Vec<_> = alerts.map(|entry| (key(&entry.alert.labels), entry)).collect();
     keyed.sort_by(|(a, entry), (b, other)| {

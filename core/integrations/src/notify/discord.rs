@@ -12,16 +12,16 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     json::{self, Object},
     pair::exactly_one,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{Cause, HttpConfig, Outcome, Request, secret::SecretUrl},
     limits::RETRY_AFTER_MAX,
     schema::{Context, Url, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// Discord's limits for the title, the description and the content. They also size a fallback
@@ -57,7 +57,7 @@ schema! {
 }
 
 impl DiscordConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let inline = !self.webhook_url.0.is_empty();
         let file = !self.webhook_url_file.is_empty();
         exactly_one(at, "webhook_url", inline, file)
@@ -96,7 +96,7 @@ impl Service for DiscordConfig {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             let mut outcome = context.judge_body(response, &[]);
             if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
@@ -105,12 +105,12 @@ impl Service for DiscordConfig {
             return Ok(outcome.into());
         }
         let mut render = context.render(0);
-        let form = Form::line(Markup::Plain, TITLE_MAX);
-        let title = render.told("title", &self.title, &form);
-        let form = Form::lines(Markup::Markdown, CONTENT_MAX);
-        let content = render.told("content", &self.content, &form);
-        let form = Form::lines(Markup::Markdown, DESCRIPTION_MAX);
-        let description = render.told("message", &self.message, &form);
+        let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
+        let title = render.message("title", &self.title, &form);
+        let form = FieldFormat::lines(Markup::Markdown, CONTENT_MAX);
+        let content = render.message("content", &self.content, &form);
+        let form = FieldFormat::lines(Markup::Markdown, DESCRIPTION_MAX);
+        let description = render.message("message", &self.message, &form);
         render.finish()?;
         let color = COLORS[usize::from(!context.is_firing())];
         let embed = Object::new()

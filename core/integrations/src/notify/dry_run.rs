@@ -5,10 +5,11 @@ use alloc::string::String;
 use super::{
     Job, Kind,
     render::{Diagnostics, TEMPLATE_ERROR},
-    service::{Talk, Turn},
+    service::{AttemptContext, NextAction},
 };
 use crate::client::{
-    Answer, Outcome, files::Files, hidden::Hidden, memory::Memory, secret::MASK, url::Target,
+    HttpResponse, Outcome, files::Files, redactor::Redactor, secret::MASK,
+    secret_cache::SecretCache, url::Target,
 };
 
 /// Returns the error with which every attempt of a job fails before it reaches the service.
@@ -17,18 +18,18 @@ use crate::client::{
 pub fn failure(job: &Job) -> Option<String> {
     let integration = &job.integration;
     // Jira searches first, and renders the issue when the search has found nothing.
-    let no_issues = [Answer { status: 200, body: b"{}".into(), ..Answer::default() }];
+    let no_issues = [HttpResponse { status: 200, body: b"{}".into(), ..HttpResponse::default() }];
     let is_jira = matches!(integration.kind, Kind::Jira(_));
-    let turn = |answers: &[Answer]| {
-        integration.kind.turn(&Talk {
+    let turn = |answers: &[HttpResponse]| {
+        integration.kind.turn(&AttemptContext {
             job,
             now: job.notification.tick,
             nonce: 0,
             answers,
             token: None,
-            memory: &Memory::default(),
+            memory: &SecretCache::default(),
             files: &Files::made_up(integration.kind.files(), &integration.http),
-            hidden: &Hidden::default(),
+            hidden: &Redactor::default(),
             diagnostics: &Diagnostics { skips_optional: true, ..Diagnostics::default() },
         })
     };
@@ -38,12 +39,12 @@ pub fn failure(job: &Job) -> Option<String> {
     (!needs_environment || error.starts_with(TEMPLATE_ERROR)).then_some(error)
 }
 
-fn error_of(turn: Result<Turn, Outcome>) -> Option<String> {
+fn error_of(turn: Result<NextAction, Outcome>) -> Option<String> {
     match turn {
-        Err(Outcome::Fail { error, .. }) | Ok(Turn::Done(Outcome::Fail { error, .. }, _)) => {
+        Err(Outcome::Fail { error, .. }) | Ok(NextAction::Done(Outcome::Fail { error, .. }, _)) => {
             Some(error)
         }
-        Ok(Turn::Send(request) | Turn::SendKeeping(request, _))
+        Ok(NextAction::Send(request) | NextAction::SendKeeping(request, _))
             if !request.url.expose().contains(MASK) =>
         {
             Target::parse(request.url.expose()).err().map(String::from)

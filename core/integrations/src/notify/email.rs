@@ -28,27 +28,27 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     render::Render,
-    service::{DEFERRED, Keep, Service, Talk, Turn},
+    service::{AttemptContext, DEFERRED, NextAction, SavedState, Service},
 };
 use crate::{
     client::{
-        Answer, HttpConfig, Outcome, Secret,
+        HttpConfig, HttpResponse, Outcome, Secret,
         files::Files,
         header::{canonical, is_token},
         http::{Auth, OAuth2, TlsConfig},
-        memory::Account,
         oauth2,
         outcome::{fail, retry},
+        secret_cache::Account,
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
     },
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     nflog::Value,
     schema::{Context, Smarthost, schema},
     time::civil::Civil,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The default for both the EHLO name and the smarthost's host.
@@ -140,7 +140,7 @@ impl EmailConfig {
         Some(LoginState::new(account, client.map(|it| it.account()), &credentials))
     }
 
-    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if self.to.is_empty() {
             return Err(at.fail("missing to address in email config"));
         }
@@ -153,10 +153,13 @@ impl EmailConfig {
             match address::valid_mailboxes(text) {
                 (valid, _) if valid.is_empty() || key == "from" => {
                     let text = format!("cannot send email: parse '{key}' addresses: {why}");
-                    context.warn_untold(at, text);
+                    context.warn_missed_notifications(at, text);
                 }
                 (_, Some(why)) => {
-                    context.warn_untold(at, format!("an invalid 'to' address is skipped: {why}"));
+                    context.warn_missed_notifications(
+                        at,
+                        format!("an invalid 'to' address is skipped: {why}"),
+                    );
                 }
                 (_, None) => {
                     let text =
@@ -213,7 +216,7 @@ impl EmailConfig {
         }
     }
 
-    fn settings(&self, context: &Talk<'_>) -> Result<Settings, Outcome> {
+    fn settings(&self, context: &AttemptContext<'_>) -> Result<Settings, Outcome> {
         let port = port_number(&self.smarthost.port)
             .ok_or_else(|| fail(format!("unknown port in smarthost {}", self.smarthost)))?;
         let file_or_inline = |file: &str, inline: &Secret| {
@@ -249,15 +252,15 @@ impl EmailConfig {
         })
     }
 
-    fn mail(&self, context: &Talk<'_>) -> Result<Mail, Outcome> {
+    fn mail(&self, context: &AttemptContext<'_>) -> Result<Mail, Outcome> {
         let mut render = context.render(0);
         let from = render.text(&self.from);
         let mut lists = Vec::from([("to", render.text(&self.to))]);
         let headers = self.headers(context, &mut render, &mut lists);
-        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
-        let text = render.told("text", &self.text, &form);
-        let form = Form::lines(Markup::HtmlPage, FACTS_BYTES_MAX);
-        let html = render.told("html", &self.html, &form);
+        let form = FieldFormat::lines(Markup::Plain, FALLBACK_BYTES_MAX);
+        let text = render.message("text", &self.text, &form);
+        let form = FieldFormat::lines(Markup::HtmlPage, FALLBACK_BYTES_MAX);
+        let html = render.message("html", &self.html, &form);
         render.finish()?;
         let from = address::parse_list(&from)
             .map_err(|error| fail(format!("parse 'from' addresses: {error}")))?;
@@ -273,7 +276,7 @@ impl EmailConfig {
     /// `lists`.
     fn headers(
         &self,
-        context: &Talk<'_>,
+        context: &AttemptContext<'_>,
         render: &mut Render<'_>,
         lists: &mut Vec<(&'static str, String)>,
     ) -> Vec<(String, String)> {
@@ -293,10 +296,10 @@ impl EmailConfig {
             let value = match name {
                 "From" | "To" => render.text(template),
                 "Subject" => {
-                    let form = Form::line(Markup::Plain, SUBJECT_MAX);
-                    render.told("headers.Subject", template, &form)
+                    let form = FieldFormat::line(Markup::Plain, SUBJECT_MAX);
+                    render.message("headers.Subject", template, &form)
                 }
-                name => render.beside(&format!("headers.{name}"), template, ""),
+                name => render.optional(&format!("headers.{name}"), template, ""),
             };
             match name {
                 "Cc" => lists.push(("Cc", value.clone())),
@@ -327,7 +330,7 @@ impl EmailConfig {
     }
 
     /// Returns the message ID of a nonexistent email, to which all emails of a thread reply.
-    fn thread_root(&self, context: &Talk<'_>) -> String {
+    fn thread_root(&self, context: &AttemptContext<'_>) -> String {
         let hash = context.key_hash();
         let day = match &*self.threading.thread_by_date {
             "none" => String::new(),
@@ -365,7 +368,7 @@ fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<Strin
 }
 
 /// Returns the recipients that an earlier attempt left deferred while others got the mail.
-fn deferred_earlier<'a>(context: &Talk<'a>) -> Vec<&'a str> {
+fn deferred_earlier<'a>(context: &AttemptContext<'a>) -> Vec<&'a str> {
     match context.stored(DEFERRED) {
         Some(Value::Str(addresses)) => addresses.lines().collect(),
         _ => Vec::new(),
@@ -373,7 +376,7 @@ fn deferred_earlier<'a>(context: &Talk<'a>) -> Vec<&'a str> {
 }
 
 /// Ends an attempt with the result of its session, and stores who still needs the mail.
-fn conclude(context: &Talk<'_>, response: &Answer) -> Turn {
+fn conclude(context: &AttemptContext<'_>, response: &HttpResponse) -> NextAction {
     let values = |header: &'static str| {
         response.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
     };
@@ -390,7 +393,7 @@ fn conclude(context: &Talk<'_>, response: &Answer) -> Turn {
     let mut store = context.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {
         let store = store.remove(DEFERRED).map(|_| store);
-        return Turn::Done(Outcome::Delivered, Keep { store, memory: None });
+        return NextAction::Done(Outcome::Delivered, SavedState { store, memory: None });
     };
     let others = match deferred.len() - 1 {
         0 => String::new(),
@@ -400,7 +403,7 @@ fn conclude(context: &Talk<'_>, response: &Answer) -> Turn {
         retry(format!("the mail server deferred the recipient {address}{others}: {reply}"));
     let addresses: Vec<&str> = deferred.iter().map(|(address, _)| *address).collect();
     store.insert(DEFERRED.into(), Value::Str(addresses.join("\n")));
-    Turn::Done(outcome, Keep { store: Some(store), memory: None })
+    NextAction::Done(outcome, SavedState { store: Some(store), memory: None })
 }
 
 /// Returns whether a host name is fully qualified.
@@ -423,7 +426,7 @@ fn port_number(text: &str) -> Option<u16> {
 }
 
 /// Returns a unique `Message-Id` that all attempts to send the same email share.
-fn message_id(context: &Talk<'_>) -> String {
+fn message_id(context: &AttemptContext<'_>) -> String {
     let digest = context.digest();
     let number = digest.iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
     let tick = context.job.notification.tick.as_nanos();
@@ -431,7 +434,7 @@ fn message_id(context: &Talk<'_>) -> String {
 }
 
 /// Returns the MIME boundary, derived from a nonce so that alert content cannot predict it.
-fn boundary(context: &Talk<'_>) -> String {
+fn boundary(context: &AttemptContext<'_>) -> String {
     let digest = Sha256::new()
         .chain_update(context.nonce.to_le_bytes())
         .chain_update(context.now.as_nanos().to_le_bytes())
@@ -515,7 +518,7 @@ impl Service for EmailConfig {
         id.literal(&[&self.auth_username]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(conclude(context, response));
         }
@@ -530,15 +533,15 @@ impl Service for EmailConfig {
             )));
         }
         if self.auth_oauth2.is_some() && context.token.is_none() {
-            return Ok(Turn::Token);
+            return Ok(NextAction::Token);
         }
         let settings = self.settings(context)?;
         let owed = deferred_earlier(context);
         if owed.is_empty() {
-            return Ok(Turn::Mail(Box::new(Session::new(settings, mail))));
+            return Ok(NextAction::Mail(Box::new(Session::new(settings, mail))));
         }
         mail.to = owed.into_iter().map(String::from).collect();
-        Ok(Turn::Mail(Box::new(Session::follow_up(settings, mail))))
+        Ok(NextAction::Mail(Box::new(Session::follow_up(settings, mail))))
     }
 
     fn adjust_http(&self, http: &mut HttpConfig) {

@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use super::{Attempt, Integration, Job, Kind, Notification, Told, WebhookConfig};
+use super::{Attempt, Integration, Job, Kind, Notification, NotificationAlert, WebhookConfig};
 use crate::{
     alert::Alert,
     client::{HttpConfig, Secret, secret::TemplateUrl},
@@ -21,10 +21,10 @@ pub fn make_alert(
     starts: &str,
     ends: &str,
     url: &str,
-) -> Told {
+) -> NotificationAlert {
     let stamp = |text: &str| parse_api(text).expect("a time");
     let ends_at = if ends.is_empty() { Stamp::ZERO } else { stamp(ends) };
-    Told {
+    NotificationAlert {
         fingerprint: labels.fingerprint(),
         hash: labels.nflog_hash(),
         resolved: !ends.is_empty(),
@@ -41,17 +41,17 @@ pub fn make_alert(
 }
 
 /// A firing alert with one label.
-pub fn firing(name: &str) -> Told {
+pub fn firing(name: &str) -> NotificationAlert {
     make_alert(Labels::from_pairs([("alertname", name)]), Labels::empty(), "2024-01-01", "", "")
 }
 
 /// A resolved alert with one label.
-pub fn resolved(name: &str) -> Told {
+pub fn resolved(name: &str) -> NotificationAlert {
     let labels = Labels::from_pairs([("alertname", name)]);
     make_alert(labels, Labels::empty(), "2024-01-01", "2024-01-02", "")
 }
 
-pub fn notification(receiver: &str, alerts: Vec<Told>) -> Notification {
+pub fn notification(receiver: &str, alerts: Vec<NotificationAlert>) -> Notification {
     Notification {
         receiver: receiver.into(),
         group_key: "{}:{}".into(),
@@ -72,7 +72,7 @@ pub fn webhook() -> WebhookConfig {
     WebhookConfig { url: TemplateUrl(Secret::new(URL)), ..WebhookConfig::default() }
 }
 
-pub fn job(alerts: Vec<Told>, kind: Kind, http: HttpConfig) -> Job {
+pub fn job(alerts: Vec<NotificationAlert>, kind: Kind, http: HttpConfig) -> Job {
     Job {
         notification: Arc::new(notification("x", alerts)),
         integration: Arc::new(integration(kind, http)),

@@ -13,14 +13,14 @@ use crate::{
         http::{OAuth2, TlsConfig},
         secret::SecretUrl,
     },
-    schema::{Smarthost, Span, Url, schema},
+    schema::{PromDuration, Smarthost, Url, schema},
 };
 
 schema! {
     /// The section `global`, defaults filled in.
     pub struct Global {
         /// How long an alert without `endsAt` stays active after it was last received.
-        pub resolve_timeout: Span = Span(Duration::from_secs(300)); always,
+        pub resolve_timeout: PromDuration = PromDuration(Duration::from_secs(300)); always,
         /// The HTTP client settings for integrations without their own `http_config`.
         pub http_config: Option<HttpConfig> = Some(HttpConfig::default()),
         /// Jira's API.

@@ -14,15 +14,15 @@ use super::{
     destination::Identity,
     json::Object,
     pair,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
     webhook::body,
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret, http::Auth},
     label::Labels,
-    schema::{Context, GoSpan, Url, schema},
+    schema::{Context, GoDuration, Url, schema},
     template::truncate_bytes,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size of a body in bytes, as documented by incident.io.
@@ -48,7 +48,7 @@ schema! {
         /// The maximum number of alerts in one notification; 0 means no limit.
         pub max_alerts: u64; always,
         /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoSpan; always,
+        pub timeout: GoDuration; always,
         /// Metadata sent with the alerts; the values are templates.
         pub metadata: BTreeMap<String, String>,
     }
@@ -59,7 +59,7 @@ impl IncidentioConfig {
         !self.alert_source_token.is_empty() || !self.alert_source_token_file.is_empty()
     }
 
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         pair::exactly_one(at, "url", self.url.is_some(), !self.url_file.is_empty())?;
         let inline = &self.alert_source_token;
         let file = &self.alert_source_token_file;
@@ -99,7 +99,7 @@ impl Service for IncidentioConfig {
         id.literal(&[self.alert_source_token.expose(), &self.alert_source_token_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(context.judge(response, &[], &detail(&response.body)).into());
         }

@@ -5,14 +5,16 @@ use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use super::{
     constraint::Rule,
     destination::Identity,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
     *,
 };
 use crate::{
-    client::{Environment, HttpConfig, Outcome, SendError, http::TlsConfig, memory::Memory},
+    client::{
+        Environment, HttpConfig, Outcome, SendError, http::TlsConfig, secret_cache::SecretCache,
+    },
     nflog,
     schema::{Context, Field as _},
-    yaml::{Abort, At, Out},
+    yaml::{Abort, Cursor, Out},
 };
 
 /// One entry of a receiver's `*_configs` lists, ready to use.
@@ -43,9 +45,21 @@ impl Integration {
 
     /// Returns the alerts of a notification that this integration sends: all of them, or only the
     /// firing ones without `send_resolved`.
-    pub fn told<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
+    pub fn sent_alerts<'a>(
+        &self,
+        notification: &'a Notification,
+    ) -> impl Iterator<Item = &'a NotificationAlert> {
         let with_resolved = self.send_resolved;
         notification.alerts.iter().filter(move |entry| with_resolved || !entry.resolved)
+    }
+
+    #[deprecated(note = "renamed to `sent_alerts`")]
+    #[doc(hidden)]
+    pub fn told<'a>(
+        &self,
+        notification: &'a Notification,
+    ) -> impl Iterator<Item = &'a NotificationAlert> {
+        self.sent_alerts(notification)
     }
 }
 
@@ -101,7 +115,7 @@ macro_rules! kinds {
             /// The first invalid value in the element.
             pub fn read(
                 list: &str,
-                at: &At<'_>,
+                at: &Cursor<'_>,
                 context: &Context<'_>,
             ) -> Option<Result<Self, Abort>> {
                 Some(match list {
@@ -203,7 +217,7 @@ macro_rules! kinds {
             }
 
             /// Returns the cache for later attempts, if a transport error changes it.
-            pub fn learn(&self, context: &Talk<'_>, error: &SendError) -> Option<Memory> {
+            pub fn learn(&self, context: &AttemptContext<'_>, error: &SendError) -> Option<SecretCache> {
                 match self {
                     $( Self::$kind(config) => config.learn(context, error), )*
                 }
@@ -231,7 +245,7 @@ macro_rules! kinds {
             ///
             /// # Errors
             /// The outcome of the attempt, if there is no state to save.
-            pub fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+            pub fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
                 match self {
                     $( Self::$kind(config) => config.turn(context), )*
                 }

@@ -24,18 +24,18 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     render::Render,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Answer, HttpConfig, Outcome, Request, hidden::shorten, outcome::fail, url},
+    client::{HttpConfig, HttpResponse, Outcome, Request, outcome::fail, redactor::shorten, url},
     label::quote::quote,
     limits::ERROR_DETAIL_BYTES_MAX,
-    schema::{Any, Context, Span, Url, schema},
-    yaml::{Abort, At},
+    schema::{Any, Context, PromDuration, Url, schema},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -69,14 +69,14 @@ schema! {
         /// The resolution of issues that are never reopened.
         pub wont_fix_resolution: String,
         /// How long after its resolution an issue is reopened; after that, a new one is created.
-        pub reopen_duration: Span,
+        pub reopen_duration: PromDuration,
         /// Additional fields of the issue, as structures of templates. They override those above.
         pub fields: BTreeMap<String, Any>,
     }
 }
 
 impl JiraConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.project.is_empty() {
             return Err(at.fail("missing project in jira_config"));
         }
@@ -120,7 +120,7 @@ impl JiraConfig {
     }
 
     /// The first request: searches for the group's issue.
-    fn search(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn search(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         // Render the issue now to find template errors before anything is sent.
         let _ = self.issue(context, &mut render, true, &[]);
@@ -160,10 +160,10 @@ impl JiraConfig {
     /// The second request: creates or updates the issue.
     fn write(
         &self,
-        context: &Talk<'_>,
+        context: &AttemptContext<'_>,
         found: Option<&Issue>,
         refused: &[String],
-    ) -> Result<Turn, Outcome> {
+    ) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         let body = self.issue(context, &mut render, found.is_none(), refused);
         render.finish()?;
@@ -175,7 +175,7 @@ impl JiraConfig {
 
     /// Returns the optional fields that a response refuses, and logs Jira's reasons. Which fields
     /// and values a project accepts depends on the site, so they cannot be checked in advance.
-    fn refused_fields(&self, context: &Talk<'_>, response: &Answer) -> Vec<String> {
+    fn refused_fields(&self, context: &AttemptContext<'_>, response: &HttpResponse) -> Vec<String> {
         let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
         let errors = json["errors"].as_object().filter(|_| response.status == 400);
         let is_optional = |key: &str| match key {
@@ -200,7 +200,7 @@ impl JiraConfig {
     /// Renders the issue as JSON, without the configured values of the `refused` fields.
     fn issue(
         &self,
-        context: &Talk<'_>,
+        context: &AttemptContext<'_>,
         render: &mut Render<'_>,
         is_new: bool,
         refused: &[String],
@@ -212,22 +212,22 @@ impl JiraConfig {
         fields.insert("project", Object::new().text("key", &project).done());
         fields.insert("issuetype", name(&render.text(&self.issue_type)));
         if is_new || self.summary.is_updated() {
-            let form = Form::line(Markup::Plain, SUMMARY_MAX);
-            let summary = render.told("summary", &self.summary.template, &form);
+            let form = FieldFormat::line(Markup::Plain, SUMMARY_MAX);
+            let summary = render.message("summary", &self.summary.template, &form);
             fields.insert("summary", json::text(&summary));
         }
-        let labels = self.labels.iter().map(|label| render.beside("labels", label, NO_LABEL));
+        let labels = self.labels.iter().map(|label| render.optional("labels", label, NO_LABEL));
         let mut labels: Vec<String> =
             labels.filter(|label| !label.is_empty() && is_wanted("labels")).collect();
         labels.push(label(context));
         labels.sort();
         fields.insert("labels", json::list(labels.iter().map(|label| json::text(label))));
-        let priority = render.beside("priority", &self.priority, "");
+        let priority = render.optional("priority", &self.priority, "");
         if !priority.is_empty() && is_wanted("priority") {
             fields.insert("priority", name(&priority));
         }
-        let form = Form::lines(Markup::Plain, DESCRIPTION_MAX);
-        let description = render.told("description", &self.description.template, &form);
+        let form = FieldFormat::lines(Markup::Plain, DESCRIPTION_MAX);
+        let description = render.message("description", &self.description.template, &form);
         let is_written = is_wanted("description") && (is_new || self.description.is_updated());
         if !description.is_empty() && is_written {
             let path = self.api_url.0.split('?').next().unwrap_or_default();
@@ -254,10 +254,10 @@ impl JiraConfig {
     /// The third and fourth requests: reopens or resolves the issue to match the alerts.
     fn apply_transition(
         &self,
-        context: &Talk<'_>,
+        context: &AttemptContext<'_>,
         issue: &Issue,
-        responses: &[Answer],
-    ) -> Result<Turn, Outcome> {
+        responses: &[HttpResponse],
+    ) -> Result<NextAction, Outcome> {
         let transition = match (context.is_firing(), issue.is_done) {
             (true, true) => &*self.reopen_transition,
             (false, false) => &*self.resolve_transition,
@@ -319,7 +319,7 @@ impl Service for JiraConfig {
         id.literal(&[&self.api_url.0]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let Some((search_response, responses)) = context.answers.split_first() else {
             return self.search(context);
         };
@@ -354,7 +354,11 @@ fn write_prefix(found: Option<&Issue>) -> String {
 }
 
 /// Returns the attempt's outcome as an error unless the response is a success.
-fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<(), Outcome> {
+fn require_success(
+    context: &AttemptContext<'_>,
+    response: &HttpResponse,
+    prefix: &str,
+) -> Result<(), Outcome> {
     match context.judge_body(response, &[]) {
         Outcome::Delivered => Ok(()),
         outcome => Err(outcome.with_prefix(prefix)),
@@ -362,6 +366,6 @@ fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Resul
 }
 
 /// Returns the label by which the group's issue is found again.
-fn label(context: &Talk<'_>) -> String {
+fn label(context: &AttemptContext<'_>) -> String {
     format!("ALERT{{{}}}", context.key_hash())
 }

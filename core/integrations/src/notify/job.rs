@@ -27,7 +27,7 @@ pub struct Notification {
     /// The route's labels, rendered.
     pub route_labels: Labels,
     /// The alerts that are left after muting, in no particular order.
-    pub alerts: Arc<[Told]>,
+    pub alerts: Arc<[NotificationAlert]>,
     /// The external URL of this server, without a trailing slash.
     pub external_url: Arc<str>,
     /// The wall-clock time of the tick that the flush belongs to.
@@ -38,7 +38,7 @@ pub struct Notification {
 
 /// An alert as it appears in a notification.
 #[derive(Clone, Debug)]
-pub struct Told {
+pub struct NotificationAlert {
     /// The alert. `ends_at` is zero unless it is resolved, so that it cannot resolve during
     /// delivery.
     pub alert: Alert,
@@ -50,7 +50,7 @@ pub struct Told {
     pub resolved: bool,
 }
 
-impl Told {
+impl NotificationAlert {
     /// Captures an alert for a notification, with its status at `now`.
     pub fn new(mut alert: Alert, fingerprint: Fingerprint, hash: u64, now: Timestamp) -> Self {
         let resolved = alert.is_resolved(now);
@@ -98,7 +98,7 @@ impl Job {
     /// templates, and nothing to sign.
     pub fn is_light(&self) -> bool {
         let alerts = &self.notification.alerts;
-        let bytes = |entry: &Told| {
+        let bytes = |entry: &NotificationAlert| {
             entry.alert.labels.as_bytes().len() + entry.alert.annotations.as_bytes().len()
         };
         self.integration.kind.is_light()
@@ -109,7 +109,18 @@ impl Job {
 
     /// Returns the alerts that this integration sends: all of them, or only the firing ones without
     /// `send_resolved`.
-    pub fn told(&self) -> impl Iterator<Item = &Told> {
-        self.integration.told(&self.notification)
+    pub fn sent_alerts(&self) -> impl Iterator<Item = &NotificationAlert> {
+        self.integration.sent_alerts(&self.notification)
+    }
+
+    #[deprecated(note = "renamed to `sent_alerts`")]
+    #[doc(hidden)]
+    pub fn told(&self) -> impl Iterator<Item = &NotificationAlert> {
+        self.sent_alerts()
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::NotificationAlert as Told;

@@ -5,10 +5,10 @@ use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
 use super::{
     Job,
     data::Data,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Outcome, hidden::shorten},
+    client::{Outcome, redactor::shorten},
     event::Event,
     limits::{LOG_ALERTS_MAX, LOG_LABELS_BYTES_MAX},
     schema::schema,
@@ -26,8 +26,8 @@ impl Service for LogConfig {
     const NAME: &'static str = "log";
     const HAS_METRICS: bool = false;
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
-        Ok(Turn::Print(print(context.job)))
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
+        Ok(NextAction::Print(print(context.job)))
     }
 }
 
@@ -69,7 +69,9 @@ mod tests {
         },
     };
 
-    fn notification(alerts: Vec<crate::notify::Told>) -> (u64, u64, Vec<Arc<str>>, Arc<str>) {
+    fn notification(
+        alerts: Vec<crate::notify::NotificationAlert>,
+    ) -> (u64, u64, Vec<Arc<str>>, Arc<str>) {
         match print(&job(alerts, Kind::Log(Default::default()), HttpConfig::default())) {
             Event::Notification { receiver, status, reason, firing, resolved, alerts, .. } => {
                 assert_eq!((&*receiver, &*reason), ("x", "first notification"));

@@ -12,18 +12,18 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::at_most_one,
     render::Render,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a fallback message in the title.
@@ -156,7 +156,7 @@ schema! {
 }
 
 impl MattermostField {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let missing = match (&*self.title, &*self.value) {
             ("", _) => "title",
             (_, "") => "value",
@@ -168,23 +168,23 @@ impl MattermostField {
 
 impl MattermostAttachment {
     fn body(&self, render: &mut Render<'_>) -> String {
-        let line = Form::line(Markup::Plain, TITLE_MAX);
-        let aside = Form::aside(Markup::Markdown);
-        let lines = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let line = FieldFormat::line(Markup::Plain, TITLE_MAX);
+        let aside = FieldFormat::aside(Markup::Markdown);
+        let lines = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let mut body = Object::new();
-        body.some_text("fallback", &render.told("fallback", &self.fallback, &line))
-            .some_text("color", &render.beside("color", &self.color, ""))
-            .some_text("pretext", &render.told("pretext", &self.pretext, &lines))
-            .some_text("text", &render.told("text", &self.text, &lines))
-            .some_text("author_name", &render.beside("author_name", &self.author_name, ""))
-            .some_text("author_link", &render.beside("author_link", &self.author_link, ""))
-            .some_text("author_icon", &render.beside("author_icon", &self.author_icon, ""))
-            .some_text("title", &render.told("title", &self.title, &line))
-            .some_text("title_link", &render.beside("title_link", &self.title_link, ""));
+        body.some_text("fallback", &render.message("fallback", &self.fallback, &line))
+            .some_text("color", &render.optional("color", &self.color, ""))
+            .some_text("pretext", &render.message("pretext", &self.pretext, &lines))
+            .some_text("text", &render.message("text", &self.text, &lines))
+            .some_text("author_name", &render.optional("author_name", &self.author_name, ""))
+            .some_text("author_link", &render.optional("author_link", &self.author_link, ""))
+            .some_text("author_icon", &render.optional("author_icon", &self.author_icon, ""))
+            .some_text("title", &render.message("title", &self.title, &line))
+            .some_text("title_link", &render.optional("title_link", &self.title_link, ""));
         let fields = self.fields.iter().map(|field| {
             let mut body = Object::new();
-            body.some_text("title", &render.told("fields", &field.title, &aside));
-            body.some_text("value", &render.told("fields", &field.value, &aside));
+            body.some_text("title", &render.message("fields", &field.title, &aside));
+            body.some_text("value", &render.message("fields", &field.value, &aside));
             if let Some(short) = field.short {
                 body.boolean("short", short);
             }
@@ -193,10 +193,10 @@ impl MattermostAttachment {
         if !self.fields.is_empty() {
             body.raw("fields", &json::list(fields));
         }
-        body.some_text("thumb_url", &render.beside("thumb_url", &self.thumb_url, ""))
-            .some_text("footer", &render.told("footer", &self.footer, &aside))
-            .some_text("footer_icon", &render.beside("footer_icon", &self.footer_icon, ""))
-            .some_text("image_url", &render.beside("image_url", &self.image_url, ""));
+        body.some_text("thumb_url", &render.optional("thumb_url", &self.thumb_url, ""))
+            .some_text("footer", &render.message("footer", &self.footer, &aside))
+            .some_text("footer_icon", &render.optional("footer_icon", &self.footer_icon, ""))
+            .some_text("image_url", &render.optional("image_url", &self.image_url, ""));
         body.done()
     }
 }
@@ -204,7 +204,7 @@ impl MattermostAttachment {
 impl MattermostPriority {
     /// Writes the priority, with the options that Mattermost allows at that priority.
     fn body(&self, render: &mut Render<'_>) -> Option<String> {
-        let word = render.beside("priority", &self.priority, "");
+        let word = render.optional("priority", &self.priority, "");
         if word.is_empty() {
             return None;
         }
@@ -221,7 +221,7 @@ impl MattermostPriority {
 }
 
 impl MattermostConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let inline = !self.webhook_url.0.is_empty();
         let file = !self.webhook_url_file.is_empty();
         at_most_one(at, "webhook_url", inline, file)
@@ -251,21 +251,22 @@ impl MattermostConfig {
         let (text, attachments) = if self.attachments.is_empty() {
             (String::new(), Vec::from([self.own_attachment().body(render)]))
         } else {
-            let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
-            let text = render.told("text", &self.text, &form);
+            let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
+            let text = render.message("text", &self.text, &form);
             let attachments = self.attachments.iter().map(|one| one.body(render)).collect();
             (render.repair("text (with attachments)", text, ""), attachments)
         };
         let mut body = Object::new();
         body.some_text("text", &text)
             .some_text("channel", &render.text(&self.channel))
-            .some_text("username", &render.beside("username", &self.username, ""))
-            .some_text("icon_url", &render.beside("icon_url", &self.icon_url, ""))
-            .some_text("icon_emoji", &render.beside("icon_emoji", &self.icon_emoji, ""))
+            .some_text("username", &render.optional("username", &self.username, ""))
+            .some_text("icon_url", &render.optional("icon_url", &self.icon_url, ""))
+            .some_text("icon_emoji", &render.optional("icon_emoji", &self.icon_emoji, ""))
             .raw("attachments", &json::list(attachments))
-            .some_text("type", &render.beside("type", &self.kind, ""));
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
-        let card = self.props.as_ref().map(|props| render.told("props.card", &props.card, &form));
+            .some_text("type", &render.optional("type", &self.kind, ""));
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
+        let card =
+            self.props.as_ref().map(|props| render.message("props.card", &props.card, &form));
         let card = card.unwrap_or_default();
         if !card.is_empty() {
             body.raw("props", &Object::new().text("card", &card).done());
@@ -308,7 +309,7 @@ impl Service for MattermostConfig {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         if let [response, ..] = context.answers {
             let prefix = format!("channel {:?}: ", render.text(&self.channel));

@@ -11,17 +11,17 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     json::Object,
     msteamsv2::{MESSAGE_BYTES_MAX, classify},
     pair::exactly_one,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a fallback message in the title.
@@ -50,7 +50,7 @@ schema! {
 }
 
 impl MsTeamsConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let inline = !self.webhook_url.0.is_empty();
         let file = !self.webhook_url_file.is_empty();
         exactly_one(at, "webhook_url", inline, file)
@@ -76,15 +76,15 @@ impl Service for MsTeamsConfig {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(classify(context, response).into());
         }
         let mut render = context.render(0);
-        let form = Form::line(Markup::Plain, TITLE_MAX);
-        let title = render.told("title", &self.title, &form);
-        let summary = render.told("summary", &self.summary, &form);
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
+        let title = render.message("title", &self.title, &form);
+        let summary = render.message("summary", &self.summary, &form);
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let message = |text: &str| {
             Object::new()
                 .text("@context", "http://schema.org/extensions")
@@ -96,7 +96,7 @@ impl Service for MsTeamsConfig {
                 .done()
         };
         let fits = |text: &str| message(text).len() <= MESSAGE_BYTES_MAX;
-        let text = render.told_within("text", &self.text, &form, &fits);
+        let text = render.message_within("text", &self.text, &form, &fits);
         render.finish()?;
         let body = message(&text);
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);

@@ -11,17 +11,17 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::exactly_one,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Answer, HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::FACTS_BYTES_MAX,
+    client::{HttpConfig, HttpResponse, Outcome, Request, secret::SecretUrl},
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a fallback message in the title.
@@ -55,7 +55,7 @@ schema! {
 }
 
 impl MsTeamsV2Config {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let inline = !self.webhook_url.0.is_empty();
         let file = !self.webhook_url_file.is_empty();
         exactly_one(at, "webhook_url", inline, file)
@@ -88,17 +88,17 @@ impl Service for MsTeamsV2Config {
         id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(classify(context, response).into());
         }
         let mut render = context.render(0);
-        let form = Form::line(Markup::Markdown, TITLE_MAX);
-        let title = render.told("title", &self.title, &form);
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let form = FieldFormat::line(Markup::Markdown, TITLE_MAX);
+        let title = render.message("title", &self.title, &form);
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let color = COLORS[usize::from(!context.is_firing())];
         let fits = |text: &str| message(&title, text, color).len() <= MESSAGE_BYTES_MAX;
-        let text = render.told_within("text", &self.text, &form, &fits);
+        let text = render.message_within("text", &self.text, &form, &fits);
         render.finish()?;
         let body = message(&title, &text, color);
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
@@ -107,7 +107,7 @@ impl Service for MsTeamsV2Config {
 }
 
 /// Classifies a response of Teams. Both integrations can post to a connector.
-pub(super) fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+pub(super) fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let outcome = context.judge_body(response, &[]);
     let body = String::from_utf8_lossy(&response.body);
     let wrapped = body.split_once(WRAPPED_STATUS).and_then(|(_, rest)| rest.get(..3)?.parse().ok());
@@ -115,7 +115,7 @@ pub(super) fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
     let status = wrapped.or_else(|| body.starts_with(DELIVERY_FAILED).then_some(500));
     match status {
         Some(status @ 400..) if outcome == Outcome::Delivered => {
-            context.judge_body(&Answer { status, ..response.clone() }, &[408, 412])
+            context.judge_body(&HttpResponse { status, ..response.clone() }, &[408, 412])
         }
         _ => outcome,
     }
@@ -155,25 +155,27 @@ mod tests {
 
     use super::*;
     use crate::{
-        client::{Fed, Secret},
+        client::{Secret, SessionInput},
         label::Labels,
         notify::{
-            Kind, Step, Told,
+            Kind, NotificationAlert, Step,
             fixture::{attempt, job, make_alert},
         },
     };
 
-    fn body(alerts: Vec<Told>) -> String {
+    fn body(alerts: Vec<NotificationAlert>) -> String {
         let config = MsTeamsV2Config {
             webhook_url: SecretUrl(Secret::new("http://teams/")),
             ..MsTeamsV2Config::default()
         };
         let job = job(alerts, Kind::MsTeamsV2(config.into()), HttpConfig::default());
-        let Step::Send(exchange) = attempt().step(&job, Fed::Start) else { panic!("it is sent") };
+        let Step::Send(exchange) = attempt().step(&job, SessionInput::Start) else {
+            panic!("it is sent")
+        };
         String::from_utf8(exchange.body.to_vec()).expect("JSON")
     }
 
-    fn alert(n: usize, description: &str) -> Told {
+    fn alert(n: usize, description: &str) -> NotificationAlert {
         let labels = Labels::from_pairs([("alertname", format!("Pod{n:02}"))]);
         let annotations = Labels::from_pairs([("description", description)]);
         make_alert(labels, annotations, "2024-01-01", "", "http://prom/")

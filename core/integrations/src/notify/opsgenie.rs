@@ -14,19 +14,19 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair,
     render::Render,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
     template::Set,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// Opsgenie's limit for the message. It also sizes a fallback message.
@@ -91,7 +91,7 @@ schema! {
 }
 
 impl Responder {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.id.is_empty() && self.name.is_empty() && self.username.is_empty() {
             return Err(at.fail(
                 "opsGenieConfig responder has to have at least one of id, username or name \
@@ -140,7 +140,7 @@ impl Responder {
 }
 
 impl OpsgenieConfig {
-    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         // Elements that are null have not been checked yet.
         self.responders.iter_mut().try_for_each(|responder| responder.check(at, context))?;
         let inline = &self.api_key;
@@ -150,16 +150,20 @@ impl OpsgenieConfig {
 
     /// Returns the last path segment and the body of the next request. The number of requests
     /// depends on whether the alert is opened or closed.
-    fn request(&self, context: &Talk<'_>, render: &mut Render<'_>) -> (&'static str, String) {
+    fn request(
+        &self,
+        context: &AttemptContext<'_>,
+        render: &mut Render<'_>,
+    ) -> (&'static str, String) {
         let mut body = Object::new();
         if !context.is_firing() {
-            body.text("source", &render.beside("source", &self.source, ""));
+            body.text("source", &render.optional("source", &self.source, ""));
             return ("close", body.done());
         }
-        let form = Form::line(Markup::Plain, MESSAGE_MAX);
-        let message = render.told("message", &self.message, &form);
-        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
-        let description = render.told("description", &self.description, &form);
+        let form = FieldFormat::line(Markup::Plain, MESSAGE_MAX);
+        let message = render.message("message", &self.message, &form);
+        let form = FieldFormat::lines(Markup::Plain, FALLBACK_BYTES_MAX);
+        let description = render.message("description", &self.description, &form);
         match context.answers.len() {
             1 => return ("message", body.some_text("message", &message).done()),
             2 => return ("description", body.some_text("description", &description).done()),
@@ -170,8 +174,8 @@ impl OpsgenieConfig {
             details.insert(name.to_owned(), value.to_owned());
         }
         for (name, value) in &self.details {
-            let form = Form::aside(Markup::Plain);
-            details.insert(name.clone(), render.told("details", value, &form));
+            let form = FieldFormat::aside(Markup::Plain);
+            details.insert(name.clone(), render.message("details", value, &form));
         }
         render.repair_map("details", &mut details);
         let mut properties = Object::new();
@@ -182,13 +186,13 @@ impl OpsgenieConfig {
         self.responders.iter().for_each(|responder| responder.write(render, &mut responders));
         body.text("alias", &context.key_hash()).text("message", &message);
         body.some_text("description", &description).raw("details", &properties.done());
-        body.text("source", &render.beside("source", &self.source, ""));
+        body.text("source", &render.optional("source", &self.source, ""));
         list(&mut body, "responders", responders);
-        list(&mut body, "tags", texts(&render.beside("tags", &self.tags, "")));
-        body.some_text("note", &render.told("note", &self.note, &form));
-        body.some_text("priority", &render.beside("priority", &self.priority, MOST_URGENT));
-        body.some_text("entity", &render.beside("entity", &self.entity, ""));
-        list(&mut body, "actions", texts(&render.beside("actions", &self.actions, "")));
+        list(&mut body, "tags", texts(&render.optional("tags", &self.tags, "")));
+        body.some_text("note", &render.message("note", &self.note, &form));
+        body.some_text("priority", &render.optional("priority", &self.priority, MOST_URGENT));
+        body.some_text("entity", &render.optional("entity", &self.entity, ""));
+        list(&mut body, "actions", texts(&render.optional("actions", &self.actions, "")));
         ("", body.done())
     }
 }
@@ -238,7 +242,7 @@ impl Service for OpsgenieConfig {
         id.literal(&[&self.api_key_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [.., response] = context.answers {
             let outcome = context.judge_body(response, &[]);
             let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };

@@ -18,11 +18,11 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     render::Render,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::client::{Cause, Outcome, Request, outcome::fail};
 
@@ -51,21 +51,21 @@ impl PagerdutyConfig {
     fn details(&self, render: &mut Render<'_>) -> Json {
         let mut details = Map::new();
         for (name, value) in &self.details {
-            let form = Form::aside(Markup::Plain);
-            let value = render.told_structure(&format!("details.{name}"), value, &form);
+            let form = FieldFormat::aside(Markup::Plain);
+            let value = render.message_structure(&format!("details.{name}"), value, &form);
             details.insert(name.clone(), value);
         }
         Json::Object(details)
     }
 
     fn texts(&self, render: &mut Render<'_>, key: String) -> Texts {
-        let form = Form::line(Markup::Plain, SUMMARY_MAX);
-        let summary = render.told("description", &self.description, &form);
+        let form = FieldFormat::line(Markup::Plain, SUMMARY_MAX);
+        let summary = render.message("description", &self.description, &form);
         let mut texts = Texts {
             key,
             summary,
-            client: render.beside("client", &self.client, ""),
-            client_url: render.beside("client_url", &self.client_url, ""),
+            client: render.optional("client", &self.client, ""),
+            client_url: render.optional("client_url", &self.client_url, ""),
             ..Texts::default()
         };
         if self.is_v1() {
@@ -73,16 +73,16 @@ impl PagerdutyConfig {
         }
         // PagerDuty requires a source.
         let server = render.data.external_url;
-        texts.source = render.beside("source", &self.source, server);
+        texts.source = render.optional("source", &self.source, server);
         let severity = if self.severity.is_empty() { "error" } else { &self.severity };
-        texts.severity = render.beside("severity", severity, MOST_URGENT);
-        texts.class = render.beside("class", &self.class, "");
-        texts.component = render.beside("component", &self.component, "");
-        texts.group = render.beside("group", &self.group, "");
+        texts.severity = render.optional("severity", severity, MOST_URGENT);
+        texts.class = render.optional("class", &self.class, "");
+        texts.component = render.optional("component", &self.component, "");
+        texts.group = render.optional("group", &self.group, "");
         for image in &self.images {
-            let src = render.beside("images.src", &image.src, "");
+            let src = render.optional("images.src", &image.src, "");
             let [alt, href] =
-                [&image.alt, &image.href].map(|template| render.beside("images", template, ""));
+                [&image.alt, &image.href].map(|template| render.optional("images", template, ""));
             if !src.is_empty() {
                 let mut object = Object::new();
                 object.text("src", &src).text("alt", &alt).text("href", &href);
@@ -91,7 +91,7 @@ impl PagerdutyConfig {
         }
         for link in &self.links {
             let [href, label] =
-                [&link.href, &link.text].map(|template| render.beside("links", template, ""));
+                [&link.href, &link.text].map(|template| render.optional("links", template, ""));
             if !href.is_empty() {
                 texts.links.push(Object::new().text("href", &href).text("text", &label).done());
             }
@@ -118,7 +118,7 @@ struct Texts {
 
 impl Texts {
     /// Writes an Events API v1 event. `details` is already serialized.
-    fn event_v1(&self, context: &Talk<'_>, details: &str) -> String {
+    fn event_v1(&self, context: &AttemptContext<'_>, details: &str) -> String {
         let is_firing = context.is_firing();
         let mut event = Object::new();
         event.text("service_key", &self.key).text("incident_key", &context.key_hash());
@@ -132,7 +132,7 @@ impl Texts {
     }
 
     /// Writes an Events API v2 event. `details` is already serialized.
-    fn event_v2(&self, context: &Talk<'_>, details: &str) -> String {
+    fn event_v2(&self, context: &AttemptContext<'_>, details: &str) -> String {
         let mut payload = Object::new();
         payload.text("summary", &self.summary).text("source", &self.source);
         payload.text("severity", &self.severity).some_text("class", &self.class);
@@ -186,7 +186,7 @@ impl Service for PagerdutyConfig {
         id.literal(&[&self.routing_key_file, &self.service_key_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let is_v1 = self.is_v1();
         if let [response, ..] = context.answers {
             let detail =

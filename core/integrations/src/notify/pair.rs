@@ -4,7 +4,7 @@ use alloc::{format, string::String};
 
 use crate::{
     client::Secret,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// Inherits the global value and file if neither is set. Returns whether one is set afterwards.
@@ -20,7 +20,7 @@ pub fn or_global(own: (&mut Secret, &mut String), global: (&Secret, &String)) ->
 ///
 /// # Errors
 /// Both are set.
-pub fn at_most_one(at: &At<'_>, key: &str, inline: bool, file: bool) -> Result<(), Abort> {
+pub fn at_most_one(at: &Cursor<'_>, key: &str, inline: bool, file: bool) -> Result<(), Abort> {
     if inline && file {
         return Err(at.fail(format!("at most one of {key} & {key}_file must be configured")));
     }
@@ -31,7 +31,7 @@ pub fn at_most_one(at: &At<'_>, key: &str, inline: bool, file: bool) -> Result<(
 ///
 /// # Errors
 /// Both are set or none is.
-pub fn exactly_one(at: &At<'_>, key: &str, inline: bool, file: bool) -> Result<(), Abort> {
+pub fn exactly_one(at: &Cursor<'_>, key: &str, inline: bool, file: bool) -> Result<(), Abort> {
     if !inline && !file {
         return Err(at.fail(format!("one of {key} or {key}_file must be configured")));
     }

@@ -12,15 +12,15 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     pair,
-    service::{Keep, Service, Talk, Turn},
+    service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret, outcome::fail},
     nflog::Value,
-    schema::{Context, TextSpan, Url, schema},
-    yaml::{Abort, At},
+    schema::{Context, GoDurationString, Url, schema},
+    yaml::{Abort, Cursor},
 };
 
 const API: &str = "https://api.pushover.net/1/messages.json";
@@ -66,11 +66,11 @@ schema! {
         pub priority: String =
             r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#.to_string(),
         /// The interval at which an emergency message repeats until acknowledged; whole seconds.
-        pub retry: TextSpan = TextSpan(60 * SECOND),
+        pub retry: GoDurationString = GoDurationString(60 * SECOND),
         /// How long an emergency message keeps repeating; whole seconds.
-        pub expire: TextSpan = TextSpan(3600 * SECOND),
+        pub expire: GoDurationString = GoDurationString(3600 * SECOND),
         /// How long the message is kept; 0 means forever.
-        pub ttl: TextSpan,
+        pub ttl: GoDurationString,
         /// Whether the message is HTML.
         pub html: bool,
         /// Whether the message is shown in a monospace font.
@@ -79,7 +79,7 @@ schema! {
 }
 
 impl PushoverConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let key = &self.user_key;
         let file = &self.user_key_file;
         pair::exactly_one(at, "user_key", !key.is_empty(), !file.is_empty())?;
@@ -116,11 +116,11 @@ impl Service for PushoverConfig {
         id.literal(&[&self.token_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         // The same values as the default template.
         let urgency = if context.is_firing() { EMERGENCY } else { "0" };
-        let priority = render.beside("priority", &self.priority, urgency);
+        let priority = render.optional("priority", &self.priority, urgency);
         let is_emergency = priority == EMERGENCY;
         // Cancel the emergency once it resolves. If that fails, still send the resolved message.
         let should_cancel = context.stored(EMERGENCY_ACTIVE).is_some() && !context.is_firing();
@@ -129,17 +129,17 @@ impl Service for PushoverConfig {
             let marker = is_emergency.then(|| (EMERGENCY_ACTIVE.to_string(), Value::Int(1)));
             let has_changed = outcome == Outcome::Delivered && (is_emergency || should_cancel);
             let store = has_changed.then(|| marker.into_iter().collect());
-            return Ok(Turn::Done(outcome, Keep { store, ..Keep::default() }));
+            return Ok(NextAction::Done(outcome, SavedState { store, ..SavedState::default() }));
         }
         let tag = &context.key_hash()[..32];
-        let form = Form::line(Markup::Plain, TITLE_MAX);
-        let title = render.told("title", &self.title, &form);
+        let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
+        let title = render.message("title", &self.title, &form);
         let markup = if self.html { Markup::Html } else { Markup::Plain };
-        let form = Form::lines(markup, MESSAGE_MAX);
-        let message = render.told("message", &self.message, &form);
-        let url = render.beside("url", &self.url, "");
-        let url_title = render.beside("url_title", &self.url_title, "");
-        let sound = render.beside("sound", &self.sound, "");
+        let form = FieldFormat::lines(markup, MESSAGE_MAX);
+        let message = render.message("message", &self.message, &form);
+        let url = render.optional("url", &self.url, "");
+        let url_title = render.optional("url_title", &self.url_title, "");
+        let sound = render.optional("sound", &self.sound, "");
         let [device, user, token] = [
             &*self.device,
             context.inline_or_file(&self.user_key, &self.user_key_file),

@@ -1,8 +1,8 @@
 //! Renders the templates of a notification with its data, and collects the errors.
 //!
 //! A failing template must not block a notification if that can be avoided. The caller therefore
-//! chooses the method by the field's role: [`Render::told`] for human-readable fields,
-//! [`Render::beside`] for optional ones, and [`Render::text`] or [`Render::structure`] for required
+//! chooses the method by the field's role: [`Render::message`] for human-readable fields,
+//! [`Render::optional`] for optional ones, and [`Render::text`] or [`Render::structure`] for required
 //! fields that the service interprets, such as a URL, a key or a payload.
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
@@ -20,10 +20,10 @@ use core::cell::{OnceCell, RefCell};
 use serde_json::Value as Json;
 
 use super::{
-    Told,
+    NotificationAlert,
     constraint::{self, Constraint, Repair, Rule},
     data::{Data, status},
-    facts::{self, Form},
+    fallback_message::{self, FieldFormat},
 };
 use crate::{
     client::{Outcome, outcome::fail},
@@ -49,7 +49,7 @@ pub enum Role {
 
 /// A field whose template failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub struct TemplateFailure {
     /// The setting, as `title` or `fields[0].value`; empty when it is not known.
     pub field: String,
     /// Why it fails.
@@ -85,7 +85,7 @@ pub(super) struct FailedTemplate {
     pub(super) role: Role,
     /// The template; empty if it is one of several in a structure.
     pub(super) template: String,
-    pub(super) broken: Broken,
+    pub(super) broken: TemplateFailure,
 }
 
 /// A template that was rendered, with the role of its field.
@@ -135,17 +135,29 @@ impl<'a> Render<'a> {
     }
 
     /// Renders a human-readable field. If its template fails, returns the fallback message.
-    pub fn told(&mut self, field: &str, template: &str, form: &Form) -> String {
+    pub fn message(&mut self, field: &str, template: &str, form: &FieldFormat) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
-        let text =
-            text.unwrap_or_else(|error| facts::write(&self.data, field, &error.to_string(), form));
+        let text = text.unwrap_or_else(|error| {
+            fallback_message::write(&self.data, field, &error.to_string(), form)
+        });
         self.repair_message(field, text, form)
     }
 
+    #[deprecated(note = "renamed to `message`")]
+    #[doc(hidden)]
+    pub fn told(&mut self, field: &str, template: &str, form: &FieldFormat) -> String {
+        self.message(field, template, form)
+    }
+
     /// Applies the constraints of a field whose substitute is the fallback message.
-    pub(super) fn repair_message(&mut self, field: &str, text: String, form: &Form) -> String {
+    pub(super) fn repair_message(
+        &mut self,
+        field: &str,
+        text: String,
+        form: &FieldFormat,
+    ) -> String {
         self.apply(field, text, &|data| {
-            let message = facts::write(data, field, "empty result", form);
+            let message = fallback_message::write(data, field, "empty result", form);
             (message, "sent the fallback message".into())
         })
     }
@@ -173,14 +185,14 @@ impl<'a> Render<'a> {
 
     /// Renders a human-readable field for a message with a size limit. If `fits` rejects the full
     /// text, renders it with fewer alerts and appends the number omitted.
-    pub fn told_within(
+    pub fn message_within(
         &mut self,
         field: &str,
         template: &str,
-        form: &Form,
+        form: &FieldFormat,
         fits: &dyn Fn(&str) -> bool,
     ) -> String {
-        let whole = self.told(field, template, form);
+        let whole = self.message(field, template, form);
         if fits(&whole) {
             return whole;
         }
@@ -193,7 +205,7 @@ impl<'a> Render<'a> {
             let data = self.data.with_first(count);
             let left = self.data.alerts.len() - count;
             let mut render = Render::new(data, self.set, self.env.now);
-            let text = render.told(field, template, form) + &format!("\n\n... and {left} more");
+            let text = render.message(field, template, form) + &format!("\n\n... and {left} more");
             if fits(&text) {
                 few = count;
                 best = Some(text);
@@ -204,27 +216,51 @@ impl<'a> Render<'a> {
         best.unwrap_or_else(|| cut_to_fit(&whole, fits))
     }
 
+    #[deprecated(note = "renamed to `message_within`")]
+    #[doc(hidden)]
+    pub fn told_within(
+        &mut self,
+        field: &str,
+        template: &str,
+        form: &FieldFormat,
+        fits: &dyn Fn(&str) -> bool,
+    ) -> String {
+        self.message_within(field, template, form, fits)
+    }
+
     /// Renders a human-readable structure, like [`structure`](Self::structure). If a template in it
     /// fails, returns the fallback message.
-    pub fn told_structure(&mut self, field: &str, any: &Any, form: &Form) -> Json {
+    pub fn message_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
         let json = self.render_structure(Role::Told, field, any);
         json.unwrap_or_else(|error| {
-            Json::String(facts::write(&self.data, field, &error.to_string(), form))
+            Json::String(fallback_message::write(&self.data, field, &error.to_string(), form))
         })
+    }
+
+    #[deprecated(note = "renamed to `message_structure`")]
+    #[doc(hidden)]
+    pub fn told_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
+        self.message_structure(field, any, form)
     }
 
     /// Returns the fallback message for a human-readable field that cannot be sent for a reason
     /// other than a template error.
-    pub fn replace(&mut self, field: &str, why: &str, form: &Form) -> String {
+    pub fn replace(&mut self, field: &str, why: &str, form: &FieldFormat) -> String {
         self.fail(Role::Told, field, "", why.into());
-        facts::write(&self.data, field, why, form)
+        fallback_message::write(&self.data, field, why, form)
     }
 
     /// Renders an optional field, such as a colour or an image. If its template fails, returns
     /// `instead`.
-    pub fn beside(&mut self, field: &str, template: &str, instead: &str) -> String {
+    pub fn optional(&mut self, field: &str, template: &str, instead: &str) -> String {
         let text = self.render(Role::Beside, field, template, false);
         self.repair(field, text.unwrap_or_else(|_| instead.into()), instead)
+    }
+
+    #[deprecated(note = "renamed to `optional`")]
+    #[doc(hidden)]
+    pub fn beside(&mut self, field: &str, template: &str, instead: &str) -> String {
+        self.optional(field, template, instead)
     }
 
     /// Renders a required field.
@@ -347,7 +383,7 @@ impl<'a> Render<'a> {
 
     fn fail(&mut self, role: Role, field: &str, template: &str, error: String) {
         if let Some(diagnostics) = self.diagnostics {
-            let broken = Broken { field: field.into(), error: error.clone() };
+            let broken = TemplateFailure { field: field.into(), error: error.clone() };
             let failed = FailedTemplate { role, template: template.into(), broken };
             diagnostics.failed.borrow_mut().push(failed);
         }
@@ -456,7 +492,7 @@ pub fn template_data(data: &Data<'_>) -> template::Data {
     }
 }
 
-fn template_alert(entry: &Told) -> template::Alert {
+fn template_alert(entry: &NotificationAlert) -> template::Alert {
     let alert = &entry.alert;
     template::Alert {
         status: status(entry.resolved).into(),
@@ -473,6 +509,11 @@ fn kv(labels: &Labels) -> Kv {
     Kv::new(labels.iter().map(|(name, value)| (name.to_owned(), value.to_owned())))
 }
 
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::TemplateFailure as Broken;
+
 #[cfg(test)]
 mod tests {
     use alloc::vec;
@@ -482,7 +523,7 @@ mod tests {
         client::HttpConfig,
         notify::{
             Kind,
-            facts::Markup,
+            fallback_message::Markup,
             fixture::{firing, job},
             webhook::WebhookConfig,
         },
@@ -494,8 +535,8 @@ mod tests {
         let job = job(vec![firing("Down")], kind, HttpConfig::default());
         let mut render = Render::new(Data::new(&job, 0), &job.templates, Timestamp::EPOCH);
         render.env.limits.steps = 5000;
-        let form = Form::line(Markup::Plain, 500);
-        let mut title = |template: &str| render.told("title", template, &form);
+        let form = FieldFormat::line(Markup::Plain, 500);
+        let mut title = |template: &str| render.message("title", template, &form);
         let long = "{{ range 9999 }}x{{ end }}";
         assert!(title("{{ .Nope }}").contains("can't evaluate field Nope"));
         assert!(title(long).contains("exceeded 5000 steps"));

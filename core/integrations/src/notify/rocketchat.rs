@@ -15,21 +15,22 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::at_most_one,
     render::Render,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{
-        Answer, Cause, HttpConfig, Outcome, Request, Secret, hidden::shorten, outcome::retry,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry,
+        redactor::shorten,
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, FACTS_BYTES_MAX, RETRY_AFTER_MAX},
+    limits::{ERROR_DETAIL_BYTES_MAX, FALLBACK_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, Url, schema},
     time::Timestamp,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The limit for the title. It also sizes a fallback message.
@@ -125,40 +126,40 @@ schema! {
 }
 
 impl RocketchatConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         at_most_one(at, "token", !self.token.is_empty(), !self.token_file.is_empty())?;
         at_most_one(at, "token_id", !self.token_id.is_empty(), !self.token_id_file.is_empty())
     }
 
     fn body(&self, render: &mut Render<'_>) -> String {
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let mut body = Object::new();
         body.some_text("channel", &render.text(&self.channel))
-            .some_text("emoji", &render.beside("emoji", &self.emoji, ""))
-            .some_text("avatar", &render.beside("icon_url", &self.icon_url, ""))
-            .some_text("text", &render.told("message_text", &self.message_text, &form))
+            .some_text("emoji", &render.optional("emoji", &self.emoji, ""))
+            .some_text("avatar", &render.optional("icon_url", &self.icon_url, ""))
+            .some_text("text", &render.message("message_text", &self.message_text, &form))
             .raw("attachments", &json::list([self.attachment(render)]));
         body.done()
     }
 
     fn attachment(&self, render: &mut Render<'_>) -> String {
-        let form = Form::line(Markup::Plain, TITLE_CHARS_MAX);
-        let title = render.told("title", &self.title, &form);
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
-        let text = render.told("text", &self.text, &form);
+        let form = FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX);
+        let title = render.message("title", &self.title, &form);
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
+        let text = render.message("text", &self.text, &form);
         let mut body = Object::new();
         body.some_text("title", &title)
-            .some_text("title_link", &render.beside("title_link", &self.title_link, ""))
+            .some_text("title_link", &render.optional("title_link", &self.title_link, ""))
             .some_text("text", &text)
-            .some_text("image_url", &render.beside("image_url", &self.image_url, ""))
-            .some_text("thumb_url", &render.beside("thumb_url", &self.thumb_url, ""))
-            .some_text("color", &render.beside("color", &self.color, ""));
+            .some_text("image_url", &render.optional("image_url", &self.image_url, ""))
+            .some_text("thumb_url", &render.optional("thumb_url", &self.thumb_url, ""))
+            .some_text("color", &render.optional("color", &self.color, ""));
         let fields = self.fields.iter().map(|field| {
-            let form = Form::aside(Markup::Plain);
+            let form = FieldFormat::aside(Markup::Plain);
             let mut body = Object::new();
             body.boolean("short", field.short.unwrap_or(self.short_fields))
-                .some_text("title", &render.told("fields", &field.title, &form))
-                .some_text("value", &render.told("fields", &field.value, &form));
+                .some_text("title", &render.message("fields", &field.title, &form))
+                .some_text("value", &render.message("fields", &field.value, &form));
             body.done()
         });
         if !self.fields.is_empty() {
@@ -167,10 +168,10 @@ impl RocketchatConfig {
         let actions = self.actions.iter().map(|action| {
             let mut body = Object::new();
             body.text("type", "button")
-                .some_text("text", &render.beside("actions", &action.text, ""))
-                .some_text("url", &render.beside("actions.url", &action.url, ""))
+                .some_text("text", &render.optional("actions", &action.text, ""))
+                .some_text("url", &render.optional("actions.url", &action.url, ""))
                 .boolean("is_webview", false)
-                .some_text("msg", &render.beside("actions", &action.msg, ""))
+                .some_text("msg", &render.optional("actions", &action.msg, ""))
                 .boolean("msg_in_chat_window", false);
             body.done()
         });
@@ -229,7 +230,7 @@ impl Service for RocketchatConfig {
         id.literal(&[self.token_id.expose(), &self.token_id_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         if let [response, ..] = context.answers {
             let channel = render.text(&self.channel);
@@ -253,7 +254,7 @@ impl Service for RocketchatConfig {
 }
 
 /// Returns the wait until `X-RateLimit-Reset`, which is a Unix time in milliseconds.
-fn reset_after(context: &Talk<'_>, response: &Answer) -> Option<Duration> {
+fn reset_after(context: &AttemptContext<'_>, response: &HttpResponse) -> Option<Duration> {
     let at: i64 = response.header("x-ratelimit-reset")?.trim().parse().ok()?;
     let at = Timestamp::from_nanos(at.checked_mul(1_000_000)?);
     Some(at.since(context.now).min(RETRY_AFTER_MAX))
@@ -263,7 +264,7 @@ fn reset_after(context: &Talk<'_>, response: &Answer) -> Option<Duration> {
 const RATE_LIMITED: &str = "error-too-many-requests";
 
 /// Classifies a response. A 2xx counts as success only if `success` is true in the body.
-fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let outcome = context.judge_body(response, &[]);
     let json = serde_json::from_slice::<Json>(&response.body);
     if response.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {

@@ -24,11 +24,11 @@ pub use crate::client::{
 };
 use crate::{
     client::{
-        Answer, Cause, Environment, HttpConfig, Outcome, Secret, SendError,
+        Cause, Environment, HttpConfig, HttpResponse, Outcome, Secret, SendError,
         files::Files,
-        hidden::{Hidden, shorten},
-        memory::Memory,
+        redactor::{Redactor, shorten},
         request,
+        secret_cache::SecretCache,
         smtp::Session,
     },
     limits::ERROR_DETAIL_BYTES_MAX,
@@ -37,7 +37,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// The key in [`Keep::store`] of the mail recipients that still need a notification which others
+/// The key in [`SavedState::store`] of the mail recipients that still need a notification which others
 /// have received: their addresses, one per line. An attempt that finds it sends only to them.
 #[doc(hidden)]
 pub const DEFERRED: &str = "campana/deferred";
@@ -59,7 +59,7 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     const PLACEHOLDER: &'static str = "";
 
     /// The constraints that the service puts on fields. docs/FIELDS.md lists them with their
-    /// sources, and [`Talk::render`] enforces them.
+    /// sources, and [`AttemptContext::render`] enforces them.
     #[doc(hidden)]
     const CONSTRAINTS: &'static [Rule] = &[];
 
@@ -87,7 +87,7 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Returns the cache for later attempts, if a transport error changes it. [`turn`](Self::turn)
     /// does not see such errors.
-    fn learn(&self, _talk: &Talk<'_>, _error: &SendError) -> Option<Memory> {
+    fn learn(&self, _talk: &AttemptContext<'_>, _error: &SendError) -> Option<SecretCache> {
         None
     }
 
@@ -110,34 +110,34 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     ///
     /// # Errors
     /// The outcome, if there is no state to save. This allows the use of `?`.
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome>;
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome>;
 }
 
 /// The next action of an integration.
 #[derive(Debug)]
-pub enum Turn {
+pub enum NextAction {
     /// The attempt has finished.
-    Done(Outcome, Keep),
+    Done(Outcome, SavedState),
     /// Print the notification to the log; nothing is sent.
     Print(crate::event::Event),
     /// Submit an email. The response is the result of the SMTP session.
     Mail(Box<Session>),
     /// Fetch an access token with the `oauth2` settings of the HTTP client. The next step finds it
-    /// in [`Talk::token`].
+    /// in [`AttemptContext::token`].
     Token,
     /// The next request.
     Send(Box<Request>),
     /// The next request, and the cache for the next attempt even if there is no response.
-    SendKeeping(Box<Request>, Memory),
+    SendKeeping(Box<Request>, SecretCache),
 }
 
-impl From<Outcome> for Turn {
+impl From<Outcome> for NextAction {
     fn from(outcome: Outcome) -> Self {
-        Self::Done(outcome, Keep::default())
+        Self::Done(outcome, SavedState::default())
     }
 }
 
-impl From<Request> for Turn {
+impl From<Request> for NextAction {
     fn from(request: Request) -> Self {
         Self::Send(Box::new(request))
     }
@@ -145,16 +145,16 @@ impl From<Request> for Turn {
 
 /// The state that an attempt saves. `None` keeps the previous value.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Keep {
+pub struct SavedState {
     /// What the next notification of the same group to the same integration sees in
-    /// [`Talk::stored`]; replicated with the notification log.
+    /// [`AttemptContext::stored`]; replicated with the notification log.
     pub store: Option<BTreeMap<String, nflog::Value>>,
-    /// The integration's cache for its next attempt, in [`Talk::memory`]; lost on restart.
-    pub memory: Option<Memory>,
+    /// The integration's cache for its next attempt, in [`AttemptContext::memory`]; lost on restart.
+    pub memory: Option<SecretCache>,
 }
 
 /// The context of an attempt, from which an integration computes its next action.
-pub struct Talk<'a> {
+pub struct AttemptContext<'a> {
     /// The notification, the integration and the environment.
     pub job: &'a Job,
     /// The wall clock when the attempt began.
@@ -162,18 +162,18 @@ pub struct Talk<'a> {
     /// A number unique to this attempt.
     pub nonce: u64,
     /// The responses to the requests so far.
-    pub answers: &'a [Answer],
+    pub answers: &'a [HttpResponse],
     /// The cache left by earlier attempts of this integration.
-    pub memory: &'a Memory,
-    /// The token that was asked for by [`Turn::Token`].
+    pub memory: &'a SecretCache,
+    /// The token that was asked for by [`NextAction::Token`].
     pub token: Option<&'a Secret>,
     pub(super) files: &'a Files,
-    pub(super) hidden: &'a Hidden,
+    pub(super) hidden: &'a Redactor,
     /// The collected template failures and warnings.
     pub(super) diagnostics: &'a Diagnostics,
 }
 
-impl<'a> Talk<'a> {
+impl<'a> AttemptContext<'a> {
     /// Returns the content of a file listed by [`Service::files`], with whitespace trimmed.
     ///
     /// # Panics
@@ -204,7 +204,7 @@ impl<'a> Talk<'a> {
 
     /// Returns whether any alert of the notification fires.
     pub fn is_firing(&self) -> bool {
-        self.job.told().any(|entry| !entry.resolved)
+        self.job.sent_alerts().any(|entry| !entry.resolved)
     }
 
     /// Returns the hexadecimal hash of the group's key, by which other systems know the group.
@@ -240,18 +240,18 @@ impl<'a> Talk<'a> {
 
     /// Classifies a response: 2xx is success; 5xx, 429 and `also_retry` are retried; the rest are
     /// permanent failures. `detail` is the part of the body to include in the error message.
-    pub fn judge(&self, response: &Answer, also_retry: &[u16], detail: &str) -> Outcome {
-        request::judge(self.now, response, self.hidden, also_retry, detail)
+    pub fn judge(&self, response: &HttpResponse, also_retry: &[u16], detail: &str) -> Outcome {
+        request::classify_response(self.now, response, self.hidden, also_retry, detail)
     }
 
-    /// As [`judge`](Self::judge), with the whole body as the detail.
-    pub fn judge_body(&self, response: &Answer, also_retry: &[u16]) -> Outcome {
+    /// As [`classify_response`](Self::classify_response), with the whole body as the detail.
+    pub fn judge_body(&self, response: &HttpResponse, also_retry: &[u16]) -> Outcome {
         self.judge(response, also_retry, &String::from_utf8_lossy(&response.body))
     }
 
     /// As [`judge_body`](Self::judge_body), for a service whose JSON body has `failure` in the
     /// field `key` if it did not accept the notification, whatever the status.
-    pub(super) fn judge_json(&self, response: &Answer, key: &str, failure: &Json) -> Outcome {
+    pub(super) fn judge_json(&self, response: &HttpResponse, key: &str, failure: &Json) -> Outcome {
         let outcome = self.judge_body(response, &[]);
         let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
         if outcome != Outcome::Delivered || json[key] != *failure {
@@ -263,12 +263,12 @@ impl<'a> Talk<'a> {
     }
 
     /// Returns the wait that the `Retry-After` header of a response asks for.
-    pub(super) fn retry_after(&self, response: &Answer) -> Option<Duration> {
+    pub(super) fn retry_after(&self, response: &HttpResponse) -> Option<Duration> {
         request::requested_wait(self.now, response)
     }
 
     /// Makes the outcome of a rate limit that the service reports in the body of a response.
-    pub(super) fn rate_limited(&self, response: &Answer, error: String) -> Outcome {
+    pub(super) fn rate_limited(&self, response: &HttpResponse, error: String) -> Outcome {
         Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(response) }
     }
 
@@ -277,3 +277,8 @@ impl<'a> Talk<'a> {
         self.hidden.hide(text)
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{AttemptContext as Talk, NextAction as Turn, SavedState as Keep};

@@ -19,18 +19,18 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{self, Form, Markup},
+    fallback_message::{self, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     render::Render,
-    service::{Keep, Service, Talk, Turn},
+    service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
     client::{
-        Answer, Cause, HttpConfig, Outcome, Request, Secret, SecretSource, hidden::shorten,
-        http::Auth, secret::SecretUrl,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource, http::Auth,
+        redactor::shorten, secret::SecretUrl,
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, FACTS_BYTES_MAX},
+    limits::{ERROR_DETAIL_BYTES_MAX, FALLBACK_BYTES_MAX},
     nflog::Value,
 };
 
@@ -85,7 +85,7 @@ impl SlackConfig {
     }
 
     /// Returns the group's message, if later notifications update or reply to it.
-    fn posted(&self, context: &Talk<'_>) -> Option<PostedMessage> {
+    fn posted(&self, context: &AttemptContext<'_>) -> Option<PostedMessage> {
         let stored = |key| match context.stored(key) {
             Some(Value::Str(text)) if !text.is_empty() => Some(text.clone()),
             _ => None,
@@ -99,21 +99,21 @@ impl SlackConfig {
     }
 
     fn attachment(&self, render: &mut Render<'_>) -> String {
-        let form = Form::line(Markup::Slack, TITLE_MAX);
-        let title = render.told("title", &self.title, &form);
-        let lines = Form::lines(Markup::Slack, FACTS_BYTES_MAX);
-        let pretext = render.told("pretext", &self.pretext, &lines);
+        let form = FieldFormat::line(Markup::Slack, TITLE_MAX);
+        let title = render.message("title", &self.title, &form);
+        let lines = FieldFormat::lines(Markup::Slack, FALLBACK_BYTES_MAX);
+        let pretext = render.message("pretext", &self.pretext, &lines);
         let fields = json::list(self.fields.iter().map(|field| self.field(field, render)));
         let actions = json::list(self.actions.iter().map(|action| self::action(action, render)));
-        let image_url = render.beside("image_url", &self.image_url, "");
-        let footer = render.told("footer", &self.footer, &Form::aside(Markup::Slack));
+        let image_url = render.optional("image_url", &self.image_url, "");
+        let footer = render.message("footer", &self.footer, &FieldFormat::aside(Markup::Slack));
         let mut out = Object::new();
         out.some_text("title", &title);
-        out.some_text("title_link", &render.beside("title_link", &self.title_link, ""));
+        out.some_text("title_link", &render.optional("title_link", &self.title_link, ""));
         out.some_text("pretext", &pretext);
-        out.text("text", &render.told("text", &self.text, &lines));
-        out.text("fallback", &render.told("fallback", &self.fallback, &form));
-        out.text("callback_id", &render.beside("callback_id", &self.callback_id, ""));
+        out.text("text", &render.message("text", &self.text, &lines));
+        out.text("fallback", &render.message("fallback", &self.fallback, &form));
+        out.text("callback_id", &render.optional("callback_id", &self.callback_id, ""));
         if !self.fields.is_empty() {
             out.raw("fields", &fields);
         }
@@ -121,9 +121,9 @@ impl SlackConfig {
             out.raw("actions", &actions);
         }
         out.some_text("image_url", &image_url);
-        out.some_text("thumb_url", &render.beside("thumb_url", &self.thumb_url, ""));
+        out.some_text("thumb_url", &render.optional("thumb_url", &self.thumb_url, ""));
         out.text("footer", &footer);
-        out.some_text("color", &render.beside("color", &self.color, ""));
+        out.some_text("color", &render.optional("color", &self.color, ""));
         let marked = match &*self.mrkdwn_in {
             [] => json::list(["fallback", "pretext", "text"].map(json::text)),
             names => json::list(names.iter().map(|name| json::text(name))),
@@ -132,10 +132,10 @@ impl SlackConfig {
     }
 
     fn field(&self, field: &SlackField, render: &mut Render<'_>) -> String {
-        let form = Form::aside(Markup::Slack);
+        let form = FieldFormat::aside(Markup::Slack);
         let mut out = Object::new();
-        out.some_text("title", &render.told("fields", &field.title, &form));
-        out.some_text("value", &render.told("fields", &field.value, &form));
+        out.some_text("title", &render.message("fields", &field.title, &form));
+        out.some_text("value", &render.message("fields", &field.value, &form));
         out.boolean("short", field.short.unwrap_or(self.short_fields)).done()
     }
 
@@ -156,27 +156,31 @@ impl SlackConfig {
             Step::Edit => drop(body.text("ts", ts)),
             Step::Reply => drop(body.text("thread_ts", ts)),
         }
-        body.some_text("username", &render.beside("username", &self.username, ""));
-        body.some_text("icon_emoji", &render.beside("icon_emoji", &self.icon_emoji, ""));
-        body.some_text("icon_url", &render.beside("icon_url", &self.icon_url, ""));
+        body.some_text("username", &render.optional("username", &self.username, ""));
+        body.some_text("icon_emoji", &render.optional("icon_emoji", &self.icon_emoji, ""));
+        body.some_text("icon_url", &render.optional("icon_url", &self.icon_url, ""));
         if self.link_names {
             body.boolean("link_names", true);
         }
-        let form = Form::lines(Markup::Slack, FACTS_BYTES_MAX);
+        let form = FieldFormat::lines(Markup::Slack, FALLBACK_BYTES_MAX);
         if let Some(error) = refusal {
             render
                 .warn(format!("Slack refused the content with {error}; sent the fallback message"));
-            let text = facts::write(&render.data, "the message", error, &form);
+            let text = fallback_message::write(&render.data, "the message", error, &form);
             return body.text("text", &text).raw("attachments", "[]").done();
         }
-        body.some_text("text", &render.told("message_text", &self.message_text, &form));
+        body.some_text("text", &render.message("message_text", &self.message_text, &form));
         let attachment = self.attachment(render);
         body.raw("attachments", &json::list([attachment])).done()
     }
 
     /// Classifies a response, and returns the message that it identifies. Slack may respond with
     /// 200 and report an error in the body.
-    fn classify(&self, context: &Talk<'_>, response: &Answer) -> (Outcome, Option<PostedMessage>) {
+    fn classify(
+        &self,
+        context: &AttemptContext<'_>,
+        response: &HttpResponse,
+    ) -> (Outcome, Option<PostedMessage>) {
         let outcome = context.judge_body(response, &[]);
         if outcome != Outcome::Delivered || response.is_see_other_without("ok") {
             return (outcome, None);
@@ -316,10 +320,10 @@ impl Service for SlackConfig {
         id.literal(&[channel.trim_start_matches('#')]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         // The first request whose content was refused is repeated, so its response does not count.
-        let mut responses: Vec<&Answer> = context.answers.iter().collect();
+        let mut responses: Vec<&HttpResponse> = context.answers.iter().collect();
         let refused = responses.iter().position(|response| content_error(response).is_some());
         let refusal = refused.and_then(|index| content_error(responses.remove(index)));
         let (known, responses) = match (self.posted(context), &*responses) {
@@ -334,13 +338,13 @@ impl Service for SlackConfig {
             None => render.text(&self.channel),
         };
         let mut message = known;
-        let mut keep = Keep::default();
+        let mut keep = SavedState::default();
         for (step, response) in steps.iter().zip(responses) {
             let (outcome, posted) = self.classify(context, response);
             // A new message counts as delivered even if the copy in its thread failed.
             if outcome != Outcome::Delivered && !(is_new && *step == Step::Reply) {
                 let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
-                return Ok(Turn::Done(outcome, keep));
+                return Ok(NextAction::Done(outcome, keep));
             }
             if *step == Step::Reply || !self.reuses_message() {
                 continue;
@@ -352,7 +356,7 @@ impl Service for SlackConfig {
         }
         let next =
             steps.get(responses.len()).filter(|step| **step == Step::Post || message.is_some());
-        let Some(&step) = next else { return Ok(Turn::Done(Outcome::Delivered, keep)) };
+        let Some(&step) = next else { return Ok(NextAction::Done(Outcome::Delivered, keep)) };
         let (ts, target_channel) = match &message {
             Some(message) => (&*message.ts, &message.channel),
             None => ("", &channel),
@@ -393,7 +397,7 @@ const BAD_CONTENT: [&str; 4] =
     ["invalid_attachments", "attachment_payload_limit_exceeded", "msg_too_long", "no_text"];
 
 /// Returns the error code if Slack refused the content. A webhook has the code as its whole body.
-fn content_error(response: &Answer) -> Option<&'static str> {
+fn content_error(response: &HttpResponse) -> Option<&'static str> {
     let body = String::from_utf8_lossy(&response.body);
     let json = parse(&body).unwrap_or_default();
     let error = json["error"].as_str().unwrap_or(body.trim());
@@ -418,13 +422,13 @@ const TRANSIENT: [&str; 4] =
     ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
 
 /// Returns whether Slack refused to update or reply to a message, so that a new one is needed.
-fn is_gone(response: &Answer) -> bool {
+fn is_gone(response: &HttpResponse) -> bool {
     let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
     response.status == 200 && json["error"].as_str().is_some_and(|error| GONE.contains(&error))
 }
 
 fn action(action: &SlackAction, render: &mut Render<'_>) -> String {
-    let mut text = |template: &str| render.beside("actions", template, "");
+    let mut text = |template: &str| render.optional("actions", template, "");
     let mut out = Object::new();
     out.some_text("type", &text(&action.kind));
     out.some_text("text", &text(&action.text));

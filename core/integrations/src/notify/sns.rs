@@ -32,20 +32,20 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     render::Render,
-    service::{Keep, Service, Talk, Turn},
+    service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
     client::{
-        Answer, Cause, Environment, HttpConfig, Outcome, Request,
+        Cause, Environment, HttpConfig, HttpResponse, Outcome, Request,
         http::Auth,
         outcome::{fail, retry},
     },
     hash::hex,
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema, url},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
@@ -109,7 +109,7 @@ struct StsRequest<'t> {
 }
 
 impl SnsConfig {
-    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         let targets = [&self.target_arn, &self.topic_arn, &self.phone_number];
         match targets.iter().filter(|text| !text.is_empty()).count() {
             1 => {}
@@ -144,7 +144,7 @@ impl SnsConfig {
     /// Renders the attributes, without those for which SNS would refuse the message.
     fn attributes(&self, render: &mut Render<'_>) -> BTreeMap<String, String> {
         let mut attributes = BTreeMap::new();
-        let mut room = MESSAGE_BYTES_MAX - FACTS_BYTES_MAX;
+        let mut room = MESSAGE_BYTES_MAX - FALLBACK_BYTES_MAX;
         for (key, value) in &self.attributes {
             let (name, value) = (render.text(key), render.text(value));
             let size = attribute_size((&name, &value));
@@ -160,13 +160,13 @@ impl SnsConfig {
         attributes
     }
 
-    fn message(&self, context: &Talk<'_>, render: &mut Render<'_>) -> Message {
+    fn message(&self, context: &AttemptContext<'_>, render: &mut Render<'_>) -> Message {
         let mut form = form("Publish", "2010-03-31");
         let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
         let (key, target) = self.target(render);
         let max = if key == "PhoneNumber" { SHORT_MESSAGE_BYTES_MAX } else { MESSAGE_BYTES_MAX };
-        let lines = Form::lines(Markup::Plain, max);
-        let mut text = render.told("message", &self.message, &lines);
+        let lines = FieldFormat::lines(Markup::Plain, max);
+        let mut text = render.message("message", &self.message, &lines);
         let mut attributes = self.attributes(render);
         if key == "TopicArn" && target.ends_with(".fifo") {
             // SNS accepts the same id within five minutes, but does not deliver it.
@@ -174,8 +174,8 @@ impl SnsConfig {
             put("MessageGroupId", context.key_hash());
         }
         put(key, target);
-        let line = Form::line(Markup::Ascii, SUBJECT_MAX);
-        let subject = render.told("subject", &self.subject, &line);
+        let line = FieldFormat::line(Markup::Ascii, SUBJECT_MAX);
+        let subject = render.message("subject", &self.subject, &line);
         if !subject.trim().is_empty() {
             put("Subject", subject.trim().replace('\t', " "));
         }
@@ -201,11 +201,11 @@ impl SnsConfig {
 
 /// Returns the credentials of a source, or the next request needed to obtain them.
 fn keys(
-    context: &Talk<'_>,
+    context: &AttemptContext<'_>,
     sts_endpoint: &StsEndpoint<'_>,
     source: &Source,
     progress: &mut Progress<'_>,
-) -> Result<Result<Keys, Turn>, Outcome> {
+) -> Result<Result<Keys, NextAction>, Outcome> {
     let session = |name: &str| match name {
         "" => format!("campana-{}", context.now.as_nanos()),
         name => name.to_string(),
@@ -249,11 +249,11 @@ fn keys(
 
 /// Returns temporary credentials from STS, or the request for them.
 fn assume_role(
-    context: &Talk<'_>,
+    context: &AttemptContext<'_>,
     sts_endpoint: &StsEndpoint<'_>,
     sts_request: StsRequest<'_>,
     progress: &mut Progress<'_>,
-) -> Result<Result<Keys, Turn>, Outcome> {
+) -> Result<Result<Keys, NextAction>, Outcome> {
     if let Some(keys) = progress.recall(context, &sts_request.name) {
         return Ok(Ok(keys));
     }
@@ -323,7 +323,7 @@ impl Service for SnsConfig {
         id.rendered(&[&self.topic_arn, &self.target_arn, &self.phone_number]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         let message = self.message(context, &mut render);
         render.finish()?;
@@ -368,8 +368,8 @@ impl Service for SnsConfig {
             }
         }
         let changed = progress.memory != *context.memory;
-        let keep = Keep { store: None, memory: changed.then_some(progress.memory) };
-        Ok(Turn::Done(outcome, keep))
+        let keep = SavedState { store: None, memory: changed.then_some(progress.memory) };
+        Ok(NextAction::Done(outcome, keep))
     }
 }
 
@@ -378,14 +378,14 @@ const TRIES_MAX: usize = 3;
 
 /// Returns whether a response is retried within the attempt. A rate limit is not: it pauses the
 /// topic.
-fn is_retried_in_attempt(context: &Talk<'_>, response: &Answer) -> bool {
+fn is_retried_in_attempt(context: &AttemptContext<'_>, response: &HttpResponse) -> bool {
     let outcome = classify_publish(context, response);
     matches!(outcome, Outcome::Retry { cause, .. } if cause != Cause::RateLimited)
 }
 
 /// Classifies a response to `Publish`. A page from an intermediary, such as a proxy, is not a
 /// success, whatever its status.
-fn classify_publish(context: &Talk<'_>, response: &Answer) -> Outcome {
+fn classify_publish(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let outcome = classify(context, response);
     let body = String::from_utf8_lossy(&response.body);
     let is_foreign = body.contains('<') && !body.contains("<PublishResult");
@@ -410,7 +410,7 @@ const THROTTLED: [&str; 7] = [
 ];
 
 /// Classifies a response from AWS.
-fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     let body = String::from_utf8_lossy(&response.body);
     let message = xml::element(&body, "Message");
     let outcome = context.judge(response, &[], message.as_deref().unwrap_or(&body));
@@ -438,7 +438,7 @@ fn attribute_size((name, value): (&String, &String)) -> usize {
 
 /// Builds a form POST, signed if there are credentials.
 fn request(
-    context: &Talk<'_>,
+    context: &AttemptContext<'_>,
     url: &str,
     form: &BTreeMap<String, String>,
     keys: Option<&Keys>,
@@ -505,7 +505,7 @@ fn encode(form: &BTreeMap<String, String>) -> String {
 mod tests {
     use super::*;
     use crate::{
-        client::{Fed, Secret},
+        client::{Secret, SessionInput},
         notify::{
             Kind, Step,
             fixture::{attempt, firing, job},
@@ -529,7 +529,9 @@ mod tests {
             ..SnsConfig::default()
         };
         let job = job([firing("A")].into(), Kind::Sns(config.into()), HttpConfig::default());
-        let Step::Send(exchange) = attempt().step(&job, Fed::Start) else { panic!("it is sent") };
+        let Step::Send(exchange) = attempt().step(&job, SessionInput::Start) else {
+            panic!("it is sent")
+        };
         let body = core::str::from_utf8(&exchange.body).expect("a form");
         let sent = body.bytes().filter(|byte| *byte == b'x').count();
         let attributes = "note".len() + 2000 + "truncated".len() + "true".len() + 2 * STRING.len();

@@ -16,20 +16,21 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::Object,
     pair::at_most_one,
-    service::{Keep, Service, Talk, Turn},
+    service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
     client::{
-        Answer, Cause, HttpConfig, Outcome, Request, Secret, hidden::shorten, outcome::retry,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry,
+        redactor::shorten,
     },
     limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
-    schema::{Context, GoSpan, Url, schema},
+    schema::{Context, GoDuration, Url, schema},
     time::Timestamp,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum number of characters in a message, as documented by Telegram.
@@ -63,12 +64,12 @@ schema! {
         /// How Telegram reads the message: `Markdown`, `MarkdownV2`, `HTML`, or empty for text.
         pub parse_mode: String = "HTML".to_string(),
         /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoSpan,
+        pub timeout: GoDuration,
     }
 }
 
 impl TelegramConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let token = !self.bot_token.is_empty();
         let chat = self.chat_id != 0;
         at_most_one(at, "bot_token", token, !self.bot_token_file.is_empty())?;
@@ -95,10 +96,10 @@ impl TelegramConfig {
     }
 
     /// Renders the message. With `is_plain`, it is prepared for sending without a parse mode.
-    fn text(&self, context: &Talk<'_>, is_plain: bool) -> Result<String, Outcome> {
+    fn text(&self, context: &AttemptContext<'_>, is_plain: bool) -> Result<String, Outcome> {
         let mut render = context.render(0);
-        let form = Form::lines(self.markup(), MESSAGE_CHARS_MAX);
-        let mut message = render.told("message", &self.message, &form);
+        let form = FieldFormat::lines(self.markup(), MESSAGE_CHARS_MAX);
+        let mut message = render.message("message", &self.message, &form);
         render.finish()?;
         if self.is_only_markup(&message) {
             message = render.repair_message("message", String::new(), &form);
@@ -129,7 +130,7 @@ impl TelegramConfig {
     }
 
     /// Returns the chat ID as a string.
-    fn chat(&self, context: &Talk<'_>) -> Result<String, Outcome> {
+    fn chat(&self, context: &AttemptContext<'_>) -> Result<String, Outcome> {
         if self.chat_id != 0 {
             return Ok(self.chat_id.to_string());
         }
@@ -172,7 +173,7 @@ impl Service for TelegramConfig {
         id.literal(&[&self.chat_id.to_string(), &self.chat_id_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let written = self.chat(context)?;
         let name = format!("moved {written}");
         let known = context.memory.recall(&name, context.now).map(|id| id.expose().to_string());
@@ -201,9 +202,9 @@ impl Service for TelegramConfig {
                     is_plain = true;
                 }
                 _ => {
-                    return Ok(Turn::Done(
+                    return Ok(NextAction::Done(
                         classify(context, response),
-                        Keep { memory, ..Keep::default() },
+                        SavedState { memory, ..SavedState::default() },
                     ));
                 }
             }
@@ -229,7 +230,7 @@ impl Service for TelegramConfig {
         request.timeout = self.timeout.limit();
         request.user_agent = Some("Go-http-client/1.1");
         Ok(match memory {
-            Some(memory) => Turn::SendKeeping(Box::new(request), memory),
+            Some(memory) => NextAction::SendKeeping(Box::new(request), memory),
             None => request.into(),
         })
     }
@@ -244,7 +245,7 @@ enum RecoverableError {
 }
 
 impl RecoverableError {
-    fn read(response: &Answer) -> Option<Self> {
+    fn read(response: &HttpResponse) -> Option<Self> {
         let json = serde_json::from_slice::<Json>(&response.body).ok()?;
         if let Some(id) = json["parameters"]["migrate_to_chat_id"].as_i64() {
             return Some(Self::Moved(id.to_string()));
@@ -317,7 +318,7 @@ fn entity_char(name: &str) -> Option<char> {
 }
 
 /// Classifies a response by its body, not its status. Every error is retried, as in Alertmanager.
-fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     if response.is_see_other_without("ok") {
         return Outcome::Delivered;
     }

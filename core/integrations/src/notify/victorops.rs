@@ -15,17 +15,17 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::Object,
     pair,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The maximum size in bytes of a fallback message in the summary.
@@ -73,7 +73,7 @@ schema! {
 }
 
 impl VictoropsConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.routing_key.is_empty() {
             return Err(at.fail("missing Routing key in VictorOps config; add routing_key: KEY"));
         }
@@ -129,30 +129,30 @@ impl Service for VictoropsConfig {
         id.rendered(&[&self.routing_key]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(context.judge_json(response, "result", &"failure".into()).into());
         }
         let mut render = context.render(0);
         let kind = if context.is_firing() {
-            render.beside("message_type", &self.message_type, "CRITICAL")
+            render.optional("message_type", &self.message_type, "CRITICAL")
         } else {
             "RECOVERY".to_string()
         };
-        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
-        let state = render.told("state_message", &self.state_message, &form);
+        let form = FieldFormat::lines(Markup::Plain, FALLBACK_BYTES_MAX);
+        let state = render.message("state_message", &self.state_message, &form);
         let mut fields = BTreeMap::new();
         for (name, value) in &self.custom_fields {
-            let form = Form::aside(Markup::Plain);
-            fields.insert(name.clone(), render.told("custom_fields", value, &form));
+            let form = FieldFormat::aside(Markup::Plain);
+            fields.insert(name.clone(), render.message("custom_fields", value, &form));
         }
         let mut put = |name: &str, text: String| fields.insert(name.into(), text);
-        let form = Form::line(Markup::Plain, DISPLAY_NAME_MAX);
-        let name = render.told("entity_display_name", &self.entity_display_name, &form);
+        let form = FieldFormat::line(Markup::Plain, DISPLAY_NAME_MAX);
+        let name = render.message("entity_display_name", &self.entity_display_name, &form);
         put("entity_display_name", name);
         put("entity_id", context.key_hash());
         put("message_type", kind);
-        put("monitoring_tool", render.beside("monitoring_tool", &self.monitoring_tool, ""));
+        put("monitoring_tool", render.optional("monitoring_tool", &self.monitoring_tool, ""));
         put("state_message", state);
         let routing_key = render.text(&self.routing_key);
         render.finish()?;

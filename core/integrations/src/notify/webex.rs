@@ -8,16 +8,16 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::Object,
-    service::{Service, Talk, Turn},
+    service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, http::Auth},
-    limits::FACTS_BYTES_MAX,
+    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -37,7 +37,7 @@ schema! {
 }
 
 impl WebexConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.room_id.is_empty() {
             return Err(at.fail("missing room_id on webex_config"));
         }
@@ -64,13 +64,13 @@ impl Service for WebexConfig {
         id.literal(&[&self.api_url.0]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(context.judge_body(response, &[]).into());
         }
         let mut render = context.render(0);
-        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
-        let message = render.told("message", &self.message, &form);
+        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
+        let message = render.message("message", &self.message, &form);
         let room = render.text(&self.room_id);
         render.finish()?;
         let body = Object::new().text("markdown", &message).some_text("roomId", &room).done();

@@ -16,21 +16,21 @@ use super::{
         Rule,
     },
     destination::Identity,
-    facts::{Form, Markup},
+    fallback_message::{FieldFormat, Markup},
     global::Global,
     json::Object,
     pair,
-    service::{Keep, Service, Talk, Turn},
+    service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
     client::{
-        Answer, HttpConfig, Outcome, Request, Secret,
-        hidden::shorten,
+        HttpConfig, HttpResponse, Outcome, Request, Secret,
         outcome::{fail, retry},
+        redactor::shorten,
     },
     limits::ERROR_DETAIL_BYTES_MAX,
     schema::{Context, Url, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// WeChat's limit for the message. It also sizes a fallback message.
@@ -78,7 +78,7 @@ schema! {
 }
 
 impl WechatConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let kind = match &*self.message_type {
             "" => "text",
             kind @ ("text" | "markdown") => kind,
@@ -96,7 +96,7 @@ impl WechatConfig {
     }
 
     /// Builds the token request.
-    fn request_token(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn request_token(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         // Send no request if the message cannot be rendered.
         let _ = self.message(&mut render);
@@ -111,7 +111,11 @@ impl WechatConfig {
     }
 
     /// Extracts the token from a response.
-    fn token(&self, context: &Talk<'_>, response: &Answer) -> Result<Secret, Outcome> {
+    fn token(
+        &self,
+        context: &AttemptContext<'_>,
+        response: &HttpResponse,
+    ) -> Result<Secret, Outcome> {
         if response.status == 429 {
             return Err(context.judge(response, &[], ""));
         }
@@ -143,8 +147,8 @@ impl WechatConfig {
     }
 
     fn message(&self, render: &mut super::render::Render<'_>) -> String {
-        let form = Form::lines(Markup::Plain, MESSAGE_MAX);
-        let content = render.told("message", &self.message, &form);
+        let form = FieldFormat::lines(Markup::Plain, MESSAGE_MAX);
+        let content = render.message("message", &self.message, &form);
         let of = |kind: &str| {
             let content = if self.message_type == kind { &*content } else { "" };
             Object::new().text("content", content).done()
@@ -159,7 +163,12 @@ impl WechatConfig {
         body.raw("markdown", &of("markdown")).done()
     }
 
-    fn send(&self, context: &Talk<'_>, token: &Secret, is_new: bool) -> Result<Turn, Outcome> {
+    fn send(
+        &self,
+        context: &AttemptContext<'_>,
+        token: &Secret,
+        is_new: bool,
+    ) -> Result<NextAction, Outcome> {
         let mut render = context.render(0);
         let body = self.message(&mut render);
         render.finish()?;
@@ -169,11 +178,16 @@ impl WechatConfig {
             return Ok(request.into());
         }
         let memory = context.memory.with(TOKEN, token.clone(), context.now + TOKEN_TTL);
-        Ok(Turn::SendKeeping(Box::new(request), memory))
+        Ok(NextAction::SendKeeping(Box::new(request), memory))
     }
 
     /// Classifies the response to the message, and caches or discards the token.
-    fn end(context: &Talk<'_>, token: &Secret, is_new: bool, response: &Answer) -> Turn {
+    fn end(
+        context: &AttemptContext<'_>,
+        token: &Secret,
+        is_new: bool,
+        response: &HttpResponse,
+    ) -> NextAction {
         let known = || {
             let until = context.now + TOKEN_TTL;
             is_new.then(|| context.memory.with(TOKEN, token.clone(), until))
@@ -212,12 +226,12 @@ impl WechatConfig {
                 }
             }
         };
-        Turn::Done(outcome, Keep { memory, ..Keep::default() })
+        NextAction::Done(outcome, SavedState { memory, ..SavedState::default() })
     }
 }
 
 /// Logs the recipients that did not get a message which others got.
-fn warn_of_invalid_recipients(context: &Talk<'_>, json: &Json) {
+fn warn_of_invalid_recipients(context: &AttemptContext<'_>, json: &Json) {
     for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
         if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
             let names = shorten(context.hide(names), ERROR_DETAIL_BYTES_MAX);
@@ -226,7 +240,7 @@ fn warn_of_invalid_recipients(context: &Talk<'_>, json: &Json) {
     }
 }
 
-fn rate_limit_outcome(context: &Talk<'_>, response: &Answer, code: i64) -> Outcome {
+fn rate_limit_outcome(context: &AttemptContext<'_>, response: &HttpResponse, code: i64) -> Outcome {
     context.rate_limited(response, format!("WeChat's rate limit is exceeded (error {code})"))
 }
 
@@ -270,7 +284,7 @@ impl Service for WechatConfig {
         id.literal(&[&self.api_secret_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         let (token, is_new, responses) =
             match (context.memory.recall(TOKEN, context.now), context.answers) {
                 (Some(token), responses) => (token.clone(), false, responses),
@@ -290,7 +304,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        client::{Fed, SendError, SendErrorKind},
+        client::{SendError, SendErrorKind, SessionInput},
         notify::{
             Kind, Step,
             fixture::{attempt, firing, job},
@@ -309,15 +323,15 @@ mod tests {
         let kind = Kind::Wechat(config.into());
         let job = job(vec![firing("A")], kind, HttpConfig::default());
         let mut attempt = attempt();
-        assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)));
+        assert!(matches!(attempt.step(&job, SessionInput::Start), Step::Send(_)));
         let body = br#"{"access_token":"tok"}"#.to_vec();
-        let response = Answer { status: 200, headers: Vec::new(), body };
-        let Step::Send(exchange) = attempt.step(&job, Fed::Sent(Ok(response))) else {
+        let response = HttpResponse { status: 200, headers: Vec::new(), body };
+        let Step::Send(exchange) = attempt.step(&job, SessionInput::Sent(Ok(response))) else {
             panic!("the message follows the token")
         };
         assert!(exchange.url.expose().ends_with("access_token=tok"));
         let broken = SendError { kind: SendErrorKind::Connection, message: "EOF".into() };
-        let step = attempt.step(&job, Fed::Sent(Err(broken)));
+        let step = attempt.step(&job, SessionInput::Sent(Err(broken)));
         assert!(matches!(step, Step::Done(Outcome::Retry { .. })), "{step:?}");
         let now = parse_api("2024-03-01T00:00:02Z").expect("a time").at;
         let kept = attempt.kept().memory.as_ref().and_then(|memory| memory.recall(TOKEN, now));

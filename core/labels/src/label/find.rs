@@ -3,7 +3,7 @@
 use alloc::string::String;
 
 /// Returns whether `text` contains `word`, ignoring case. `word` must be in lower case.
-pub fn holds_word(text: &[u8], word: &[u8]) -> bool {
+pub fn contains_ignore_case(text: &[u8], word: &[u8]) -> bool {
     let Some((first, rest)) = word.split_first() else { return true };
     if !word.is_ascii() {
         let lower = String::from_utf8_lossy(text).to_lowercase();
@@ -39,7 +39,11 @@ mod tests {
             ("Größe", "größe", true),
             ("ÄÖ", "äö", true),
         ] {
-            assert_eq!(holds_word(text.as_bytes(), word.as_bytes()), is_found, "{text} {word}");
+            assert_eq!(
+                contains_ignore_case(text.as_bytes(), word.as_bytes()),
+                is_found,
+                "{text} {word}"
+            );
         }
     }
 }

@@ -9,7 +9,9 @@ use serde::{Deserializer, de};
 ///
 /// # Errors
 /// The value is not a string.
-pub fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str>, D::Error> {
+pub fn deserialize_shared_str<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Arc<str>, D::Error> {
     struct Visitor;
     impl de::Visitor<'_> for Visitor {
         type Value = Arc<str>;

@@ -9,11 +9,11 @@ use alloc::{
 use crate::{
     label::{Matcher, is_classic_name, lookalike, parse},
     schema::Context,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// Reads a map of strings; null values become empty strings.
-pub(super) fn text_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
+pub(super) fn text_map(at: &Cursor<'_>) -> Result<Vec<(String, String)>, Abort> {
     let mut map = Vec::new();
     at.entries(|key, value| {
         if value.node.is_null() || value.text().is_some() {
@@ -27,7 +27,7 @@ pub(super) fn text_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
 }
 
 /// Reads `match`: names in the classic form, values compared for equality.
-pub(super) fn equal_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
+pub(super) fn equal_map(at: &Cursor<'_>) -> Result<Vec<(String, String)>, Abort> {
     let map = text_map(at)?;
     match map.iter().find(|(name, _)| !is_classic_name(name)) {
         Some((name, _)) => Err(bad_classic_name(at, name)),
@@ -36,7 +36,7 @@ pub(super) fn equal_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
 }
 
 /// Reads `match_re`: names in the classic form, values that compile.
-pub(super) fn regex_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
+pub(super) fn regex_map(at: &Cursor<'_>) -> Result<Vec<(String, String)>, Abort> {
     let mut map = Vec::new();
     at.entries(|name, value| {
         if value.node.is_null() {
@@ -58,7 +58,7 @@ pub(super) fn regex_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
     Ok(map)
 }
 
-fn bad_classic_name(at: &At<'_>, name: &str) -> Abort {
+fn bad_classic_name(at: &Cursor<'_>, name: &str) -> Abort {
     at.fail(format!(
         "invalid label name {name:?}; only letters, digits and _ are allowed here; use matchers \
          for other names"
@@ -69,7 +69,7 @@ fn bad_classic_name(at: &At<'_>, name: &str) -> Abort {
 pub(super) fn add_pairs(
     all: &mut Vec<(String, String)>,
     pairs: Vec<(String, String)>,
-    at: &At<'_>,
+    at: &Cursor<'_>,
 ) {
     for (name, value) in pairs {
         if all.iter().any(|(known, _)| *known == name) {
@@ -83,7 +83,7 @@ pub(super) fn add_pairs(
 /// Reads a list whose elements each hold one or more matchers, and sorts the result.
 pub(super) fn add_matchers(
     all: &mut Vec<Matcher>,
-    at: &At<'_>,
+    at: &Cursor<'_>,
     context: &Context<'_>,
 ) -> Result<(), Abort> {
     at.items(|_, item| {
@@ -93,7 +93,7 @@ pub(super) fn add_matchers(
         let parsed = parse::matchers(context.mode, text)
             .map_err(|error| item.fail(format!("{error}; write for example severity=\"page\"")))?;
         if let Some(odd) = lookalike(text) {
-            context.warn_untold(&item, odd);
+            context.warn_missed_notifications(&item, odd);
         } else if let Some(warning) = parsed.warning {
             context.warn(&item, warning_text(&warning));
         }
@@ -116,7 +116,7 @@ fn warning_text(warning: &parse::Warning) -> String {
 
 /// Reads a list of label names that the mode allows.
 pub(super) fn label_names(
-    at: &At<'_>,
+    at: &Cursor<'_>,
     context: &Context<'_>,
     list: &str,
 ) -> Result<Vec<String>, Abort> {

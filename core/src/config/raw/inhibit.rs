@@ -6,7 +6,7 @@ use super::fields::{add_matchers, add_pairs, equal_map, label_names, regex_map};
 use crate::{
     label::Matcher,
     schema::Context,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// An inhibition rule as written.
@@ -48,7 +48,7 @@ const KEYS: [&str; 8] = [
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
+pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
     let mut rule = InhibitRule::default();
     at.fields(&KEYS, |key, at| {
         match key {

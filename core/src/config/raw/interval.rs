@@ -13,14 +13,14 @@ use crate::{
         parse_month_range, parse_time_range, parse_weekday_range, parse_year_range,
     },
     schema::Context,
-    yaml::{Abort, At, decode::Spot},
+    yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
 /// A named time interval as written.
 #[derive(Debug)]
 pub struct Interval {
     /// The location in the file.
-    pub spot: Spot,
+    pub spot: SourceLocation,
     /// `name`.
     pub name: String,
     /// `time_intervals`: the calendar rules.
@@ -31,7 +31,11 @@ pub struct Interval {
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read_all(at: &At<'_>, context: &Context<'_>, what: &str) -> Result<Vec<Interval>, Abort> {
+pub fn read_all(
+    at: &Cursor<'_>,
+    context: &Context<'_>,
+    what: &str,
+) -> Result<Vec<Interval>, Abort> {
     let mut intervals = Vec::new();
     at.items(|_, item| {
         let mut interval = Interval { spot: item.spot(), name: String::new(), specs: Vec::new() };
@@ -61,7 +65,7 @@ pub fn read_all(at: &At<'_>, context: &Context<'_>, what: &str) -> Result<Vec<In
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read_spec(at: &At<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
+pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     let mut spec = Spec::default();
     let keys = ["times", "weekdays", "days_of_month", "months", "years", "location"];
     at.fields(&keys, |key, at| {
@@ -102,7 +106,7 @@ pub fn read_spec(at: &At<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     Ok(spec)
 }
 
-fn read_time(at: &At<'_>) -> Result<Option<TimeRange>, Abort> {
+fn read_time(at: &Cursor<'_>) -> Result<Option<TimeRange>, Abort> {
     if at.node.is_unset() {
         return Ok(Some(TimeRange::default()));
     }
@@ -124,7 +128,7 @@ fn read_time(at: &At<'_>) -> Result<Option<TimeRange>, Abort> {
 
 /// Reads a list of ranges. An empty list is kept: its spec never matches.
 fn ranges<T: Default>(
-    at: &At<'_>,
+    at: &Cursor<'_>,
     parse: fn(&str) -> Result<T, IntervalError>,
 ) -> Result<Option<Vec<T>>, Abort> {
     let Some(items) = at.texts() else { return Ok(None) };

@@ -14,15 +14,15 @@ use crate::{
         Kind,
         integration::{BUILD_ORDER, LISTS},
     },
-    schema::{Context, read_span},
-    yaml::{Abort, At, decode::Spot},
+    schema::{Context, read_duration},
+    yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
 /// A receiver as written.
 #[derive(Debug, Default)]
 pub struct Receiver {
     /// The location in the file.
-    pub spot: Spot,
+    pub spot: SourceLocation,
     /// `name`.
     pub name: String,
     /// `labels` with the name added, sorted.
@@ -39,7 +39,7 @@ pub struct Receiver {
 #[derive(Debug, Default)]
 pub struct OnFailure {
     /// The location in the file.
-    pub spot: Spot,
+    pub spot: SourceLocation,
     /// `receiver`.
     pub receiver: String,
     /// `after`: how long the original receiver is tried first.
@@ -50,7 +50,7 @@ pub struct OnFailure {
 #[derive(Debug)]
 pub struct Entry {
     /// The location in the file.
-    pub spot: Spot,
+    pub spot: SourceLocation,
     /// The integration and its settings.
     pub kind: Kind,
 }
@@ -59,7 +59,7 @@ pub struct Entry {
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
+pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     let mut receiver = Receiver { spot: at.spot(), ..Receiver::default() };
     if at.node.is_null() {
         context.warn(at, "this receiver is null, so it has no name and cannot be used");
@@ -94,14 +94,14 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     Ok(receiver)
 }
 
-fn read_on_failure(at: &At<'_>) -> Result<OnFailure, Abort> {
+fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
     let mut on_failure = OnFailure { spot: at.spot(), ..OnFailure::default() };
     let before = at.complaints();
     at.fields(&["receiver", "after"], |key, at| {
         if key == "receiver" {
             on_failure.receiver = at.text().unwrap_or_default().to_owned();
         } else {
-            on_failure.after = read_span(&at)?;
+            on_failure.after = read_duration(&at)?;
         }
         Ok(())
     })?;
@@ -113,7 +113,7 @@ fn read_on_failure(at: &At<'_>) -> Result<OnFailure, Abort> {
 
 fn read_entry(
     list: &str,
-    at: &At<'_>,
+    at: &Cursor<'_>,
     context: &Context<'_>,
     entries: &mut Vec<Entry>,
 ) -> Result<(), Abort> {
@@ -134,7 +134,7 @@ fn read_entry(
     Ok(())
 }
 
-fn label_with_name(at: &At<'_>, receiver: &mut Receiver) -> Result<(), Abort> {
+fn label_with_name(at: &Cursor<'_>, receiver: &mut Receiver) -> Result<(), Abort> {
     let name = &receiver.name;
     match receiver.labels.iter().find(|(label, _)| label == "name") {
         Some((_, value)) if value != name => Err(at.fail(format!(

@@ -4,8 +4,8 @@ use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use crate::{
     client::{HttpConfig, http::TlsConfig, secret::SecretUrl},
-    schema::{Context, Span, schema},
-    yaml::{Abort, At},
+    schema::{Context, PromDuration, schema},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -45,13 +45,13 @@ schema! {
         /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The timeout of one request.
-        pub timeout: Span,
+        pub timeout: PromDuration,
         /// The maximum number of concurrent requests.
         pub workers: i64,
         /// The maximum number of attempts per request.
         pub max_retries: i64,
         /// The delay before the first retry.
-        pub retry_backoff: Span,
+        pub retry_backoff: PromDuration,
         /// Whether events are posted in batches.
         pub batch: bool,
         /// The maximum number of events per batch.
@@ -59,7 +59,7 @@ schema! {
         /// The maximum size of a batch, in bytes.
         pub batch_max_bytes: i64,
         /// The maximum time that an event waits for its batch to fill.
-        pub batch_flush_interval: Span,
+        pub batch_flush_interval: PromDuration,
     }
 }
 
@@ -99,7 +99,7 @@ schema! {
 const NAME_MAX: usize = 128;
 
 impl EventRecorder {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let names = self.names();
         if names.iter().all(|(_, name)| name.is_empty()) {
             return Ok(());
@@ -146,7 +146,7 @@ impl EventRecorder {
 }
 
 impl FileOutput {
-    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if self.path.is_empty() {
             return Err(at.fail("event_recorder file output requires a path"));
         }
@@ -156,7 +156,7 @@ impl FileOutput {
 }
 
 impl WebhookOutput {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let fail = |text: &str| Err(at.fail(format!("event_recorder webhook output {text}")));
         if self.url.0.is_empty() {
             return fail("requires a url");
@@ -178,7 +178,7 @@ impl WebhookOutput {
 }
 
 impl KafkaOutput {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let fail = |text: String| Err(at.fail(format!("event_recorder kafka: {text}")));
         if self.brokers.is_empty() {
             return fail("at least one broker is required".into());

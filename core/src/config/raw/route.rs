@@ -12,19 +12,19 @@ use core::time::Duration;
 use super::fields::{add_matchers, add_pairs, equal_map, regex_map, text_map};
 use crate::{
     label::Matcher,
-    schema::{Context, read_span},
-    yaml::{Abort, At, decode::Spot},
+    schema::{Context, read_duration},
+    yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
 /// A route as written.
 #[derive(Debug, Default)]
 pub struct Route {
     /// The location in the file.
-    pub spot: Spot,
+    pub spot: SourceLocation,
     /// `receiver`; empty means the parent's.
     pub receiver: String,
     /// The location of the receiver's name, with the path of the route.
-    pub receiver_spot: Spot,
+    pub receiver_spot: SourceLocation,
     /// `group_by` as written, `...` included; `None` means the parent's.
     pub group_by: Option<Vec<String>>,
     /// `match` (deprecated), sorted.
@@ -34,9 +34,9 @@ pub struct Route {
     /// `matchers`, sorted.
     pub matchers: Vec<Matcher>,
     /// `mute_time_intervals`, with the location of each name.
-    pub mute: Vec<(String, Spot)>,
+    pub mute: Vec<(String, SourceLocation)>,
     /// `active_time_intervals`, with the location of each name.
-    pub active: Vec<(String, Spot)>,
+    pub active: Vec<(String, SourceLocation)>,
     /// `continue`.
     pub continues: bool,
     /// `routes`.
@@ -71,7 +71,7 @@ const KEYS: [&str; 13] = [
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
-pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Route, Abort> {
+pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Route, Abort> {
     let mut route = Route { spot: at.spot(), ..Route::default() };
     at.fields(&KEYS, |key, at| {
         match key {
@@ -79,7 +79,8 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Route, Abort> {
                 route.receiver = at.text().unwrap_or_default().to_owned();
                 let line = at.node.line;
                 let column = at.node.column;
-                route.receiver_spot = Spot { line, column, path: route.spot.path.clone() };
+                route.receiver_spot =
+                    SourceLocation { line, column, path: route.spot.path.clone() };
             }
             "group_by" => route.group_by = group_by(&at, context)?,
             "match" => add_pairs(&mut route.equal, equal_map(&at)?, &at),
@@ -97,7 +98,7 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Route, Abort> {
                     Ok(())
                 })?;
             }
-            "group_wait" => route.group_wait = read_span(&at)?,
+            "group_wait" => route.group_wait = read_duration(&at)?,
             "group_interval" => route.group_interval = positive(&at, key)?,
             "repeat_interval" => route.repeat_interval = positive(&at, key)?,
             _ => route.labels = labels(&at, context)?,
@@ -107,14 +108,14 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Route, Abort> {
     Ok(route)
 }
 
-fn positive(at: &At<'_>, key: &str) -> Result<Option<Duration>, Abort> {
-    match read_span(at)? {
+fn positive(at: &Cursor<'_>, key: &str) -> Result<Option<Duration>, Abort> {
+    match read_duration(at)? {
         Some(Duration::ZERO) => Err(at.fail(format!("{key} cannot be zero"))),
         span => Ok(span),
     }
 }
 
-fn group_by(at: &At<'_>, context: &Context<'_>) -> Result<Option<Vec<String>>, Abort> {
+fn group_by(at: &Cursor<'_>, context: &Context<'_>) -> Result<Option<Vec<String>>, Abort> {
     let Some(items) = at.texts() else { return Ok(None) };
     let mut names: Vec<String> = Vec::new();
     let mut seen = BTreeSet::new();
@@ -136,12 +137,12 @@ fn group_by(at: &At<'_>, context: &Context<'_>) -> Result<Option<Vec<String>>, A
     }
 }
 
-fn interval_names(at: &At<'_>) -> Vec<(String, Spot)> {
+fn interval_names(at: &Cursor<'_>) -> Vec<(String, SourceLocation)> {
     let items = at.texts().unwrap_or_default();
     items.iter().map(|i| (i.text().unwrap_or_default().to_owned(), i.spot())).collect()
 }
 
-fn labels(at: &At<'_>, context: &Context<'_>) -> Result<Vec<(String, String)>, Abort> {
+fn labels(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<(String, String)>, Abort> {
     let labels = text_map(at)?;
     match labels.iter().find(|(name, _)| !context.mode.allows_name(name)) {
         Some((name, _)) => Err(at.fail(format!("invalid label name {name:?} in route labels"))),

@@ -4,8 +4,8 @@ use alloc::{collections::BTreeMap, format, string::String, string::ToString as _
 
 use crate::{
     client::{Secret, http::TlsConfig},
-    schema::{Context, Span, schema},
-    yaml::{Abort, At},
+    schema::{Context, PromDuration, schema},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -26,7 +26,7 @@ schema! {
         /// `gzip`, or empty for no compression.
         pub compression: String,
         /// How long an export may take.
-        pub timeout: Span,
+        pub timeout: PromDuration,
     }
 }
 
@@ -43,7 +43,7 @@ schema! {
 }
 
 impl Tracing {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if !matches!(&*self.client_type, "grpc" | "http") {
             return Err(at.fail(format!(
                 "expected tracing client type to be http or grpc, but got {:?}",

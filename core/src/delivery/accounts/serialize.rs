@@ -5,9 +5,9 @@ use alloc::{boxed::Box, sync::Arc};
 use super::Accounts;
 use crate::{
     client::{
-        Fed,
+        SessionInput,
         http::Auth,
-        memory::{Exclusive, Memory},
+        secret_cache::{Exclusive, SecretCache},
     },
     delivery::{
         Deliveries,
@@ -26,7 +26,7 @@ impl Deliveries {
     }
 
     /// Returns the memory for an attempt: its integration's own, and that of the accounts.
-    pub(in crate::delivery) fn memory_for(&self, id: DeliveryId) -> Arc<Memory> {
+    pub(in crate::delivery) fn memory_for(&self, id: DeliveryId) -> Arc<SecretCache> {
         let plan = &self.table[&id].plan;
         let memory = self.memories.get(&integration_key(plan)).cloned().unwrap_or_default();
         let integration = &plan.integration;
@@ -64,7 +64,7 @@ impl Deliveries {
         if !token_account.iter().chain([&account]).all(is_current) {
             let wall = delivery.plan.basis.wall + now.since(delivery.decided);
             done.attempt.resume(wall, &self.accounts.memory);
-            self.step(ids, id, done.attempt, Fed::Start);
+            self.step(ids, id, done.attempt, SessionInput::Start);
             return None;
         }
         if *self.accounts.holders.entry(account.clone()).or_insert(id) == id {

@@ -4,14 +4,14 @@ use core::time::Duration;
 use super::*;
 use crate::{
     client::{
-        Answer, HttpConfig, Secret, SecretSource, SendError, SendErrorKind,
+        HttpConfig, HttpResponse, Secret, SecretSource, SendError, SendErrorKind,
         http::{Auth, OAuth2},
     },
     delivery::{
-        Basis, Deliveries, Errand, Hashes, Plan,
+        Basis, Deliveries, DeliveryPurpose, Hashes, Plan,
         effect::{Effect, End, Ids},
     },
-    id::{FlightId, SendId},
+    id::{FlushId, SendId},
     limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
     nflog::{self, Decision, Reason},
     notify::{
@@ -58,14 +58,14 @@ impl Bench {
         let ids = receivers.chars().map(|name| {
             #[expect(deprecated, reason = "a plan must set `patience`")]
             let plan = Plan {
-                flight: FlightId(1),
+                flight: FlushId(1),
                 notification: Arc::new(notification(&name.to_string(), [firing("A")].into())),
                 integration: Arc::new(integration(kind.clone(), http.clone())),
                 as_of: Timestamp::EPOCH,
                 since: self.now,
                 due: self.now,
                 patience: self.now,
-                errand: Errand::Group,
+                errand: DeliveryPurpose::Group,
                 basis: Basis { wall: Timestamp::EPOCH, entry: None },
                 deadline: self.now + Duration::from_secs(300),
                 repeat_interval: Duration::from_secs(3600),
@@ -131,14 +131,14 @@ impl Bench {
     }
 
     /// Responds to the oldest request.
-    fn respond(&mut self, result: Result<Answer, SendError>) {
+    fn respond(&mut self, result: Result<HttpResponse, SendError>) {
         let (id, _) = self.requests.remove(0);
         assert!(self.all.on_sent(&mut self.ids, id, result));
         self.drain();
     }
 
     fn accept(&mut self) {
-        self.respond(Ok(Answer { status: 250, ..Answer::default() }));
+        self.respond(Ok(HttpResponse { status: 250, ..HttpResponse::default() }));
     }
 
     fn refuse_login(&mut self) {
@@ -151,7 +151,7 @@ impl Bench {
         let body = format!(
             r#"{{"access_token":"a{number}","expires_in":3600,"refresh_token":"r{number}"}}"#
         );
-        self.respond(Ok(Answer { status: 200, headers: Vec::new(), body: body.into() }));
+        self.respond(Ok(HttpResponse { status: 200, headers: Vec::new(), body: body.into() }));
     }
 }
 

@@ -6,7 +6,7 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    client::{Secret, memory::Entry},
+    client::{Secret, secret_cache::Entry},
     time::Timestamp,
 };
 

@@ -5,10 +5,10 @@ use core::time::Duration;
 
 use crate::{
     history::{
-        course::{Delivery, Outage},
         detail::Target,
         format::TICK,
-        read::{Event, Past, Told, What},
+        read::{Event, EventKind, NotificationRecord, RecordedHistory},
+        replay_input::{Delivery, Outage},
     },
     time::Timestamp,
 };
@@ -59,9 +59,9 @@ pub(super) struct Responses {
 }
 
 impl Responses {
-    pub(super) fn new(past: &Past) -> Self {
+    pub(super) fn new(past: &RecordedHistory) -> Self {
         let is_change = |event: &&Event| {
-            matches!(event.what, What::Fires { is_known: false, .. } | What::Ends { .. })
+            matches!(event.what, EventKind::Fires { is_known: false, .. } | EventKind::Ends { .. })
         };
         let mut changes: Vec<i64> = past.events.iter().filter(is_change).map(|it| it.at).collect();
         changes.sort_unstable();
@@ -100,9 +100,9 @@ impl Responses {
     /// Processes a notification that finished `now`. Returns the failure that it ends, if any.
     pub(super) fn notification(
         &mut self,
-        past: &Past,
+        past: &RecordedHistory,
         now: Timestamp,
-        notification: &Told,
+        notification: &NotificationRecord,
     ) -> Option<Failure> {
         // Without an attempt it is a peer's, or it was given up.
         if notification.attempts == 0 {
@@ -151,7 +151,7 @@ impl Responses {
     fn refuse(
         &mut self,
         target: &Target,
-        notification: &Told,
+        notification: &NotificationRecord,
         began: Timestamp,
         now: Timestamp,
     ) -> Option<Failure> {

@@ -13,7 +13,7 @@ use crate::{
     cow::Snapshot,
     group::Group,
     history::{
-        Change, Life, Words, Writer,
+        Change, Lifecycle, NotificationFields, Writer,
         detail::{self, AlertState, Detail, Outcome, Process, Running, Timer},
         header,
     },
@@ -21,7 +21,7 @@ use crate::{
     metrics::Build,
     nflog,
     node::{notification_log::NotificationLog, resume},
-    notify::Told,
+    notify::NotificationAlert,
     persist::Saved,
     silence::{self, Silence, State},
     time::{Instant, Now, Timestamp},
@@ -78,7 +78,7 @@ pub(super) struct Report {
     pub(super) attempts: u32,
     pub(super) took: Duration,
     /// The alerts of the notification.
-    pub(super) alerts: Arc<[Told]>,
+    pub(super) alerts: Arc<[NotificationAlert]>,
     /// Whether the integration sends resolved alerts.
     pub(super) sends_resolved: bool,
     /// Whether it went to a fallback receiver, whose alerts have an added annotation.
@@ -93,7 +93,7 @@ pub(super) struct Report {
 #[derive(Debug)]
 pub(super) struct InitialState {
     pub(super) now: Now,
-    pub(super) life: Life,
+    pub(super) life: Lifecycle,
     /// The flags that affect notification decisions.
     pub(super) flags: String,
     pub(super) config: Arc<Config>,
@@ -148,8 +148,13 @@ impl Packing {
         for note in notes.into_iter().flatten() {
             write(&mut writer, note);
         }
-        if let Some(InitialState { now, life: Life::GoesOn, alerts, is_after_gap: false, .. }) =
-            &initial_state
+        if let Some(InitialState {
+            now,
+            life: Lifecycle::GoesOn,
+            alerts,
+            is_after_gap: false,
+            ..
+        }) = &initial_state
         {
             alerts.iter().for_each(|alerts| write_expiries(&mut writer, now.wall, alerts));
         }
@@ -199,7 +204,7 @@ fn write(writer: &mut Writer, note: Note) {
         NoteKind::Silence(silence) => writer.silence(at, &silence, Change::Set),
         NoteKind::Stops(alerts) => {
             write_expiries(writer, at, &alerts);
-            writer.run(at, Build::this().version, "", Life::Stops);
+            writer.run(at, Build::this().version, "", Lifecycle::Stops);
         }
         NoteKind::Notification(report) => write_notification(writer, at, &report),
     }
@@ -228,7 +233,7 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
     }
     report.identity.inspect(|identity| _ = writer.is_new_notification(*identity));
     report.outcome.inspect(|outcome| writer.detail(at, &Detail::Outcome(*outcome)));
-    let words = Words {
+    let words = NotificationFields {
         receiver: &report.receiver,
         integration: &report.integration,
         group_key: &report.group_key,
@@ -237,7 +242,7 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
         attempts: report.attempts,
         took_us: u64::try_from(report.took.as_micros()).unwrap_or(u64::MAX),
     };
-    writer.told(at, &words, sent.map(|sent| (sent.hash, sent.resolved)));
+    writer.notified(at, &words, sent.map(|sent| (sent.hash, sent.resolved)));
 }
 
 impl InitialState {
@@ -272,7 +277,7 @@ impl InitialState {
             }
         }
         writer.whole(now);
-        if matches!(self.life, Life::Starts) {
+        if matches!(self.life, Lifecycle::Starts) {
             // Restored alerts that have resolved may still be notified, which needs their labels.
             for (_, entry) in
                 alerts.iter().filter(|(_, it)| it.groups > 0 && it.alert.is_resolved(now))
@@ -294,7 +299,7 @@ impl InitialState {
     /// Returns the state for an exact replay, unless it is too large.
     pub(super) fn state(&self) -> Option<detail::State> {
         let awaits_cluster = self.awaits_cluster;
-        if self.life == Life::Starts {
+        if self.life == Lifecycle::Starts {
             let Saved { alerts, nflog, groups, is_replayed, .. } = &**self.restored.as_ref()?;
             let state =
                 |it: &Alert| AlertState::of(it, it.labels.nflog_hash(), Restored::default());

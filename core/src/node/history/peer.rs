@@ -9,10 +9,10 @@ use alloc::{format, vec::Vec};
 use crate::{
     config::Config,
     hash::xxh64,
-    history::{Words, Writer},
+    history::{NotificationFields, Writer},
     nflog::{
         Entry, Key,
-        belief::{SAME_WITHIN, ToldAt},
+        notified::{NotifiedAt, SAME_WITHIN},
     },
     time::Timestamp,
 };
@@ -57,7 +57,7 @@ impl PeerEntry {
     /// Records the notification at the time of its entry, unless no alert is proven to be in it.
     pub(super) fn write(&self, writer: &mut Writer, now: Timestamp) {
         let (key, entry) = (&self.key, &self.entry);
-        let carried = ToldAt::of(entry);
+        let carried = NotifiedAt::of(entry);
         let firing = entry.firing.iter().filter(|hash| carried.kept(**hash).is_none());
         let resolved = entry.resolved.iter().filter(|_| self.sends_resolved);
         let mut alerts =
@@ -65,7 +65,7 @@ impl PeerEntry {
         if alerts.peek().is_none() || !writer.is_new_notification(identity(key, entry)) {
             return;
         }
-        let words = Words {
+        let words = NotificationFields {
             receiver: &key.receiver,
             integration: &format!("{}[{}]", key.integration, key.index),
             group_key: &key.group_key,
@@ -75,6 +75,6 @@ impl PeerEntry {
             took_us: 0,
         };
         // The peer's clock may be ahead.
-        writer.told(entry.timestamp.min(now), &words, alerts);
+        writer.notified(entry.timestamp.min(now), &words, alerts);
     }
 }

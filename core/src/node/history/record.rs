@@ -11,9 +11,10 @@ use super::{
 use crate::{
     alert::PostedRef,
     cluster::Cluster,
-    delivery::{Attempted, End, Errand, Finished},
+    decision_log::IntegrationId,
+    delivery::{Attempted, DeliveryPurpose, End, Finished},
     event::Event,
-    group::Landed,
+    group::FlushResult,
     history::detail::{Detail, Outcome, Post, Target},
     id::{AlertId, DeliveryId},
     limits::HISTORY_STATE_MAX,
@@ -24,10 +25,9 @@ use crate::{
         observation::{Observation, ObserverContext},
         observers,
     },
-    notify::{Integration, Told},
+    notify::{Integration, NotificationAlert},
     silence,
     time::{Deadline, Instant, Now, Stamp, Timestamp},
-    trail::Who,
 };
 
 /// A notification that is delivered this long after it became due is recorded with its delay.
@@ -185,7 +185,7 @@ impl History {
 
     /// Records the alerts that were posted as resolved again during their group's flush. They stay
     /// in the group and are notified again.
-    fn record_retained(&mut self, cx: &ObserverContext<'_>, landed: &Landed) {
+    fn record_retained(&mut self, cx: &ObserverContext<'_>, landed: &FlushResult) {
         if !landed.flight.errors.is_empty() || landed.flight.held {
             return;
         }
@@ -230,10 +230,11 @@ impl History {
             End::Delivered(_) | End::Failed { .. } | End::Skipped(_) => return,
         };
         let plan = &finished.plan;
-        if plan.errand == Errand::Test {
+        if plan.errand == DeliveryPurpose::Test {
             return;
         }
-        let integration = Who { name: plan.integration.name, index: plan.integration.index };
+        let integration =
+            IntegrationId { name: plan.integration.name, index: plan.integration.index };
         let waited = cx.now.instant.since(plan.since);
         let is_plain = error.is_empty() && finished.attempts == 1 && waited < DELAY_MIN;
         let outcome = (!is_plain).then(|| Outcome {
@@ -252,7 +253,7 @@ impl History {
             took: finished.took,
             alerts: plan.notification.alerts.clone(),
             sends_resolved: plan.integration.send_resolved,
-            is_fallback: plan.errand == Errand::StandIn,
+            is_fallback: plan.errand == DeliveryPurpose::StandIn,
             outcome,
             identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
         };
@@ -272,7 +273,7 @@ impl History {
             alerts: abandoned
                 .alerts
                 .iter()
-                .map(|it| Told { resolved: false, ..it.clone() })
+                .map(|it| NotificationAlert { resolved: false, ..it.clone() })
                 .collect(),
             sends_resolved: false,
             is_fallback: false,

@@ -12,7 +12,7 @@ use crate::{
     delivery::Plan,
     nflog::{
         Entry, Value,
-        belief::{self, numbers, set_numbers},
+        notified::{self, numbers, set_numbers},
     },
     time::Timestamp,
 };
@@ -46,10 +46,10 @@ pub(super) fn record<'a>(
             .map_or_else(|| Cow::Owned(Entry::of_nothing(NO_ENTRY, NO_ENTRY)), Cow::Borrowed);
     };
     let mut record = match entry {
-        Some(entry) => belief::doubted(entry, entry.timestamp, sent),
+        Some(entry) => notified::with_unconfirmed(entry, entry.timestamp, sent),
         None => {
             let mut record = Entry::of_nothing(NO_ENTRY, *since + retention);
-            belief::set_unsure(&mut record.receiver_data, sent);
+            notified::set_unconfirmed(&mut record.receiver_data, sent);
             record
         }
     };
@@ -65,14 +65,14 @@ pub(super) fn take_pending(record: &mut Entry, has_peers: bool) -> Option<Pendin
     let (since, owed) = numbers.split_first()?;
     let since = Timestamp::from_nanos(since.cast_signed());
     record.receiver_data.remove(PENDING);
-    if belief::unsure(record).is_empty() {
+    if notified::unconfirmed_alerts(record).is_empty() {
         // The entry is unchanged.
     } else if record.timestamp != NO_ENTRY {
         record.timestamp = next(record.timestamp);
     } else {
         record.timestamp = since;
         if has_peers {
-            belief::set_told_nothing(&mut record.receiver_data);
+            notified::set_never_notified(&mut record.receiver_data);
         }
     }
     let owed = without(&union(owed, &[]), &record.firing);
@@ -87,7 +87,7 @@ pub(super) fn take_pending(record: &mut Entry, has_peers: bool) -> Option<Pendin
 /// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
 pub(super) fn changed_by(plan: &Plan, entry: Option<&Entry>, earlier: &[u64]) -> Arc<[u64]> {
     let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
-    let unconfirmed = belief::unsure(entry);
+    let unconfirmed = notified::unconfirmed_alerts(entry);
     let new = plan
         .hashes
         .firing
@@ -115,7 +115,7 @@ impl Resolutions {
         let mut all: Vec<_> =
             pairs.map(|[hash, at]| (*hash, Timestamp::from_nanos(at.cast_signed()))).collect();
         all.sort_unstable();
-        let mut unconfirmed = belief::numbers(&entry.receiver_data, UNCONFIRMED_RESOLUTIONS);
+        let mut unconfirmed = notified::numbers(&entry.receiver_data, UNCONFIRMED_RESOLUTIONS);
         unconfirmed.sort_unstable();
         Self { all, unconfirmed }
     }
@@ -138,8 +138,8 @@ impl Resolutions {
         data: &mut BTreeMap<String, Value>,
     ) {
         let Some(old) = old else { return remove_resolutions(data) };
-        let unconfirmed = belief::unsure(old);
-        let is_open = |hash| belief::may_believe(old, &unconfirmed, hash);
+        let unconfirmed = notified::unconfirmed_alerts(old);
+        let is_open = |hash| notified::may_show_firing(old, &unconfirmed, hash);
         let Self { mut all, unconfirmed: earlier } = Self::of(old);
         all.retain(|&(hash, at)| {
             now.since(at) < RESOLUTIONS_AGE_MAX && !is_open(hash) && !has(&plan.hashes.firing, hash)
@@ -178,4 +178,4 @@ pub(super) fn union(one: &[u64], other: &[u64]) -> Arc<[u64]> {
     if all.is_empty() { Arc::default() } else { all.into() }
 }
 
-pub(super) use belief::without;
+pub(super) use notified::without;

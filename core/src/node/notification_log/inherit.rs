@@ -13,9 +13,9 @@ use crate::{
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     map::Map,
-    nflog::{Entry, Key, belief},
+    nflog::{Entry, Key, notified},
     node::{digest::is_digest, state::StateRef},
-    notify::{Integration, Told},
+    notify::{Integration, NotificationAlert},
     route::Route,
     time::Timestamp,
 };
@@ -24,7 +24,7 @@ use crate::{
 pub(in crate::node) struct GroupKeys(Map<(Arc<str>, Arc<str>), GroupId>);
 
 /// Owed alerts that no integration can get any more, by their keys.
-type Orphans = Vec<(Key, Arc<[Told]>)>;
+type Orphans = Vec<(Key, Arc<[NotificationAlert]>)>;
 
 impl GroupKeys {
     pub(in crate::node) fn of(state: &StateRef<'_>) -> Self {
@@ -166,7 +166,11 @@ impl NotificationLog {
         let states = keys.filter(|it| *it != key.group_key).filter_map(|group_key| {
             // The record includes the attempt in flight.
             let record = self.record(&Key { group_key, ..key.clone() });
-            let fires = belief::may_believe(&record, &belief::unsure(&record), entry.nflog_hash);
+            let fires = notified::may_show_firing(
+                &record,
+                &notified::unconfirmed_alerts(&record),
+                entry.nflog_hash,
+            );
             (fires || has(&record.resolved, entry.nflog_hash)).then_some((fires, record.timestamp))
         });
         states.max_by_key(|(_, at)| *at)
@@ -208,9 +212,9 @@ impl NotificationLog {
                 .into_iter()
                 .flatten()
             {
-                let unconfirmed = belief::unsure(entry);
+                let unconfirmed = notified::unconfirmed_alerts(entry);
                 if hashes().iter().any(|&it| {
-                    belief::may_believe(entry, &unconfirmed, it) || has(&entry.resolved, it)
+                    notified::may_show_firing(entry, &unconfirmed, it) || has(&entry.resolved, it)
                 }) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
@@ -245,7 +249,7 @@ impl NotificationLog {
             .iter()
             .filter(|(key, _)| groups.get(key).is_none() && !is_digest(&key.group_key));
         for (key, entry) in left {
-            for hash in entry.firing.iter().copied().chain(belief::unsure(entry)) {
+            for hash in entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry)) {
                 open.entry(hash).or_default().push((key, entry.timestamp));
             }
         }

@@ -2,7 +2,7 @@
 
 use crate::{
     cluster::Cluster,
-    health::Healths,
+    health::HealthTracker,
     id::GroupId,
     nflog::Key,
     node::{notification_log::NotificationLog, state::StateRef},
@@ -12,7 +12,7 @@ use crate::{
 pub(in crate::node) struct Context<'a> {
     pub(in crate::node) state: StateRef<'a>,
     pub(in crate::node) log: &'a mut NotificationLog,
-    pub(in crate::node) health: &'a Healths,
+    pub(in crate::node) health: &'a HealthTracker,
     pub(in crate::node) cluster: Option<&'a Cluster>,
 }
 

@@ -15,13 +15,13 @@ use crate::{
     delivery::{Basis, Plan},
     id::{DeliveryId, GroupId},
     label::Severity,
-    nflog::{Decision, Entry, Reason, SkipReason, belief},
+    nflog::{Decision, Entry, Reason, SkipReason, notified},
     node::{
         dispatcher,
         notification_log::{has, integration_data},
         submission::hashes,
     },
-    notify::{Notification, Told, service::DEFERRED},
+    notify::{Notification, NotificationAlert, service::DEFERRED},
     time::Instant,
 };
 
@@ -299,10 +299,10 @@ impl Notifier {
             cx.state.groups.hold(plan.flight);
         }
         if let Some(group) = open.group.filter(|_| draft.is_warming) {
-            cx.state.groups.look_after(group, self.warm_up_ends);
+            cx.state.groups.schedule_flush(group, self.warm_up_ends);
         }
         if !draft.expired.is_empty() {
-            let alerts: Vec<Told> = core::mem::take(&mut draft.expired);
+            let alerts: Vec<NotificationAlert> = core::mem::take(&mut draft.expired);
             let reason = "resolved, and still undelivered 15 minutes after its last flush";
             let abandoned = Abandoned { key: plan.log_key.clone(), alerts: alerts.into(), reason };
             self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
@@ -341,7 +341,7 @@ fn compare(plan: &Plan, entry: Option<&Entry>) -> Decision {
     }
     let (hashes, tick) = (&plan.hashes, plan.notification.tick);
     let send_resolved = plan.integration.send_resolved;
-    belief::decide_by_belief(
+    notified::decide_with_unconfirmed(
         entry,
         &hashes.firing,
         &hashes.resolved,

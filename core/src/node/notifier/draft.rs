@@ -11,14 +11,14 @@ use crate::{
     limits::CLOCK_SKEW_MAX,
     nflog::{
         Entry,
-        belief::{self, ToldAt},
+        notified::{self, NotifiedAt},
     },
     node::{
         notification_log::{Resolutions, has},
         state::StateRef,
         submission::{hashes, list},
     },
-    notify::{Notification, Told},
+    notify::{Notification, NotificationAlert},
     time::{Now, Stamp, Timestamp},
 };
 
@@ -54,7 +54,7 @@ pub(super) struct Draft {
     /// The alerts that are owed now, ascending.
     pub(super) owed: Arc<[u64]>,
     /// The alerts that have been owed for too long.
-    pub(super) expired: Vec<Told>,
+    pub(super) expired: Vec<NotificationAlert>,
     /// Whether a resolved alert is sent as firing.
     pub(super) has_revived: bool,
     /// Whether an alert was left out for the warm-up.
@@ -70,7 +70,7 @@ struct Facts<'a> {
     now: Now,
     entry: &'a Entry,
     cluster: &'a Cluster,
-    fired_at: ToldAt,
+    fired_at: NotifiedAt,
     resolutions: Resolutions,
     log_known_until: Timestamp,
 }
@@ -161,7 +161,7 @@ impl Rules<'_> {
             now,
             entry,
             cluster: self.cluster?,
-            fired_at: ToldAt::of(entry),
+            fired_at: NotifiedAt::of(entry),
             resolutions: Resolutions::of(entry),
             log_known_until: self.log_known_until,
         })
@@ -170,20 +170,25 @@ impl Rules<'_> {
 
 impl Facts<'_> {
     /// Returns whether the entry only carries the alert over from before it started to fire again.
-    fn is_earlier_episode(&self, copy: &Told) -> bool {
+    fn is_earlier_episode(&self, copy: &NotificationAlert) -> bool {
         let starts_at = copy.alert.starts_at.at;
         starts_at <= self.now.wall && self.fired_at.kept(copy.hash).is_some_and(|at| at < starts_at)
     }
 
     /// Returns whether this episode of an alert was delivered as firing and then as resolved.
-    fn has_resolved_episode(&self, copy: &Told) -> bool {
+    fn has_resolved_episode(&self, copy: &NotificationAlert) -> bool {
         self.resolutions.after_delivery(copy.hash).is_some_and(|at| at >= copy.alert.starts_at.at)
     }
 
     /// Returns whether a firing alert yields: it resolved after its last post here, or it was
     /// restored and a newer entry does not have it. An owed one yields only to a resolution that
     /// followed its delivery.
-    fn overrules_firing(&self, copy: &Told, restored: Restored, is_owed: bool) -> bool {
+    fn overrules_firing(
+        &self,
+        copy: &NotificationAlert,
+        restored: Restored,
+        is_owed: bool,
+    ) -> bool {
         let resolved_at = self.resolutions.get(copy.hash);
         let starts_at = copy.alert.starts_at.at.min(copy.alert.updated_at);
         let has_refired = !restored.has_expired && resolved_at.is_some_and(|at| at < starts_at);
@@ -201,23 +206,28 @@ impl Facts<'_> {
     }
 
     /// Returns whether an entry that is newer than a restored alert does not have it as open.
-    fn has_dropped(&self, copy: &Told, restored: Restored) -> bool {
+    fn has_dropped(&self, copy: &NotificationAlert, restored: Restored) -> bool {
         self.is_newer(copy, restored)
-            && !belief::may_believe(self.entry, &belief::unsure(self.entry), copy.hash)
+            && !notified::may_show_firing(
+                self.entry,
+                &notified::unconfirmed_alerts(self.entry),
+                copy.hash,
+            )
     }
 
-    fn is_newer(&self, copy: &Told, restored: Restored) -> bool {
+    fn is_newer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
         let known_until = self.log_known_until.max(copy.alert.updated_at);
-        restored.is_unconfirmed && belief::last_told(self.entry).is_some_and(|at| at > known_until)
+        restored.is_unconfirmed
+            && notified::last_notified_at(self.entry).is_some_and(|at| at > known_until)
     }
 
     /// Returns when a peer last knew that an alert fired.
-    fn last_fired(&self, copy: &Told) -> Option<Timestamp> {
+    fn last_fired(&self, copy: &NotificationAlert) -> Option<Timestamp> {
         self.fired_at.last_fired(self.entry, copy.hash)
     }
 
     /// Returns whether a peer has sent a restored alert as firing since, and is still there.
-    fn is_left_to_peer(&self, copy: &Told, restored: Restored) -> bool {
+    fn is_left_to_peer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
         restored.is_unconfirmed
             && self.has_fired_at_peer(copy, self.log_known_until.max(copy.alert.updated_at))
     }
@@ -225,14 +235,14 @@ impl Facts<'_> {
     /// Returns whether a peer knew that an alert fired after its resolution here. One that merely
     /// expired is left to the peers only while they stay: they get its posts, and this node does
     /// not.
-    fn fired_since_resolution(&self, copy: &Told, restored: Restored) -> bool {
+    fn fired_since_resolution(&self, copy: &NotificationAlert, restored: Restored) -> bool {
         if is_explicit(copy) {
             return self.last_fired(copy).is_some_and(|at| at > copy.alert.updated_at);
         }
         self.has_fired_at_peer(copy, copy.alert.ends_at.at) || self.is_left_to_peer(copy, restored)
     }
 
-    fn has_fired_at_peer(&self, copy: &Told, after: Timestamp) -> bool {
+    fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
         let stayed =
             |at| self.cluster.have_stayed(self.now.instant.before(self.now.wall.since(at)));
         self.last_fired(copy).is_some_and(|at| at > after && stayed(at))
@@ -240,7 +250,7 @@ impl Facts<'_> {
 }
 
 /// Returns whether an alert was posted as resolved, and did not merely expire.
-fn is_explicit(copy: &Told) -> bool {
+fn is_explicit(copy: &NotificationAlert) -> bool {
     copy.alert.ends_at.at <= copy.alert.updated_at
 }
 
@@ -254,7 +264,7 @@ fn change(plan: &mut Plan, changes: &[(usize, bool)]) {
         }
         Some(copy)
     });
-    let alerts: Arc<[Told]> = alerts.collect();
+    let alerts: Arc<[NotificationAlert]> = alerts.collect();
     plan.hashes = hashes(&alerts);
     plan.notification = Arc::new(Notification { alerts, ..(*plan.notification).clone() });
 }

@@ -21,7 +21,7 @@ use crate::{
     label::Labels,
     nflog::Key,
     node::dispatcher,
-    notify::Told,
+    notify::NotificationAlert,
     time::{Instant, Stamp, earliest, rfc3339::write_millis},
 };
 
@@ -84,7 +84,7 @@ impl Fallbacks {
     }
 
     /// Returns the unmuted alerts of a digest, each with the reason why it is there.
-    pub(super) fn alerts(&self, cx: &mut Context<'_>, group_key: &str) -> Arc<[Told]> {
+    pub(super) fn alerts(&self, cx: &mut Context<'_>, group_key: &str) -> Arc<[NotificationAlert]> {
         let Some((name, digest)) = self.find(group_key) else { return Arc::default() };
         let config = cx.state.config;
         let Some(receiver) = config.receiver(&digest.receiver) else { return Arc::default() };
@@ -123,7 +123,7 @@ impl Fallbacks {
             }
         };
         let labels = labels_of(name);
-        let mark = |copy: &Told| {
+        let mark = |copy: &NotificationAlert| {
             let mut copy = copy.clone();
             let alert = &mut copy.alert;
             alert.labels = Labels::from_pairs(alert.labels.iter().chain(labels.iter()));

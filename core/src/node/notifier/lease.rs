@@ -4,7 +4,7 @@
 //! would send at once.
 //!
 //! * The first member sends at once, and claims the lease if that takes longer than
-//!   [`CLAIM_DELAY`]. Any other member, and one that has just moved up, claims first and sends
+//!   [`LEASE_DELAY`]. Any other member, and one that has just moved up, claims first and sends
 //!   after a pause, which is at least four times as long.
 //! * A lease lasts one peer timeout. It is extended while the notification is queued behind others
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
@@ -27,8 +27,8 @@ use crate::{
     cluster::Cluster,
     delivery::{End, Finished},
     id::DeliveryId,
-    limits::{CLAIM_DELAY, CLAIM_LIFE_MAX, CLAIM_PAUSE, CLAIMANTS_MAX, CLAIMS_MAX},
-    nflog::{self, Key, belief},
+    limits::{LEASE_DELAY, LEASE_DURATION_MAX, LEASE_HOLDERS_MAX, LEASE_PAUSE, LEASES_MAX},
+    nflog::{self, Key, notified},
     time::{Instant, Timestamp},
     timer::Timers,
 };
@@ -62,7 +62,7 @@ impl LeaseMessage {
 
     /// Returns whether the leased notification has been delivered.
     pub(super) fn is_over(&self, log: &nflog::Log) -> bool {
-        log.get(&self.key).and_then(belief::last_told) > self.replaces
+        log.get(&self.key).and_then(notified::last_notified_at) > self.replaces
     }
 
     /// Decodes consecutive messages.
@@ -141,7 +141,7 @@ impl Leases {
     /// Returns how long peers get to object to a claim: long enough for gossip to spread, and short
     /// compared with a lease.
     fn pause(&self) -> Duration {
-        CLAIM_PAUSE.max(self.gossip_interval * 3).min(self.term / 2)
+        LEASE_PAUSE.max(self.gossip_interval * 3).min(self.term / 2)
     }
 
     /// Acquires or continues the lease for a delivery. One that `has_slot` acquired it before it
@@ -176,7 +176,7 @@ impl Leases {
         }
         own.ends = Some(now + term);
         if self.announcements.get(id).is_none() {
-            self.announcements.set(id, now + CLAIM_DELAY.min(pause / 4));
+            self.announcements.set(id, now + LEASE_DELAY.min(pause / 4));
         }
         Start::Now
     }
@@ -251,7 +251,7 @@ impl Leases {
         entry: Option<&nflog::Entry>,
     ) -> LeaseMessage {
         let failures = self.own.get(key).map_or(0, |own| own.failures);
-        let replaces = entry.and_then(belief::last_told);
+        let replaces = entry.and_then(notified::last_notified_at);
         LeaseMessage { key: key.clone(), peer: name.into(), failures, life, replaces }
     }
 
@@ -287,7 +287,7 @@ impl Leases {
     /// Records a peer's lease. Beyond the limits it is ignored, which costs a duplicate at most.
     /// Returns the delivery that waited for the lease, if it is withdrawn.
     pub(super) fn receive(&mut self, now: Instant, lease: LeaseMessage) -> Option<DeliveryId> {
-        if self.received.len() >= CLAIMS_MAX / 2 {
+        if self.received.len() >= LEASES_MAX / 2 {
             self.sweep_some(now);
         }
         if lease.life.is_zero() {
@@ -295,7 +295,7 @@ impl Leases {
             // It stays listed: the withdrawal may have overtaken the log entry.
             return self.waiting.get(&lease.key).copied();
         }
-        if self.received.len() >= CLAIMS_MAX && !self.received.contains_key(&lease.key) {
+        if self.received.len() >= LEASES_MAX && !self.received.contains_key(&lease.key) {
             return None;
         }
         let LeaseMessage { key, peer, failures, life, .. } = lease;
@@ -304,12 +304,12 @@ impl Leases {
         all.retain(|old| old.until > now);
         let old = all.iter().position(|old| *old.peer == *peer).map(|index| all.swap_remove(index));
         let since = old.filter(|old| old.failures == failures).map_or(now, |old| old.since);
-        if all.len() < CLAIMANTS_MAX {
+        if all.len() < LEASE_HOLDERS_MAX {
             all.push(Received {
                 failures,
                 peer: peer.into(),
                 since,
-                until: now + life.min(CLAIM_LIFE_MAX),
+                until: now + life.min(LEASE_DURATION_MAX),
             });
         }
         None
@@ -347,7 +347,7 @@ impl Leases {
 
     fn own(&mut self, key: &Key) -> &mut Own {
         // A notification that never succeeds leaves its count behind when its group is removed.
-        if self.own.len() >= CLAIMS_MAX && !self.own.contains_key(key) {
+        if self.own.len() >= LEASES_MAX && !self.own.contains_key(key) {
             self.own.pop_first();
         }
         self.own.entry(key.clone()).or_default()

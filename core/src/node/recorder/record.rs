@@ -11,8 +11,8 @@ use crate::{
     alert::{Entry, Mark},
     delivery::{End, Finished},
     event::SilenceChange,
-    group::{Group, Landed},
-    id::{AlertId, FlightId},
+    group::{FlushResult, Group},
+    id::{AlertId, FlushId},
     inhibit,
     metrics::Build,
     nflog::Reason,
@@ -20,7 +20,7 @@ use crate::{
         observation::{Observation, ObserverContext},
         pipeline::Flush,
     },
-    notify::{Told, data},
+    notify::{NotificationAlert, data},
     silence::{self, Id},
 };
 
@@ -134,7 +134,7 @@ impl Recorder {
     }
 
     /// Records that alerts left a group after their resolution was sent.
-    fn write_resolved(&mut self, cx: &ObserverContext<'_>, landed: &Landed) {
+    fn write_resolved(&mut self, cx: &ObserverContext<'_>, landed: &FlushResult) {
         let group: Option<Group> = landed.gone.clone();
         let Some(group) = group.or_else(|| cx.groups.get(landed.flight.group).cloned()) else {
             return;
@@ -191,7 +191,7 @@ impl Recorder {
     }
 
     /// Stores the muted alerts of a flush, for the events of its notifications.
-    fn record_muted_hashes(&mut self, cx: &ObserverContext<'_>, id: FlightId, flush: &Flush<'_>) {
+    fn record_muted_hashes(&mut self, cx: &ObserverContext<'_>, id: FlushId, flush: &Flush<'_>) {
         let muted = flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed);
         let mut hashes: Vec<u64> =
             muted.filter_map(|(id, _)| Some(cx.alerts.get(*id)?.nflog_hash)).collect();
@@ -207,7 +207,9 @@ impl Recorder {
         reason: Reason,
     ) {
         let plan = &finished.plan;
-        let Some(id) = cx.groups.flight(plan.flight).map(|flight| flight.group) else { return };
+        let Some(id) = cx.groups.flush_in_progress(plan.flight).map(|flight| flight.group) else {
+            return;
+        };
         let Some(group) = cx.groups.get(id).cloned() else { return };
         let known = self.names.get(&id).filter(|(key, _)| *key == group.key);
         let name = known.map(|(_, name)| *name).unwrap_or_else(|| self.nonces.next_uuid());
@@ -218,7 +220,7 @@ impl Recorder {
         let notification = &plan.notification;
         let integration = &plan.integration;
         let with_resolved = integration.send_resolved;
-        let mut alerts: Vec<&Told> =
+        let mut alerts: Vec<&NotificationAlert> =
             notification.alerts.iter().filter(|sent| with_resolved || !sent.resolved).collect();
         alerts.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
         let hash = |json: &mut Json, hash: &u64| json.number("hash", *hash);

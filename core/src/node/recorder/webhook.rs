@@ -9,13 +9,13 @@ use campana_base::wire::url::{split_authority, split_userinfo};
 use super::line::Line;
 use crate::{
     client::{
-        Conversation, Environment, Fed, HttpConfig, Outcome, Request, Sender, conversation::Next,
-        files::Files, memory::Memory, outcome::fail,
+        Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
+        outcome::fail, secret_cache::SecretCache, session::Next,
     },
     config::raw::recorder::WebhookOutput,
     delivery::Ids,
     event::Event,
-    id::{Asker, ReadId, SendId},
+    id::{ReadId, Requester, SendId},
     limits::{
         EVENT_BATCH_BYTES, EVENT_BATCH_MAX, EVENT_BATCH_WAIT, EVENT_POST_TIMEOUT, EVENT_POST_TRIES,
         EVENT_POST_WAIT, EVENT_POST_WAIT_MAX, EVENT_WORKERS, EVENTS_PER_OUTPUT_MAX,
@@ -54,14 +54,14 @@ struct Target {
     http: Arc<HttpConfig>,
     user_agent: Arc<str>,
     environment: Environment,
-    memory: Arc<Memory>,
+    memory: Arc<SecretCache>,
 }
 
 /// A request in progress.
 #[derive(Debug)]
 struct Post {
     request: Request,
-    conversation: Conversation,
+    conversation: HttpSession,
     /// The number of attempts started.
     tries: u32,
     state: State,
@@ -144,7 +144,7 @@ impl Webhook {
             };
             let conversation = self.target.new_conversation(cx);
             let mut post = Post { request, conversation, tries: 1, state: State::Finished };
-            self.target.advance(&mut post, Fed::Start, cx);
+            self.target.advance(&mut post, SessionInput::Start, cx);
             self.posts.push(post);
         }
     }
@@ -155,7 +155,7 @@ impl Webhook {
     }
 
     /// Passes a result to the request that waits for it.
-    pub(super) fn feed(&mut self, state: State, fed: Fed, cx: &mut Context<'_>) {
+    pub(super) fn feed(&mut self, state: State, fed: SessionInput, cx: &mut Context<'_>) {
         if let Some(post) = self.posts.iter_mut().find(|post| post.state == state) {
             self.target.advance(post, fed, cx);
         }
@@ -225,17 +225,17 @@ impl Target {
     fn retry(&mut self, post: &mut Post, cx: &mut Context<'_>) {
         post.tries += 1;
         post.conversation = self.new_conversation(cx);
-        self.advance(post, Fed::Start, cx);
+        self.advance(post, SessionInput::Start, cx);
     }
 
-    fn new_conversation(&self, cx: &mut Context<'_>) -> Conversation {
+    fn new_conversation(&self, cx: &mut Context<'_>) -> HttpSession {
         let now = cx.now.wall;
         let nonce = cx.nonces.next_u64();
-        Conversation::new(now, nonce, self.memory.clone(), Files::new([], &self.http))
+        HttpSession::new(now, nonce, self.memory.clone(), Files::new([], &self.http))
     }
 
     /// Advances a request until it has to wait or has finished.
-    fn advance(&mut self, post: &mut Post, fed: Fed, cx: &mut Context<'_>) {
+    fn advance(&mut self, post: &mut Post, fed: SessionInput, cx: &mut Context<'_>) {
         let now = cx.now.instant;
         let sender = Sender {
             name: "event recorder",
@@ -249,12 +249,12 @@ impl Target {
         };
         let outcome = match next {
             Next::Read(path) => {
-                let id = ReadId::of(Asker::Recorder, cx.ids.read.next());
+                let id = ReadId::of(Requester::Recorder, cx.ids.read.next());
                 post.state = State::Reading(id);
                 return cx.outputs.push_back(Output::Read(id, path));
             }
             Next::Send(exchange) => {
-                let id = SendId::of(Asker::Recorder, cx.ids.send.next());
+                let id = SendId::of(Requester::Recorder, cx.ids.send.next());
                 post.state = State::Sending(id);
                 let deadline = now + self.timeout();
                 return cx.outputs.push_back(Output::Send(id, Box::new(exchange), deadline));

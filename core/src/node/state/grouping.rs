@@ -129,7 +129,7 @@ impl State {
 
     /// Swaps the groups with those that a worker has built. `ended` are the ones that it removed.
     pub(in crate::node) fn swap_groups(&mut self, other: &mut Groups, ended: &[GroupId]) {
-        self.groups.go_on_with(other, ended);
+        self.groups.continue_with(other, ended);
         self.route_lists = RouteLists::default();
     }
 

@@ -70,7 +70,7 @@ impl State {
                 flushing.push((id, timer.next_flush - route.group_interval));
             }
             if let Some(at) = timer.extra_flush {
-                self.groups.look_after(id, instant(at).max(now.instant));
+                self.groups.schedule_flush(id, instant(at).max(now.instant));
             }
         }
         flushing

@@ -27,7 +27,7 @@ impl State {
     ) {
         for (id, group) in self.groups.snapshot().iter() {
             if is_selected(&self.config.tree.route(group.route).receiver) {
-                self.groups.look_after(GroupId(id), now.instant);
+                self.groups.schedule_flush(GroupId(id), now.instant);
             }
         }
     }

@@ -8,14 +8,14 @@ use core::time::Duration;
 use super::CONFIG;
 use crate::{
     alert::{self, AlertBatch, Upserted},
-    call::{Drill, NoDrill, Reply, WhatIfAsk},
+    call::{ReceiverTest, ReceiverTestError, Reply, WhatIfRequest},
     cli::Options,
     config::Config,
     delivery::Deliveries,
     event::{Event, Level},
     id::{AlertId, CallId, ReadId},
     label::{Labels, Matcher, Matchers, Op},
-    limits::{DRILLS_MAX, SHUTDOWN_GRACE},
+    limits::{RECEIVER_TESTS_MAX, SHUTDOWN_GRACE},
     metrics::Metrics,
     nflog::{Key, Log},
     node::{
@@ -263,13 +263,13 @@ fn receiver_tests_are_limited_and_need_a_known_receiver() {
     let mut deliveries = Deliveries::new(rng(), rng(), Arc::default(), Arc::default());
     let (mut tests, config) = (ReceiverTests::new(Arc::default()), config(CONFIG));
     let mut begin = |call: usize, receiver: &str| {
-        let request = Drill { receiver: receiver.into(), labels: Labels::empty() };
+        let request = ReceiverTest { receiver: receiver.into(), labels: Labels::empty() };
         tests.begin(at(0), CallId(call as u64), &request, &config, &mut deliveries)
     };
-    assert!(matches!(begin(0, "other"), Err(NoDrill::Unknown(_))));
-    assert!((0..DRILLS_MAX).all(|call| begin(call, "hook").is_ok()));
-    assert!(matches!(begin(DRILLS_MAX, "hook"), Err(NoDrill::Busy)));
-    assert_eq!(deliveries.len(), DRILLS_MAX);
+    assert!(matches!(begin(0, "other"), Err(ReceiverTestError::Unknown(_))));
+    assert!((0..RECEIVER_TESTS_MAX).all(|call| begin(call, "hook").is_ok()));
+    assert!(matches!(begin(RECEIVER_TESTS_MAX, "hook"), Err(ReceiverTestError::Busy)));
+    assert_eq!(deliveries.len(), RECEIVER_TESTS_MAX);
 }
 
 #[test]
@@ -278,10 +278,17 @@ fn cancelling_a_what_if_job_also_replies_to_the_call_that_started_it() {
     let saved = Saved { history: Some(Vec::new()), ..Saved::default() };
     let history = History::new(at(0).instant, &options, &saved);
     let (mut jobs, mut fx) = (WhatIfs::default(), Effects::new(Level::Error));
-    let begin = WhatIfAsk::Begin { config: CONFIG.into(), since: Duration::from_secs(60) };
+    let begin = WhatIfRequest::Begin { config: CONFIG.into(), since: Duration::from_secs(60) };
     jobs.on_request(at(0), CallId(1), begin, history.as_ref(), &options, &mut fx);
     assert!(matches!(drain(&mut fx)[..], [Output::Work(_, Work::WhatIf(_))]));
-    jobs.on_request(at(0), CallId(2), WhatIfAsk::Cancel(1), history.as_ref(), &options, &mut fx);
+    jobs.on_request(
+        at(0),
+        CallId(2),
+        WhatIfRequest::Cancel(1),
+        history.as_ref(),
+        &options,
+        &mut fx,
+    );
     let outputs = drain(&mut fx);
     assert!(matches!(
         outputs[..],

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    history::{Asked, Past, What, file_name},
+    history::{EventKind, HistoryFilter, RecordedHistory, file_name},
     limits::HISTORY_FILE_BYTES,
     persist::HistoryFile,
 };
@@ -11,13 +11,13 @@ fn with_history(files: Vec<HistoryFile>, now_ms: u64) -> Rig {
     Rig::with(CONFIG, Saved { history: Some(files), ..Saved::default() }, now_ms)
 }
 
-fn past(rig: &Rig) -> Past {
+fn past(rig: &Rig) -> RecordedHistory {
     let files = rig.world.records.iter();
-    Past::read(files.map(|(path, bytes)| (path.clone(), bytes.clone())).collect())
+    RecordedHistory::read(files.map(|(path, bytes)| (path.clone(), bytes.clone())).collect())
 }
 
-fn kinds(past: &Past) -> Vec<&'static str> {
-    let asked = Asked { limit: 100, ..Asked::default() };
+fn kinds(past: &RecordedHistory) -> Vec<&'static str> {
+    let asked = HistoryFilter { limit: 100, ..HistoryFilter::default() };
     past.select(&asked).into_iter().map(|event| event.what.kind()).collect()
 }
 
@@ -37,7 +37,7 @@ fn an_alerts_lifecycle_is_recorded() {
     assert_eq!(past.problems, [""; 0]);
     let notified = ["start", "configuration", "firing", "notification", "resolved", "notification"];
     assert_eq!(kinds(&past), notified);
-    let problems = past.problems(&Asked { limit: 9, ..Asked::default() });
+    let problems = past.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let [problem] = &problems[..] else { panic!("{problems:?}") };
     let (labels, _) = &past.alerts[problem.alert as usize];
     assert_eq!(labels.get("team"), Some("db"));
@@ -54,9 +54,10 @@ fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
     let names: Vec<&String> = rig.world.records.keys().collect();
     assert_eq!(names, [&format!("data/{}", file_name(8)), &format!("data/{}", file_name(9))]);
     let (_, last) = rig.world.records.last_key_value().expect("just seen");
-    let past = Past::read(vec![("x".into(), last.clone())]);
-    let is_known =
-        |event: &&crate::history::Event| matches!(event.what, What::Fires { is_known: true, .. });
+    let past = RecordedHistory::read(vec![("x".into(), last.clone())]);
+    let is_known = |event: &&crate::history::Event| {
+        matches!(event.what, EventKind::Fires { is_known: true, .. })
+    };
     assert_eq!(past.events.iter().filter(is_known).count(), 1);
     assert_eq!((past.begun[0].nflog.len(), past.begun[0].groups.len()), (1, 1));
 }
@@ -106,7 +107,7 @@ fn a_new_file_starts_some_time_after_an_encoding_job_panicked() {
     rig.until(630_000);
     let (_, last) = rig.world.records.last_key_value().expect("there are files");
     assert_eq!(rig.world.records.len(), 2, "files");
-    let last = Past::read(vec![("x".into(), last.clone())]);
+    let last = RecordedHistory::read(vec![("x".into(), last.clone())]);
     assert_eq!(last.problems, [""; 0]);
     assert_eq!(last.alerts.len(), 60, "the file has the initial state and later alerts");
     let gaps = past(&rig).gaps(at(0).wall, at(620_000).wall);
@@ -124,12 +125,12 @@ fn a_torn_write_loses_only_the_last_block() {
     rig.until(10_000);
     let (name, bytes) = rig.world.records.first_key_value().expect("written");
     let whole = kinds(&past(&rig)).len();
-    let cut = Past::read(vec![(name.clone(), bytes[..bytes.len() - 3].to_vec())]);
+    let cut = RecordedHistory::read(vec![(name.clone(), bytes[..bytes.len() - 3].to_vec())]);
     assert_eq!(cut.problems, [""; 0]);
     assert!((1..whole).contains(&kinds(&cut).len()));
     let mut bad = bytes.clone();
     bad[40] ^= 1;
-    let bad = Past::read(vec![(name.clone(), bad)]);
+    let bad = RecordedHistory::read(vec![(name.clone(), bad)]);
     assert_eq!(bad.problems.len(), 1, "{:?}", bad.problems);
 }
 
@@ -141,7 +142,7 @@ fn an_episode_lists_its_silences() {
     let id = muting::silence(&mut rig, "A", 60_000);
     rig.until(5000);
     let past = past(&rig);
-    let problems = past.problems(&Asked { limit: 9, ..Asked::default() });
+    let problems = past.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let named: Vec<(&str, Vec<&str>)> = problems
         .iter()
         .map(|problem| {
@@ -170,12 +171,16 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     let past = past(&rig);
     assert_eq!(past.alerts[0].0.get("alertname"), Some(odd));
     let ends = rig.now.wall;
-    let course =
-        crate::history::course(&past, Timestamp::ZERO, ends).expect("the history has a start");
+    let course = crate::history::replay_input(&past, Timestamp::ZERO, ends)
+        .expect("the history has a start");
     let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
-    let again = crate::foresee::past::replay(&course, None, &options, |_| {}).expect("valid");
-    let notified = |past: &Past| {
-        let asked = Asked { kinds: vec!["notification".into()], limit: 99, ..Asked::default() };
+    let again = crate::simulation::past::replay(&course, None, &options, |_| {}).expect("valid");
+    let notified = |past: &RecordedHistory| {
+        let asked = HistoryFilter {
+            kinds: vec!["notification".into()],
+            limit: 99,
+            ..HistoryFilter::default()
+        };
         past.select(&asked).len()
     };
     assert_eq!(notified(&again), notified(&past));
@@ -185,7 +190,7 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
 fn files_of_newer_versions_are_reported() {
     let mut file = crate::history::header(0);
     file[8] = 2;
-    let past = Past::read(vec![("campana.history.00000001".into(), file)]);
+    let past = RecordedHistory::read(vec![("campana.history.00000001".into(), file)]);
     assert_eq!(
         past.problems,
         ["campana.history.00000001: a newer version of campana wrote the file; use that version"]
@@ -210,7 +215,7 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
     let sent = kinds(&past(&rig)).iter().filter(|kind| **kind == "notification").count();
     assert_eq!(sent, 7);
     let files = rig.world.records.clone().into_iter().collect();
-    let beside = crate::ui::Beside { remembers: true, files, ..Default::default() };
+    let beside = crate::ui::RenderInputs { remembers: true, files, ..Default::default() };
     let build = crate::metrics::Build::this();
     let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
     let page = crate::ui::Page::find("/history", &[]).expect("a page");

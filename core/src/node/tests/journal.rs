@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     event::Event,
     limits::JOURNAL_REPETITIONS,
-    persist::{Found, Sync, recover},
+    persist::{DataFile, Sync, recover},
 };
 
 /// Ends the run abruptly, and starts another from the files on disk.
@@ -13,10 +13,10 @@ fn crash(rig: Rig, config: &str, now_ms: u64) -> Rig {
     Rig::with(config, saved, now_ms)
 }
 
-fn files(seen: &Seen) -> Vec<Found> {
+fn files(seen: &Seen) -> Vec<DataFile> {
     let checkpoint = seen.saved.clone().map(|bytes| (persist::CHECKPOINT_FILE.into(), bytes));
     let journals = seen.journals.iter().map(|(name, bytes)| (name.clone(), bytes.clone()));
-    journals.chain(checkpoint).map(|(name, bytes)| Found { name, bytes }).collect()
+    journals.chain(checkpoint).map(|(name, bytes)| DataFile { name, bytes }).collect()
 }
 
 fn silence(rig: &mut Rig, name: &str) {

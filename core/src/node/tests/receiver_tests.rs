@@ -1,11 +1,11 @@
 //! Receiver tests are delivered like real notifications and leave no state behind.
 
 use super::*;
-use crate::api::{Drill, Drilled, NoDrill};
+use crate::api::{IntegrationTestResult, ReceiverTest, ReceiverTestError};
 
-fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<Drilled>, NoDrill> {
+fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<IntegrationTestResult>, ReceiverTestError> {
     let labels = Labels::from_pairs([("severity", "page")]);
-    let request = Drill { receiver: receiver.into(), labels };
+    let request = ReceiverTest { receiver: receiver.into(), labels };
     let before = rig.world.replies.len();
     rig.input(Input::Call(CallId(7), Call::Drill(Box::new(request))));
     if rig.world.replies.len() == before {
@@ -21,7 +21,8 @@ fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<Drilled>, NoDrill> {
 fn a_receiver_test_sends_firing_and_resolved_and_leaves_no_state() {
     let mut rig = Rig::new(CONFIG);
     let results = test(&mut rig, "hook").expect("it is there");
-    let [Drilled { integration, firing, resolved: Some(resolved) }] = &*results else {
+    let [IntegrationTestResult { integration, firing, resolved: Some(resolved) }] = &*results
+    else {
         panic!("{results:?}")
     };
     assert_eq!((&**integration, firing.attempts, &firing.error), ("webhook[0]", 1, &None));
@@ -48,7 +49,7 @@ fn a_receiver_test_sends_firing_and_resolved_and_leaves_no_state() {
 #[test]
 fn a_receiver_test_reports_why_delivery_failed() {
     let mut rig = Rig::new(CONFIG);
-    assert_eq!(test(&mut rig, "nobody"), Err(NoDrill::Unknown(vec!["hook".into()])));
+    assert_eq!(test(&mut rig, "nobody"), Err(ReceiverTestError::Unknown(vec!["hook".into()])));
     rig.world.status = 404;
     let results = test(&mut rig, "hook").expect("it is there");
     let error = results[0].firing.error.as_deref().expect("it fails");

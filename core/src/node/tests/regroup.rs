@@ -52,7 +52,7 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
 /// Returns the times and bodies of the notifications of a node with this batch size.
 fn notified(actions: &[Action], batch_size: usize) -> Vec<(u64, String)> {
     let mut rig = Rig::new(&config(0));
-    rig.node.set_helping(batch_size);
+    rig.node.set_batch_size(batch_size);
     let mut now = 0;
     for action in actions {
         match *action {
@@ -101,7 +101,7 @@ fn regrouping_rig(number: usize) -> Rig {
         rig.post(&[("alertname", &format!("A{name}")), ("team", "db")], None);
     }
     rig.until(4000);
-    rig.node.set_helping(1);
+    rig.node.set_batch_size(1);
     rig.world.config = config(number);
     rig.inputs.push_back(Input::Call(CallId(9), Call::Reload { dry_run: false }));
     while !rig.node.regrouper.is_active() {
@@ -180,7 +180,7 @@ fn a_shutdown_works_at_any_point_of_a_regrouping() {
         rig.until(60_000);
         assert!(rig.world.stopped, "after {turns} turns");
         let bytes = rig.world.saved.expect("a checkpoint");
-        let checkpoint = persist::Found { name: persist::CHECKPOINT_FILE.into(), bytes };
+        let checkpoint = persist::DataFile { name: persist::CHECKPOINT_FILE.into(), bytes };
         let saved = persist::recover(vec![checkpoint], false).expect("whole").saved;
         assert_eq!(saved.alerts.len(), 8, "after {turns} turns");
     }

@@ -92,7 +92,7 @@ fn a_group_that_moves_to_another_route_is_not_notified_again() {
 fn a_notification_in_flight_while_its_group_moves_is_not_duplicated() {
     for batch_size in [1024, 1] {
         let mut rig = Rig::new(BY_TEAM);
-        rig.node.set_helping(batch_size);
+        rig.node.set_batch_size(batch_size);
         rig.world.status = 503;
         rig.post(&[("alertname", "A"), ("team", "db")], None);
         rig.post(&[("alertname", "B"), ("team", "db")], None);

@@ -8,7 +8,7 @@ const NAMES: [&str; 7] = ["A", "B", "C", "D", "E", "F", "G"];
 /// Returns a node with a batch size of one and a few posted alerts.
 fn rig(config: &str) -> Rig {
     let mut rig = Rig::new(config);
-    rig.node.set_helping(1);
+    rig.node.set_batch_size(1);
     for name in NAMES {
         rig.post(&[("alertname", name)], None);
     }

@@ -36,7 +36,7 @@ pub(super) fn complete(settings: &Tracing, environment: &Environment) -> Tracing
     if settings.timeout.0.is_zero()
         && let Some(millis) = export(environment, "TIMEOUT").and_then(|text| text.parse().ok())
     {
-        settings.timeout = schema::Span(Duration::from_millis(millis));
+        settings.timeout = schema::PromDuration(Duration::from_millis(millis));
     }
     if settings.headers.is_none()
         && let Some(headers) = export(environment, "HEADERS")

@@ -4,7 +4,7 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    client::{Exchange, HttpConfig, Secret, grpc, way::Way},
+    client::{Exchange, HttpConfig, Secret, connection_plan::ConnectionPlan, grpc},
     config::raw::tracing::Tracing,
 };
 
@@ -79,7 +79,7 @@ fn http(settings: &Tracing) -> Exchange {
 }
 
 fn grpc(settings: &Tracing) -> grpc::Settings {
-    let way = Way::new(&format!("https://{}", settings.endpoint), None);
+    let way = ConnectionPlan::new(&format!("https://{}", settings.endpoint), None);
     let (host, port) = way.map_or_else(
         // The connection attempt will report the invalid endpoint.
         |_| (settings.endpoint.clone(), PORT),

@@ -10,7 +10,7 @@ use alloc::{
 use core::time::Duration;
 
 use crate::{
-    history::{Asked, Past, Problem, Told, What},
+    history::{Episode, EventKind, HistoryFilter, NotificationRecord, RecordedHistory},
     label::Labels,
     map::Map,
     notify::integration::pagers,
@@ -57,18 +57,23 @@ pub(super) struct Totals {
 
 /// The part of history that a page shows.
 pub(super) struct Selection<'a> {
-    past: &'a Past,
+    past: &'a RecordedHistory,
     period: (i64, i64),
     /// Whether each alert of `past` passes the filters.
     chosen: Vec<bool>,
-    episodes: Vec<Problem>,
+    episodes: Vec<Episode>,
     /// The notifications of the period, delivered or not, with their times.
-    notifications: Vec<(i64, &'a Told)>,
+    notifications: Vec<(i64, &'a NotificationRecord)>,
     is_filtered: bool,
 }
 
 impl<'a> Selection<'a> {
-    pub(super) fn new(past: &'a Past, asked: &Asked, filters: &Filters, receiver: &str) -> Self {
+    pub(super) fn new(
+        past: &'a RecordedHistory,
+        asked: &HistoryFilter,
+        filters: &Filters,
+        receiver: &str,
+    ) -> Self {
         let (since, until) = asked.span();
         let finds = |alert: usize, annotations: &Labels| {
             let (labels, _) = &past.alerts[alert];
@@ -77,26 +82,28 @@ impl<'a> Selection<'a> {
         let mut chosen =
             Vec::from_iter((0..past.alerts.len()).map(|it| finds(it, &Labels::empty())));
         let mut episodes = past.problems(asked);
-        episodes.retain(|it| finds(it.alert as usize, &past.words(it.words)));
+        episodes.retain(|it| finds(it.alert as usize, &past.annotation_set(it.words)));
         episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
         let is_filtered =
             !asked.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
 
-        let is_its = |sent: &Told| receiver.is_empty() || *past.text(sent.receiver) == *receiver;
+        let is_its = |sent: &NotificationRecord| {
+            receiver.is_empty() || *past.text(sent.receiver) == *receiver
+        };
         let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
-            What::Told(index) => Some((event.at, &past.told[index as usize])),
+            EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
             _ => None,
         });
-        let has_chosen = |sent: &Told| {
-            let alerts = past.told_alerts(sent);
+        let has_chosen = |sent: &NotificationRecord| {
+            let alerts = past.notified_alerts(sent);
             alerts.is_empty() && !is_filtered || alerts.iter().any(|it| chosen[it.0 as usize])
         };
         let notifications =
             Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
         if !receiver.is_empty() {
             let failed = notifications.iter().filter(|(_, sent)| !sent.error.is_empty());
-            let failed = failed.flat_map(|(_, sent)| past.told_alerts(sent)).map(|it| it.0);
+            let failed = failed.flat_map(|(_, sent)| past.notified_alerts(sent)).map(|it| it.0);
             let failed: BTreeSet<u32> = failed.collect();
             episodes.retain(|episode| {
                 episode.told.iter().any(|index| is_its(&past.told[*index as usize]))
@@ -128,7 +135,7 @@ impl<'a> Selection<'a> {
             lanes[index].add(past, episode, (since, until));
         }
         for (at, sent) in &self.notifications {
-            let alerts = past.told_alerts(sent).iter();
+            let alerts = past.notified_alerts(sent).iter();
             let indexes: BTreeSet<_> =
                 alerts.filter_map(|(alert, _)| by_alert.get(alert)).collect();
             for index in indexes {
@@ -158,7 +165,7 @@ impl<'a> Selection<'a> {
             sums.late += usize::from(sent.delay() > LATE);
             let integration = self.past.text(sent.integration);
             let is_page = pagers().any(|kind| integration.starts_with(kind))
-                && self.past.told_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
+                && self.past.notified_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
             let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
             sums.at_night += usize::from(is_night && (is_page || !sums.counts_pages));
         }
@@ -192,7 +199,7 @@ impl Lane {
         }
     }
 
-    fn add(&mut self, past: &Past, episode: &Problem, (since, until): (i64, i64)) {
+    fn add(&mut self, past: &RecordedHistory, episode: &Episode, (since, until): (i64, i64)) {
         let end = episode.ended_at.unwrap_or(until).min(until);
         self.rank = self.rank.min(rank_of(severity_of(&past.alerts[episode.alert as usize].0)));
         self.fired.push((episode.starts_at.max(since), end));

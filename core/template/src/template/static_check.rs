@@ -13,7 +13,7 @@ use super::{
     set::{Set, check_length},
     value::{Text, Value},
 };
-use crate::limits::TEMPLATE_FLAWS_MAX;
+use crate::limits::TEMPLATE_ERRORS_MAX;
 
 /// A sample value that represents its type; `None` if the type is unknown.
 type Sample = Option<Value>;
@@ -84,7 +84,7 @@ impl<'a> Walk<'a> {
 
     fn note(&mut self, at: At<'_>, why: &str) {
         let text = exec::failure(self.tree, at, why);
-        if self.found.len() < TEMPLATE_FLAWS_MAX && !self.found.contains(&text) {
+        if self.found.len() < TEMPLATE_ERRORS_MAX && !self.found.contains(&text) {
             self.found.push(text);
         }
     }

@@ -1,7 +1,7 @@
 //! Decoding of typed values from a YAML tree.
 //!
 //! Unknown keys, duplicate keys and type errors are collected over the whole document and reported
-//! together. A validation error ([`At::fail`]) stops decoding immediately and is reported alone, as
+//! together. A validation error ([`Cursor::fail`]) stops decoding immediately and is reported alone, as
 //! in Alertmanager.
 
 use alloc::{
@@ -52,7 +52,7 @@ pub type Log = RefCell<Vec<Problem>>;
 
 /// A cursor in the document: a node, its path, and the log that collects errors.
 #[derive(Clone)]
-pub struct At<'a> {
+pub struct Cursor<'a> {
     /// The value.
     pub node: &'a Node,
     path: Arc<str>,
@@ -64,7 +64,7 @@ pub struct At<'a> {
 
 /// An owned source location that outlives decoding, for checks across sections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Spot {
+pub struct SourceLocation {
     /// The line, from 1.
     pub line: u32,
     /// The column, from 1.
@@ -73,7 +73,7 @@ pub struct Spot {
     pub path: Arc<str>,
 }
 
-impl Spot {
+impl SourceLocation {
     /// Creates an error for a field of the map at this location; an empty name means the map
     /// itself.
     pub fn problem(&self, field: &str, text: impl Into<String>) -> Problem {
@@ -90,7 +90,7 @@ fn join(path: &str, field: &str) -> String {
     }
 }
 
-impl<'a> At<'a> {
+impl<'a> Cursor<'a> {
     /// Starts at the root of a document.
     pub fn root(node: &'a Node, log: &'a Log) -> Self {
         Self { node, path: Arc::from(""), field: "", key: None, log }
@@ -112,9 +112,9 @@ impl<'a> At<'a> {
     }
 
     /// Returns the location of the value, with its own path.
-    pub fn spot(&self) -> Spot {
+    pub fn spot(&self) -> SourceLocation {
         let (line, column) = self.location();
-        Spot { line, column, path: Arc::from(self.path()) }
+        SourceLocation { line, column, path: Arc::from(self.path()) }
     }
 
     /// Creates an error for this value.
@@ -373,3 +373,8 @@ fn distance(a: &str, b: &str) -> usize {
     }
     row[b.len()].min(9)
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{Cursor as At, SourceLocation as Spot};

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
-    history::{Asked, End, Event, Gap, Life, Past, Told, What},
+    history::{
+        Event, EventKind, Gap, HistoryFilter, Lifecycle, NotificationRecord, RecordedHistory,
+        Resolution,
+    },
     limits::HISTORY_WAIT,
     silence::Silence,
     time::{Stamp, Timestamp},
@@ -13,7 +16,12 @@ use campana_core::{
 use crate::model::ApiTime;
 
 /// Returns the lines, whose columns end with tabs. `layout` is the format of times.
-pub(super) fn write(past: &Past, query: &Asked, gaps: &[Gap], layout: &str) -> String {
+pub(super) fn write(
+    past: &RecordedHistory,
+    query: &HistoryFilter,
+    gaps: &[Gap],
+    layout: &str,
+) -> String {
     let mut first_versions = BTreeMap::new();
     for (index, silence) in (0..).zip(&past.silences) {
         first_versions.entry(&*silence.id.0).or_insert(index);
@@ -46,8 +54,8 @@ pub(super) fn write(past: &Past, query: &Asked, gaps: &[Gap], layout: &str) -> S
 }
 
 struct Timeline<'a> {
-    past: &'a Past,
-    query: &'a Asked,
+    past: &'a RecordedHistory,
+    query: &'a HistoryFilter,
     layout: &'a str,
     /// The index of the first version of each silence, by its id.
     first_versions: BTreeMap<&'a str, u32>,
@@ -78,33 +86,35 @@ impl Timeline<'_> {
     fn describe(&self, event: &Event) -> (&'static str, String) {
         let past = self.past;
         match event.what {
-            What::Fires { alert, .. } if past.is_update(event) => {
+            EventKind::Fires { alert, .. } if past.is_update(event) => {
                 ("updated", format!("{} (annotations changed)", self.alert(alert)))
             }
-            What::Fires { alert, .. } => ("FIRING", self.alert(alert)),
-            What::Ends { alert, how: End::Silent, ended_at } => {
+            EventKind::Fires { alert, .. } => ("FIRING", self.alert(alert)),
+            EventKind::Ends { alert, how: Resolution::Silent, ended_at } => {
                 let at = self.time(Timestamp::from_micros(ended_at));
                 ("resolved", format!("{} (expired at {at})", self.alert(alert)))
             }
-            What::Ends { alert, .. } => ("resolved", self.alert(alert)),
-            What::Told(index) => self.notification(&past.told[index as usize]),
-            What::Silence(index, _) => {
+            EventKind::Ends { alert, .. } => ("resolved", self.alert(alert)),
+            EventKind::Told(index) => self.notification(&past.told[index as usize]),
+            EventKind::Silence(index, _) => {
                 ("silence", self.silence(index, &past.silences[index as usize]))
             }
-            What::Config(hash, _) => ("configuration", format!("{hash:016x}")),
-            What::Member(name, true) => ("joined", past.text(name).into_owned()),
-            What::Member(name, false) => ("left", past.text(name).into_owned()),
-            What::Run(version, _, Life::Starts | Life::GoesOn) => {
+            EventKind::Config(hash, _) => ("configuration", format!("{hash:016x}")),
+            EventKind::Member(name, true) => ("joined", past.text(name).into_owned()),
+            EventKind::Member(name, false) => ("left", past.text(name).into_owned()),
+            EventKind::Run(version, _, Lifecycle::Starts | Lifecycle::GoesOn) => {
                 ("start", past.text(version).into_owned())
             }
-            What::Run(version, _, Life::Stops) => ("stop", past.text(version).into_owned()),
-            What::Clock(_) | What::Whole(_) => ("", String::new()),
+            EventKind::Run(version, _, Lifecycle::Stops) => {
+                ("stop", past.text(version).into_owned())
+            }
+            EventKind::Clock(_) | EventKind::Whole(_) => ("", String::new()),
         }
     }
 
     /// Describes a notification by one alert that the query selects, preferably a firing one.
-    fn notification(&self, notification: &Told) -> (&'static str, String) {
-        let (past, alerts) = (self.past, self.past.told_alerts(notification));
+    fn notification(&self, notification: &NotificationRecord) -> (&'static str, String) {
+        let (past, alerts) = (self.past, self.past.notified_alerts(notification));
         let is_selected =
             |(alert, _): &&(u32, bool)| self.query.matches(&past.alerts[*alert as usize].0);
         let mut text = format!(

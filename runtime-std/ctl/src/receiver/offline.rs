@@ -11,18 +11,18 @@ use std::{
 };
 
 use campana_core::{
-    api::{Call, Drill, Drilled, Reply},
+    api::{Call, IntegrationTestResult, ReceiverTest, Reply},
     cli::Options,
-    client::{Answer, SendError},
+    client::{HttpResponse, SendError},
     config::Config,
     drive::{self, Execute},
     event::{Format, Level},
-    foresee::{smoothly, undisturbed},
     id::{CallId, SendId},
     label::Labels,
-    node::{Done, Input, Node, Output, Start, Work},
+    node::{Input, Node, Output, Start, Work, WorkResult},
     persist::Saved,
     rng::Seed,
+    simulation::{simulation_options, successful_result},
 };
 use campana_host::{
     client::{Client, Mailer},
@@ -40,11 +40,11 @@ pub(super) fn test(
     config: &Arc<Config>,
     receiver: &str,
     labels: Labels,
-) -> Result<Vec<Drilled>, Failure> {
+) -> Result<Vec<IntegrationTestResult>, Failure> {
     let options = Options { environment: process::environment(), ..Options::default() };
     let clock = Clock::start();
     let start = Start {
-        options: Arc::new(undisturbed(&options)),
+        options: Arc::new(simulation_options(&options)),
         config: config.clone(),
         external_url: format!("http://{}:9093", process::hostname()).into(),
         hostname: process::hostname().into(),
@@ -54,7 +54,7 @@ pub(super) fn test(
     };
     let mut node = Node::new(clock.now(), start);
     let (sender, inputs) = channel();
-    let request = Drill { receiver: receiver.to_owned(), labels };
+    let request = ReceiverTest { receiver: receiver.to_owned(), labels };
     push(&sender, Input::Call(CallId(1), Call::Drill(Box::new(request))));
     let log = Log { level: Level::Error, format: Format::Logfmt };
     let mut executor = Executor {
@@ -72,7 +72,7 @@ fn run_until_reply(
     node: &mut Node,
     inputs: &Receiver<Input>,
     executor: &mut Executor,
-) -> Result<Vec<Drilled>, Failure> {
+) -> Result<Vec<IntegrationTestResult>, Failure> {
     let mut next = None;
     loop {
         let take = || next.take().or_else(|| inputs.try_recv().ok());
@@ -101,7 +101,7 @@ impl Executor {
     fn send(
         &self,
         id: SendId,
-        deliver: impl FnOnce() -> Result<Answer, SendError> + Send + 'static,
+        deliver: impl FnOnce() -> Result<HttpResponse, SendError> + Send + 'static,
     ) {
         let inputs = self.inputs.clone();
         thread::spawn(move || push(&inputs, Input::Sent(id, deliver())));
@@ -124,14 +124,14 @@ impl Execute for Executor {
             Output::Reply(_, reply) => self.reply = Some(reply),
             Output::Work(id, work) => push(&self.inputs, Input::Worked(id, run_work(work))),
             output => {
-                if let Some(input) = smoothly(output) {
+                if let Some(input) = successful_result(output) {
                     push(&self.inputs, input);
                 }
             }
         }
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         run_work(work)
     }
 }

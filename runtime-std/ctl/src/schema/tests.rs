@@ -6,7 +6,7 @@ use campana_core::{
     config::{self, Origin, declarations, raw},
     label::Mode,
     schema::Context,
-    yaml::{self, At, Log, Problem},
+    yaml::{self, Cursor, Log, Problem},
 };
 use campana_sim::scenario::notation;
 use serde_json::{Value, json};
@@ -122,7 +122,7 @@ fn errors(root: &str, document: &Value) -> Vec<String> {
         CONFIG_FILE => {
             // The log keeps unknown keys and wrong types even if a rule is broken afterwards.
             let (node, log) = (yaml::load(&text).unwrap().unwrap(), Log::default());
-            raw::read(&At::root(&node, &log), &Context::new(Mode::Fallback, "")).ok();
+            raw::read(&Cursor::root(&node, &log), &Context::new(Mode::Fallback, "")).ok();
             log.into_inner()
         }
         TEST_FILE => {

@@ -8,12 +8,15 @@ use campana_core::{
     cli::Options,
     config::Config,
     event::Event,
-    foresee::{Ears, Run, Told, World, printing, undisturbed},
     id::{CallId, RouteId},
     label::Labels,
     node::{Input, Output, Start},
     persist::Saved,
     rng::Seed,
+    simulation::{
+        ForecastNotification, RecordingReceivers, Run, World, simulation_options,
+        with_logging_integrations,
+    },
     time::{Instant, Now, Stamp, Timestamp},
 };
 
@@ -42,7 +45,7 @@ pub(super) struct Flush {
     /// The receiver of the group's route.
     pub(super) receiver: Arc<str>,
     /// The notifications that were sent.
-    pub(super) sent: Vec<Told>,
+    pub(super) sent: Vec<ForecastNotification>,
     /// Why nothing was sent; empty if something was.
     pub(super) why: String,
     /// Whether the group was removed.
@@ -62,9 +65,9 @@ const BOOT: Duration = Duration::from_secs(1);
 
 /// Simulates the alert on a new node.
 pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation {
-    let config = Arc::new(printing(config));
+    let config = Arc::new(with_logging_integrations(config));
     let start = Start {
-        options: Arc::new(undisturbed(&Options::default())),
+        options: Arc::new(simulation_options(&Options::default())),
         config: config.clone(),
         external_url: "http://localhost:9093".into(),
         hostname: "localhost".into(),
@@ -74,8 +77,12 @@ pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation
     };
     let boot = Now { instant: Instant::from_nanos(0), wall: plan.start - BOOT };
     let begin = boot.instant + BOOT;
-    let observer =
-        Observer { config, flushes: Vec::new(), due: Vec::new(), receivers: Ears::default() };
+    let observer = Observer {
+        config,
+        flushes: Vec::new(),
+        due: Vec::new(),
+        receivers: RecordingReceivers::default(),
+    };
     let mut run = Run::begin(boot, start, observer);
     let mut post = Some(begin);
     while run.world.flushes.len() < flushes_max {
@@ -117,7 +124,7 @@ struct Observer {
     flushes: Vec<Flush>,
     /// The groups that flush now: key and route.
     due: Vec<(Arc<str>, RouteId)>,
-    receivers: Ears,
+    receivers: RecordingReceivers,
 }
 
 impl World for Observer {

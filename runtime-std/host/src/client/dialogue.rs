@@ -16,9 +16,9 @@ use crate::{
 };
 use campana_core::{
     client::{
-        Answer, SendError,
-        dialogue::{Dialogue, Want},
+        HttpResponse, SendError,
         egress::Egress,
+        stream_protocol::{IoRequest, StreamProtocol},
     },
     limits::CONNECT_WAIT,
 };
@@ -42,9 +42,9 @@ impl Mailer {
     /// Runs a session with the timeout `within`.
     pub fn deliver(
         &self,
-        mut session: Box<dyn Dialogue>,
+        mut session: Box<dyn StreamProtocol>,
         within: Duration,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let deadline = Instant::now().checked_add(within);
         if let Err(broken) = self.run_session(&mut *session, deadline) {
             let (host, port) = session.place();
@@ -56,7 +56,7 @@ impl Mailer {
     /// Performs the session's I/O until it is done or an operation fails.
     fn run_session(
         &self,
-        session: &mut dyn Dialogue,
+        session: &mut dyn StreamProtocol,
         deadline: Option<Instant>,
     ) -> Result<(), SendError> {
         let (host, port) = session.place();
@@ -65,15 +65,15 @@ impl Mailer {
         let mut buffer = [0; READ_BYTES];
         loop {
             match session.next() {
-                Want::Done(_) => return Ok(()),
-                Want::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
-                Want::Read(within) => {
+                IoRequest::Done(_) => return Ok(()),
+                IoRequest::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
+                IoRequest::Read(within) => {
                     conn.socket().limit(Some(within));
                     let count = conn.read(&mut buffer).map_err(|e| to_send_error(&e, deadline))?;
                     session.feed(&buffer[..count]);
                 }
-                Want::StartTls => conn = self.start_tls(session, conn, deadline)?,
-                Want::Write(bytes) => {
+                IoRequest::StartTls => conn = self.start_tls(session, conn, deadline)?,
+                IoRequest::Write(bytes) => {
                     conn.socket().limit(None);
                     conn.write(&bytes).map_err(|e| to_send_error(&e, deadline))?;
                 }
@@ -83,7 +83,7 @@ impl Mailer {
 
     fn start_tls(
         &self,
-        session: &dyn Dialogue,
+        session: &dyn StreamProtocol,
         conn: Connection,
         deadline: Option<Instant>,
     ) -> Result<Connection, SendError> {

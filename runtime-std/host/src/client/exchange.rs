@@ -14,8 +14,11 @@ use crate::{
     trust,
 };
 use campana_core::{
-    client::{Answer, Exchange, Redirects, SendError, egress::Egress, http::TlsConfig, way::Way},
-    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, IDLE_SEND_AGE, IDLE_SENDS_MAX},
+    client::{
+        Exchange, HttpResponse, Redirects, SendError, connection_plan::ConnectionPlan,
+        egress::Egress, http::TlsConfig,
+    },
+    limits::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
 };
 use ureq::{
     Agent, Body, Error,
@@ -47,7 +50,7 @@ impl Client {
     }
 
     /// Sends a request with the timeout `within`, or its own timeout if that is shorter.
-    pub fn deliver(&self, exchange: Exchange, within: Duration) -> Result<Answer, SendError> {
+    pub fn deliver(&self, exchange: Exchange, within: Duration) -> Result<HttpResponse, SendError> {
         let exchange = exchange.signed(trust::sign)?.packed(compress::gzip);
         let within = exchange.timeout.map_or(within, |own| own.min(within));
         let deadline = Instant::now().checked_add(within);
@@ -65,7 +68,11 @@ impl Client {
     }
 
     /// Sends one request and follows no redirect.
-    fn send_one(&self, request: &Exchange, deadline: Option<Instant>) -> Result<Answer, SendError> {
+    fn send_one(
+        &self,
+        request: &Exchange,
+        deadline: Option<Instant>,
+    ) -> Result<HttpResponse, SendError> {
         let way = request.way()?;
         self.egress.check_target(&way)?;
         self.send_over(request, &way, deadline).map_err(|e| send_error::at(&way.host, way.port, e))
@@ -74,9 +81,9 @@ impl Client {
     fn send_over(
         &self,
         request: &Exchange,
-        way: &Way,
+        way: &ConnectionPlan,
         deadline: Option<Instant>,
-    ) -> Result<Answer, SendError> {
+    ) -> Result<HttpResponse, SendError> {
         let agent = self.agent(self.settings(request, way)?);
         let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         if remaining.is_some_and(|remaining| remaining.is_zero()) {
@@ -92,7 +99,11 @@ impl Client {
     }
 
     /// Returns the connection settings of a request. Reads the TLS files if TLS is used.
-    fn settings(&self, exchange: &Exchange, way: &Way) -> Result<ConnectionSettings, SendError> {
+    fn settings(
+        &self,
+        exchange: &Exchange,
+        way: &ConnectionPlan,
+    ) -> Result<ConnectionSettings, SendError> {
         let mut settings =
             ConnectionSettings { proxy: way.proxy.clone(), ..ConnectionSettings::default() };
         if way.needs_tls() {
@@ -142,7 +153,7 @@ impl Client {
 fn send(
     agent: &Agent,
     exchange: &Exchange,
-    way: &Way,
+    way: &ConnectionPlan,
     remaining: Option<Duration>,
 ) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
@@ -164,14 +175,14 @@ fn send(
 }
 
 /// Returns the response as far as it arrived, and the error that cut it short, if any.
-fn read(response: Response<Body>) -> (Answer, io::Result<usize>) {
+fn read(response: Response<Body>) -> (HttpResponse, io::Result<usize>) {
     let (parts, mut body) = response.into_parts();
     let mut kept = Vec::new();
     let mut reader = body.as_reader();
-    let mut read = io::Read::take(&mut reader, ANSWER_BYTES_MAX as u64);
+    let mut read = io::Read::take(&mut reader, RESPONSE_BYTES_MAX as u64);
     let whole = io::Read::read_to_end(&mut read, &mut kept);
     if whole.is_ok() {
-        let remaining = (ANSWER_DRAIN_MAX - ANSWER_BYTES_MAX) as u64;
+        let remaining = (RESPONSE_DRAIN_MAX - RESPONSE_BYTES_MAX) as u64;
         // Errors while draining do not matter: the kept part of the body is complete.
         io::copy(&mut io::Read::take(&mut reader, remaining), &mut io::sink()).ok();
     }
@@ -179,5 +190,5 @@ fn read(response: Response<Body>) -> (Answer, io::Result<usize>) {
         (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())
     };
     let headers = parts.headers.iter().map(line).collect();
-    (Answer { status: parts.status.as_u16(), headers, body: kept }, whole)
+    (HttpResponse { status: parts.status.as_u16(), headers, body: kept }, whole)
 }

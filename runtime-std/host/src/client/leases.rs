@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::Relaxed},
 };
 
-use campana_core::client::way::Peer;
+use campana_core::client::connection_plan::PoolKey;
 
 /// Held by a connection; once revoked, the connection reports itself as closed.
 #[derive(Clone, Debug, Default)]
@@ -19,11 +19,11 @@ impl Lease {
 
 /// The lease that the open connections to each host share.
 #[derive(Default)]
-pub(super) struct Leases(Mutex<Vec<(Peer, Lease)>>);
+pub(super) struct Leases(Mutex<Vec<(PoolKey, Lease)>>);
 
 impl Leases {
     /// Returns the lease for a new connection.
-    pub(super) fn grant(&self, peer: Peer) -> Lease {
+    pub(super) fn grant(&self, peer: PoolKey) -> Lease {
         let mut leases = self.lock();
         leases.retain(|(_, lease)| Arc::strong_count(&lease.0) > 1);
         if let Some((_, lease)) = leases.iter().find(|(known, _)| *known == peer) {
@@ -35,13 +35,13 @@ impl Leases {
     }
 
     /// Prevents the reuse of all existing connections to a host.
-    pub(super) fn revoke(&self, peer: &Peer) {
+    pub(super) fn revoke(&self, peer: &PoolKey) {
         for (_, lease) in self.lock().extract_if(.., |(known, _)| known == peer) {
             lease.0.store(true, Relaxed);
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<(Peer, Lease)>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<(PoolKey, Lease)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

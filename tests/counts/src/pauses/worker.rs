@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::node::{Done, Work};
+use campana_core::node::{Work, WorkResult};
 
 const PACE: Duration = Duration::from_millis(1);
 
@@ -18,7 +18,7 @@ pub enum Worker {
     EventLoop,
     /// On a thread, as in the runtimes, with channels to and from it. This is for timings: on the
     /// event loop's thread, a job's allocations would slow down the loop's next allocations.
-    Thread(Sender<Work>, Receiver<Done>),
+    Thread(Sender<Work>, Receiver<WorkResult>),
 }
 
 impl Worker {
@@ -35,7 +35,7 @@ impl Worker {
     }
 
     /// Runs a job and waits for its result, calling `meanwhile` every millisecond.
-    pub(super) fn run(&self, work: Work, meanwhile: impl FnMut()) -> Done {
+    pub(super) fn run(&self, work: Work, meanwhile: impl FnMut()) -> WorkResult {
         let Self::Thread(todo, done) = self else { return work.run() };
         todo.send(work).expect("the thread lives as long as this");
         receive(done, meanwhile).expect("the thread returns a result for every job")

@@ -11,14 +11,14 @@ use campana_core::{
     api::Call,
     cli::Options,
     config::Config,
-    foresee::{Run, printing},
-    history::{Past, look},
+    history::{RecordedHistory, identify_file},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
     node::{Input, Start, load_config},
     persist::Saved,
     rng::Seed,
     silence::Draft,
+    simulation::{Run, with_logging_integrations},
     time::{Instant, Now, Stamp, Timestamp},
 };
 use tempfile::TempDir;
@@ -38,7 +38,7 @@ pub(super) struct Recording {
 impl Recording {
     /// Starts a node `age` seconds in the past.
     pub(super) fn begin(config: &str, age: u64) -> Self {
-        Self::begin_with(config, age, printing)
+        Self::begin_with(config, age, with_logging_integrations)
     }
 
     /// As [`begin`](Self::begin); `adapt` decides which integrations send requests.
@@ -125,9 +125,9 @@ impl Recording {
     }
 
     /// Stops the node and returns its history.
-    pub(super) fn history(mut self) -> Past {
+    pub(super) fn history(mut self) -> RecordedHistory {
         self.run.input(Input::Shutdown);
-        Past::read(self.run.world.0.into_iter().collect())
+        RecordedHistory::read(self.run.world.0.into_iter().collect())
     }
 
     /// Stops the node and returns a directory with its history.
@@ -142,7 +142,8 @@ impl Recording {
 }
 
 fn start(config: &Arc<Config>, now: Now, files: Files) -> Run<Files> {
-    let found = files.0.iter().filter_map(|(name, bytes)| look(name, bytes.len() as u64, bytes));
+    let found =
+        files.0.iter().filter_map(|(name, bytes)| identify_file(name, bytes.len() as u64, bytes));
     let start = Start {
         options: Arc::new(Options::default()),
         config: config.clone(),

@@ -9,8 +9,8 @@ use std::{
 
 use campana_core::{
     cli::Options,
-    foresee::what_if::{Candidate, Job, Period},
     node::load_config,
+    simulation::what_if::{Candidate, Job, Period},
     time::Timestamp,
 };
 use campana_tests::drivers::{Program, built_program};

@@ -19,7 +19,7 @@ fn settings(gzip: bool) -> Settings {
 /// Returns the next bytes that the call writes.
 fn written(call: &mut Call) -> Vec<u8> {
     match call.next() {
-        Want::Write(bytes) => bytes,
+        IoRequest::Write(bytes) => bytes,
         other => panic!("{other:?}"),
     }
 }
@@ -83,19 +83,19 @@ fn a_unary_call_succeeds() {
     assert_eq!([find(":authority"), find("x-key")], ["c:4317", "v"]);
     assert_eq!(first[2].payload, b"\0\0\0\0\x05hello");
     assert!(first[2].has(flag::END_STREAM));
-    assert!(matches!(call.next(), Want::Read(_)));
+    assert!(matches!(call.next(), IoRequest::Read(_)));
     call.feed(&frame(kind::SETTINGS, 0, 0, &[]));
     assert_eq!(written(&mut call), frame(kind::SETTINGS, flag::ACK, 0, &[]));
     call.feed(&frame(kind::PING, 0, 0, b"12345678"));
     assert_eq!(written(&mut call), frame(kind::PING, flag::ACK, 0, b"12345678"));
     respond(&mut call, &[("grpc-status", "0")]);
-    assert!(matches!(call.next(), Want::Done(Ok(Answer { status: 200, .. }))));
+    assert!(matches!(call.next(), IoRequest::Done(Ok(HttpResponse { status: 200, .. }))));
 }
 
 #[test]
 fn a_message_is_compressed_if_configured() {
     let mut call = Call::new(settings(true), b"hello".to_vec());
-    assert!(matches!(call.next(), Want::Pack(bytes) if bytes == b"hello"));
+    assert!(matches!(call.next(), IoRequest::Pack(bytes) if bytes == b"hello"));
     call.feed(b"p");
     let first = written(&mut call);
     let first = frames(first.strip_prefix(http2::PREFACE).expect("the preface").to_vec());
@@ -111,7 +111,7 @@ fn a_long_message_waits_for_windows() {
     written(&mut call);
     for (stream, more) in [(0, 200_000_u32), (1, 100_000), (1, 100_000)] {
         call.feed(&frame(kind::WINDOW_UPDATE, 0, stream, &more.to_be_bytes()));
-        if let Want::Write(bytes) = call.next() {
+        if let IoRequest::Write(bytes) = call.next() {
             for frame in frames(bytes) {
                 assert!(frame.payload.len() <= PAYLOAD_MAX);
                 data.extend(frame.payload);
@@ -126,7 +126,7 @@ fn a_long_message_waits_for_windows() {
     written(&mut call);
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 0, &1000_u32.to_be_bytes()));
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 1, &1000_u32.to_be_bytes()));
-    assert!(matches!(call.next(), Want::Read(_)), "the stream window is still negative");
+    assert!(matches!(call.next(), IoRequest::Read(_)), "the stream window is still negative");
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 1, &65_535_u32.to_be_bytes()));
     assert_eq!(frames(written(&mut call))[0].payload.len(), 1000);
 }
@@ -161,7 +161,7 @@ fn connection_and_protocol_errors_end_the_call() {
         let (mut call, _) = started(Vec::new());
         call.feed(bytes);
         assert_eq!(error(&call), text, "{bytes:?}");
-        assert!(matches!(call.next(), Want::Done(Err(_))));
+        assert!(matches!(call.next(), IoRequest::Done(Err(_))));
     };
     ends(&[], "EOF: the server closed the connection");
     ends(&frame(kind::RST_STREAM, 0, 1, &[0, 0, 0, 2]), "the server reset the stream (error 2)");

@@ -6,7 +6,7 @@ use super::{Auth, Header, OAuth2, ProxyConfig, TextSource, TlsConfig, read};
 use crate::{
     client::{HttpConfig, SecretSource, secret::MASK},
     schema::{Context, Field, url},
-    yaml::{Abort, At, Out, emit::Fields},
+    yaml::{Abort, Cursor, Out, emit::Fields},
 };
 
 crate::schema::type_names! {
@@ -16,7 +16,7 @@ crate::schema::type_names! {
 }
 
 impl Field for HttpConfig {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         *self = read::read(at, context)?;
         Ok(())
     }
@@ -60,7 +60,7 @@ impl Field for HttpConfig {
 }
 
 impl Field for TlsConfig {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         *self = read::read_tls(at, context)?;
         Ok(())
     }
@@ -92,7 +92,7 @@ impl Field for TlsConfig {
 }
 
 impl Field for OAuth2 {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         *self = read::read_oauth2(at, context)?;
         Ok(())
     }

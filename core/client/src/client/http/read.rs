@@ -18,7 +18,7 @@ use super::{Auth, Header, OAuth2};
 use crate::{
     client::{HttpConfig, Secret},
     schema::Context,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 const KEYS: [&str; 13] = [
@@ -69,7 +69,7 @@ struct Authorization {
 ///
 /// # Errors
 /// The first invalid value.
-pub fn read_oauth2(at: &At<'_>, context: &Context<'_>) -> Result<OAuth2, Abort> {
+pub fn read_oauth2(at: &Cursor<'_>, context: &Context<'_>) -> Result<OAuth2, Abort> {
     let (read, twice) = oauth2::read(at, context)?;
     oauth2::check(&read, twice).map_err(|text| at.fail(text))?;
     Ok(read)
@@ -79,7 +79,7 @@ pub fn read_oauth2(at: &At<'_>, context: &Context<'_>) -> Result<OAuth2, Abort> 
 ///
 /// # Errors
 /// The first invalid value.
-pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort> {
+pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort> {
     let mut http = HttpConfig::default();
     if at.node.is_null() {
         // An unquoted `Null` gives zero values instead of the defaults.
@@ -175,7 +175,7 @@ fn auth(
     }
 }
 
-fn read_basic(at: &At<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Abort> {
+fn read_basic(at: &Cursor<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Abort> {
     let mut username = Pair::default();
     let mut password = Pair::default();
     let keys =
@@ -193,7 +193,7 @@ fn read_basic(at: &At<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Abort>
     Ok((username, password))
 }
 
-fn read_authorization(at: &At<'_>, context: &Context<'_>) -> Result<Authorization, Abort> {
+fn read_authorization(at: &Cursor<'_>, context: &Context<'_>) -> Result<Authorization, Abort> {
     let mut read = Authorization::default();
     at.fields(&["type", "credentials", "credentials_file", "credentials_ref"], |key, at| {
         match key {
@@ -209,7 +209,7 @@ fn read_authorization(at: &At<'_>, context: &Context<'_>) -> Result<Authorizatio
     Ok(read)
 }
 
-fn read_headers(at: &At<'_>, context: &Context<'_>) -> Result<Vec<(Arc<str>, Header)>, Abort> {
+fn read_headers(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<(Arc<str>, Header)>, Abort> {
     let mut headers: Vec<(Arc<str>, Header)> = Vec::new();
     at.entries(|name, at| {
         let mut header = Header::default();

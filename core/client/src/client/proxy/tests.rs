@@ -3,7 +3,7 @@ use alloc::{collections::BTreeMap, vec};
 use super::*;
 use crate::client::{
     Exchange, HttpConfig, SendError,
-    way::{Tunnel, TunnelStep},
+    connection_plan::{Tunnel, TunnelStep},
 };
 
 fn config(url: &str, no_proxy: &str) -> ProxyConfig {

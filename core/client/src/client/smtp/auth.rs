@@ -11,7 +11,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use md5::Md5;
 
-use crate::client::{Secret, hidden::Hidden};
+use crate::client::{Secret, redactor::Redactor};
 
 /// An account at a mail server.
 #[derive(Clone, Debug, Default)]
@@ -69,7 +69,7 @@ impl Mechanism {
 
 impl Login {
     /// Adds the secrets to redact from error messages.
-    pub(super) fn hide(&self, hidden: &mut Hidden) {
+    pub(super) fn hide(&self, hidden: &mut Redactor) {
         for secret in [&self.password, &self.secret] {
             hidden.add(secret.expose());
             hidden.add(&STANDARD.encode(secret.expose()));

@@ -45,36 +45,43 @@ fn mail() -> Mail {
 
 /// Runs a session against scripted replies, in which `TLS` marks a handshake. Returns the client's
 /// commands and the result. When the script ends, the server closes the connection.
-fn run_session(mut session: Session, script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+fn run_session(
+    mut session: Session,
+    script: &[&str],
+) -> (Vec<String>, Result<HttpResponse, SendError>) {
     let mut script = script.iter();
     let mut commands = Vec::new();
     loop {
         match session.next() {
-            Want::Done(result) => return (commands, result),
-            Want::Read(within) => {
+            IoRequest::Done(result) => return (commands, result),
+            IoRequest::Read(within) => {
                 assert!(within > Duration::ZERO);
                 let line = script.next().copied().unwrap_or_default();
                 assert_ne!(line, "TLS", "after {commands:?}");
                 session.feed(line.as_bytes());
             }
-            Want::Pack(_) => panic!("emails are not compressed"),
-            Want::StartTls => {
+            IoRequest::Pack(_) => panic!("emails are not compressed"),
+            IoRequest::StartTls => {
                 commands.push("TLS".to_string());
                 assert_eq!(script.next(), Some(&"TLS"), "after {commands:?}");
             }
-            Want::Write(bytes) => {
+            IoRequest::Write(bytes) => {
                 commands.push(String::from_utf8(bytes).expect("text").trim_end().to_owned());
             }
         }
     }
 }
 
-fn plain(script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+fn plain(script: &[&str]) -> (Vec<String>, Result<HttpResponse, SendError>) {
     run_session(Session::new(settings(Security::None, None), mail()), script)
 }
 
 /// Runs a session over TLS that authenticates. Returns the commands after EHLO, and the result.
-fn log_in(login: Login, offers: &str, script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+fn log_in(
+    login: Login,
+    offers: &str,
+    script: &[&str],
+) -> (Vec<String>, Result<HttpResponse, SendError>) {
     let ehlo = format!("250-x\r\n250 AUTH {offers}\r\n");
     let mut all = vec!["TLS", "220 x\r\n", &ehlo];
     all.extend(script);
@@ -86,7 +93,7 @@ fn log_in(login: Login, offers: &str, script: &[&str]) -> (Vec<String>, Result<A
 }
 
 #[track_caller]
-fn text(result: Result<Answer, SendError>) -> String {
+fn text(result: Result<HttpResponse, SendError>) -> String {
     let error = result.expect_err("a failure");
     // A 5xx reply must not be retried.
     let is_final = error.message.split(": ").nth(1).is_some_and(|code| {
@@ -169,7 +176,7 @@ fn every_refusal_is_reported() {
     let who = "550 5.1.1 who?\r\n";
     assert_eq!(after(&["250 x\r\n", who, who]), "send RCPT command: 550 5.1.1 who?");
     let (_, result) = plain(&["220 x\r\n", "250 x\r\n", "250 x\r\n", who, "450 later\r\n"]);
-    let deferred = |result: Result<Answer, SendError>| {
+    let deferred = |result: Result<HttpResponse, SendError>| {
         let response = result.expect("the server works");
         (response.status, String::from_utf8(response.body).expect("text"))
     };
@@ -220,15 +227,15 @@ fn an_accepted_mail_stays_accepted() {
     }
     let mut session = Session::new(settings(Security::None, None), mail());
     for line in taken.iter().chain(&["250 x\r\n"]) {
-        while !matches!(session.next(), Want::Read(_)) {}
+        while !matches!(session.next(), IoRequest::Read(_)) {}
         session.feed(line.as_bytes());
     }
-    assert!(matches!(session.next(), Want::Write(bytes) if bytes == b"QUIT\r\n"));
-    assert!(matches!(session.next(), Want::Read(within) if within == SMTP_FAREWELL_WAIT));
+    assert!(matches!(session.next(), IoRequest::Write(bytes) if bytes == b"QUIT\r\n"));
+    assert!(matches!(session.next(), IoRequest::Read(within) if within == SMTP_QUIT_WAIT));
     let late = SendError { kind: SendErrorKind::Timeout, message: "late".into() };
     session.broken(&late);
     assert!(session.result().is_ok());
-    assert!(matches!(session.next(), Want::Done(Ok(_))));
+    assert!(matches!(session.next(), IoRequest::Done(Ok(_))));
 }
 
 #[test]
@@ -440,13 +447,13 @@ fn io_errors_name_the_failed_operation() {
         |message: &str| SendError { kind: SendErrorKind::Connection, message: message.into() };
     let mut session = Session::new(settings(Security::None, None), mail());
     session.broken(&error("connect: connection refused"));
-    assert!(matches!(session.next(), Want::Done(Err(_))));
+    assert!(matches!(session.next(), IoRequest::Done(Err(_))));
     assert_eq!(
         text(session.result()),
         "establish connection to server: connect: connection refused"
     );
     let mut session = Session::new(settings(Security::Implicit, None), mail());
-    assert!(matches!(session.next(), Want::StartTls));
+    assert!(matches!(session.next(), IoRequest::StartTls));
     session.broken(&error("tls: no"));
     assert_eq!(text(session.result()), "establish TLS connection to server: tls: no");
 }
@@ -461,7 +468,7 @@ fn debug_output_contains_no_credentials() {
         for shown in [format!("{want:?}"), format!("{session:?}")] {
             assert!(!shown.contains(PASSWORD) && !shown.contains("AUTH"), "{shown}");
         }
-        if let Want::Read(_) = want {
+        if let IoRequest::Read(_) = want {
             match script.next() {
                 Some(line) => session.feed(line.as_bytes()),
                 None => break,
@@ -528,10 +535,10 @@ proptest! {
         let mut session = Session::new(settings, mail());
         let mut script = script.into_iter();
         let mut accepted = false;
-        let is_accepted = |result: &Result<Answer, _>| matches!(result, Ok(it) if it.status == 250);
+        let is_accepted = |result: &Result<HttpResponse, _>| matches!(result, Ok(it) if it.status == 250);
         for _ in 0..1000 {
             match session.next() {
-                Want::Done(result) => {
+                IoRequest::Done(result) => {
                     prop_assert_eq!(is_accepted(&result), accepted);
                     let text = match result {
                         Ok(_) if accepted => String::new(),
@@ -544,12 +551,12 @@ proptest! {
                     }
                     return Ok(());
                 }
-                Want::Read(_) => session.feed(&script.next().unwrap_or_default()),
-                Want::Pack(_) => panic!("emails are not compressed"),
-                Want::StartTls => {}
+                IoRequest::Read(_) => session.feed(&script.next().unwrap_or_default()),
+                IoRequest::Pack(_) => panic!("emails are not compressed"),
+                IoRequest::StartTls => {}
                 // The session succeeds if and only if the server accepted the email for a
                 // recipient.
-                Want::Write(_) => accepted |= is_accepted(&session.result()),
+                IoRequest::Write(_) => accepted |= is_accepted(&session.result()),
             }
         }
         prop_assert!(false, "it does not end");

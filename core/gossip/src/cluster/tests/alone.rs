@@ -218,7 +218,7 @@ fn member_churn_leaves_bounded_state() {
     }
     assert_eq!(cluster.failed_peers(), crate::limits::GOSSIP_FAILED_PEERS_MAX);
     assert!(cluster.members.len() < 700, "{}", cluster.members.len());
-    assert!(cluster.logged_topics.len() <= crate::limits::GOSSIP_NAMES_TOLD_MAX);
+    assert!(cluster.logged_topics.len() <= crate::limits::GOSSIP_LOG_TOPICS_MAX);
     assert_eq!(cluster.member_count(), 1);
 }
 

@@ -13,7 +13,8 @@ use core::{
 };
 
 use super::super::{
-    Cluster, Effect, Listed, Record, Settings, Source, StreamCommand, StreamEvent, gossip::encoded,
+    Cluster, Effect, Record, RecordInfo, Settings, Source, StreamCommand, StreamEvent,
+    gossip::encoded,
 };
 use crate::{
     event::Event,
@@ -342,7 +343,7 @@ impl Net {
     fn give(&mut self, node: usize, id: StreamId) {
         let member = &mut self.nodes[node];
         let Some(wanted) = member.cluster.wanted(id) else { return };
-        let records = member.records.iter().map(|(name, &(version, size))| Listed {
+        let records = member.records.iter().map(|(name, &(version, size))| RecordInfo {
             key: KEY,
             rank: u8::from(!name.starts_with("first")),
             name: xxh64(name.as_bytes()),

@@ -11,7 +11,8 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     client::{
-        Answer, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource, SendError, SendErrorKind,
+        Exchange, HttpConfig, HttpResponse, Outcome, Secret, SecretSource, SendError,
+        SendErrorKind, SessionInput,
         http::{Auth, JWT_BEARER, OAuth2, ProxyConfig},
     },
     notify::{
@@ -61,9 +62,9 @@ fn header<'a>(exchange: &'a Exchange, name: &str) -> Option<&'a str> {
     exchange.headers.iter().find(|(it, _)| **it == *name).map(|(_, value)| value.expose())
 }
 
-fn response(status: u16, body: &str) -> Fed {
+fn response(status: u16, body: &str) -> SessionInput {
     let headers = [("content-type".into(), "application/json".into())].into();
-    Fed::Sent(Ok(Answer { status, headers, body: body.into() }))
+    SessionInput::Sent(Ok(HttpResponse { status, headers, body: body.into() }))
 }
 
 const TOKEN: &str = r#"{"access_token":"t0ken","token_type":"bearer","expires_in":60}"#;
@@ -72,7 +73,7 @@ const TOKEN: &str = r#"{"access_token":"t0ken","token_type":"bearer","expires_in
 fn a_token_is_fetched_first_and_reused() {
     let job = of(config());
     let mut first = attempt(0, None);
-    let token_request = sent(first.step(&job, Fed::Start));
+    let token_request = sent(first.step(&job, SessionInput::Start));
     assert_eq!((token_request.method, token_request.url.expose()), ("POST", "http://tokens/t"));
     // the+id:s%26cret
     let pair = STANDARD.encode("the+id:s%26cret");
@@ -88,14 +89,14 @@ fn a_token_is_fetched_first_and_reused() {
 
     // The token is reused until ten seconds before it expires.
     let mut second = attempt(49, Some(&first));
-    let delivery = sent(second.step(&job, Fed::Start));
+    let delivery = sent(second.step(&job, SessionInput::Start));
     assert_eq!(header(&delivery, "Authorization"), Some("Bearer t0ken"));
     let mut late = attempt(50, Some(&first));
-    assert_eq!(sent(late.step(&job, Fed::Start)).url.expose(), "http://tokens/t");
+    assert_eq!(sent(late.step(&job, SessionInput::Start)).url.expose(), "http://tokens/t");
     // Another secret needs another token.
     let mut other = config();
     other.client_secret = None;
-    let token_request = sent(attempt(1, Some(&first)).step(&of(other), Fed::Start));
+    let token_request = sent(attempt(1, Some(&first)).step(&of(other), SessionInput::Start));
     assert_eq!(token_request.url.expose(), "http://tokens/t");
 }
 
@@ -103,7 +104,7 @@ fn a_token_is_fetched_first_and_reused() {
 fn the_auth_style_is_probed_once() {
     let job = of(config());
     let mut first = attempt(0, None);
-    first.step(&job, Fed::Start);
+    first.step(&job, SessionInput::Start);
     let again = sent(first.step(&job, response(401, "{}")));
     assert_eq!(header(&again, "Authorization"), None);
     assert_eq!(
@@ -113,7 +114,7 @@ fn the_auth_style_is_probed_once() {
     sent(first.step(&job, response(200, TOKEN)));
     first.step(&job, response(200, ""));
     let mut second = attempt(100, Some(&first));
-    assert!(body(&sent(second.step(&job, Fed::Start))).contains("client_secret="));
+    assert!(body(&sent(second.step(&job, SessionInput::Start))).contains("client_secret="));
     // A style that has worked is not probed again.
     let Step::Done(Outcome::Retry { error, .. }) = second.step(&job, response(500, "s&cret? no"))
     else {
@@ -129,12 +130,12 @@ fn the_auth_style_is_probed_once() {
 fn a_revoked_token_is_replaced_once() {
     let job = of(config());
     let mut first = attempt(0, None);
-    first.step(&job, Fed::Start);
+    first.step(&job, SessionInput::Start);
     first.step(&job, response(200, TOKEN));
     first.step(&job, response(200, ""));
 
     let mut second = attempt(1, Some(&first));
-    second.step(&job, Fed::Start);
+    second.step(&job, SessionInput::Start);
     let token_request = sent(second.step(&job, response(401, "no")));
     assert_eq!(token_request.url.expose(), "http://tokens/t");
     let delivery = sent(second.step(&job, response(200, &TOKEN.replace("t0ken", "n3wtok"))));
@@ -146,7 +147,7 @@ fn a_revoked_token_is_replaced_once() {
     };
     assert_eq!(error, "unexpected status code 401: no <redacted>");
     let mut third = attempt(2, Some(&second));
-    assert_eq!(sent(third.step(&job, Fed::Start)).url.expose(), "http://tokens/t");
+    assert_eq!(sent(third.step(&job, SessionInput::Start)).url.expose(), "http://tokens/t");
 }
 
 #[test]
@@ -161,7 +162,7 @@ fn token_errors_give_the_reason_without_secrets() {
         (200, r#"{"access_token":"a\nb"}"#, "the access_token contains control characters"),
     ] {
         let mut attempt = attempt(0, None);
-        attempt.step(&job, Fed::Start);
+        attempt.step(&job, SessionInput::Start);
         sent(attempt.step(&job, response(status, text)));
         let Step::Done(Outcome::Retry { error, .. }) = attempt.step(&job, response(status, text))
         else {
@@ -170,9 +171,11 @@ fn token_errors_give_the_reason_without_secrets() {
         assert_eq!(error, format!("Post \"<redacted>\": oauth2: {want}"));
     }
     let mut attempt = attempt(0, None);
-    attempt.step(&job, Fed::Start);
+    attempt.step(&job, SessionInput::Start);
     let error = SendError { kind: SendErrorKind::Connection, message: "connect: refused".into() };
-    let Step::Done(Outcome::Retry { error, .. }) = attempt.step(&job, Fed::Sent(Err(error))) else {
+    let Step::Done(Outcome::Retry { error, .. }) =
+        attempt.step(&job, SessionInput::Sent(Err(error)))
+    else {
         panic!()
     };
     assert_eq!(error, "Post \"<redacted>\": connect: refused");
@@ -189,7 +192,7 @@ fn invalid_settings_fail_immediately() {
         },
     ] {
         let Step::Done(Outcome::Fail { error, .. }) =
-            attempt(0, None).step(&of(config), Fed::Start)
+            attempt(0, None).step(&of(config), SessionInput::Start)
         else {
             panic!()
         };
@@ -197,7 +200,7 @@ fn invalid_settings_fail_immediately() {
     }
     let mut other = config();
     other.endpoint_params = vec![("grant_type".into(), "password".into())];
-    let token_request = sent(attempt(0, None).step(&of(other), Fed::Start));
+    let token_request = sent(attempt(0, None).step(&of(other), SessionInput::Start));
     assert!(body(&token_request).starts_with("grant_type=password&"));
 }
 
@@ -214,7 +217,7 @@ fn assertions_are_signed_by_the_runtime() {
         ..config()
     };
     let job = of(config);
-    let token_request = sent(attempt(0, None).step(&job, Fed::Start));
+    let token_request = sent(attempt(0, None).step(&job, SessionInput::Start));
     assert!(!format!("{token_request:?}").contains("PEM"));
     assert_eq!(header(&token_request, "Authorization"), None);
     let signed = token_request
@@ -246,7 +249,7 @@ fn assertions_are_signed_by_the_runtime() {
     );
     assert_eq!(parts[2], "__4");
 
-    let token_request = sent(attempt(0, None).step(&job, Fed::Start));
+    let token_request = sent(attempt(0, None).step(&job, SessionInput::Start));
     let error = token_request.signed(|_| Err("no key".into())).expect_err("unsigned");
     assert_eq!(error.message, "oauth2: cannot sign the assertion: no key");
 }

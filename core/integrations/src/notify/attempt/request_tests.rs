@@ -11,12 +11,12 @@ use proptest::prelude::*;
 
 use crate::{
     client::{
-        Answer, Cause, Exchange, Fed, HttpConfig, Outcome, Request, Secret, SecretSource,
-        SendError, SendErrorKind,
+        Cause, Exchange, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource,
+        SendError, SendErrorKind, SessionInput,
         files::Files,
-        hidden::{Hidden, shorten},
         http::{Auth, Header, TextSource},
-        request::judge,
+        redactor::{Redactor, shorten},
+        request::classify_response,
     },
     limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
     notify::{
@@ -36,7 +36,7 @@ fn exchange(url: &str, http: HttpConfig) -> Result<Exchange, Outcome> {
         &a_job(http).sender(),
         &Files::default(),
         None,
-        &mut Hidden::default(),
+        &mut Redactor::default(),
     )
 }
 
@@ -129,12 +129,12 @@ fn urls_are_normalized_or_rejected() {
 
 fn classified(status: u16, body: &str, headers: &[(&str, &str)]) -> Outcome {
     let headers = headers.iter().map(|(n, v)| (n.to_string(), v.to_string())).collect();
-    let response = Answer { status, headers, body: body.into() };
+    let response = HttpResponse { status, headers, body: body.into() };
     let detail = String::from_utf8_lossy(&response.body).into_owned();
-    judge(
+    classify_response(
         a_job(HttpConfig::default()).notification.tick,
         &response,
-        &Hidden::default(),
+        &Redactor::default(),
         &[418],
         &detail,
     )
@@ -199,8 +199,9 @@ fn transport_errors_are_retried_unless_the_request_is_invalid() {
         let message = "dial tcp: connection refused".to_string();
         let error = "Post \"<redacted>\": dial tcp: connection refused".to_string();
         let mut attempt = attempt();
-        attempt.step(&job, Fed::Start);
-        let Step::Done(got) = attempt.step(&job, Fed::Sent(Err(SendError { kind, message })))
+        attempt.step(&job, SessionInput::Start);
+        let Step::Done(got) =
+            attempt.step(&job, SessionInput::Sent(Err(SendError { kind, message })))
         else {
             panic!("not done")
         };
@@ -225,7 +226,7 @@ fn long_responses_are_truncated_in_errors() {
 
 #[test]
 fn harmless_texts_are_not_garbled() {
-    let mut hidden = Hidden::default();
+    let mut hidden = Redactor::default();
     hidden.add("a");
     hidden.add_url("http://h/");
     hidden.add("token");

@@ -4,7 +4,7 @@ use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec}
 
 use super::EmailConfig;
 use crate::{
-    client::{Cause, Fed, HttpConfig, Outcome, SendErrorKind, dialogue::Want},
+    client::{Cause, HttpConfig, Outcome, SendErrorKind, SessionInput, stream_protocol::IoRequest},
     nflog::Value,
     notify::{
         Kind, Step,
@@ -41,13 +41,13 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
     let mut job = job([firing("A")].into(), Kind::Email(Box::new(config)), HttpConfig::default());
     job.stored = stored.clone();
     let mut attempt = attempt();
-    let Step::Mail(mut session) = attempt.step(&job, Fed::Start) else { panic!("a mail") };
+    let Step::Mail(mut session) = attempt.step(&job, SessionInput::Start) else { panic!("a mail") };
     let (mut code, mut recipients) = (220, String::new());
     let result = loop {
         match session.next() {
-            Want::Done(result) => break result,
-            Want::Read(_) => session.feed(format!("{code} text\r\n").as_bytes()),
-            Want::Write(bytes) => {
+            IoRequest::Done(result) => break result,
+            IoRequest::Read(_) => session.feed(format!("{code} text\r\n").as_bytes()),
+            IoRequest::Write(bytes) => {
                 let line = String::from_utf8(bytes).expect("ASCII");
                 let recipient = line.strip_prefix("RCPT TO:<").map(|rest| &rest[..1]);
                 recipients.extend(recipient);
@@ -63,7 +63,9 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
         Ok(response) => matches!(response.status, 502..=504),
         Err(error) => error.kind == SendErrorKind::Connection,
     };
-    let Step::Done(outcome) = attempt.step(&job, Fed::Sent(result)) else { panic!("the end") };
+    let Step::Done(outcome) = attempt.step(&job, SessionInput::Sent(result)) else {
+        panic!("the end")
+    };
     assert_eq!(attempt.kept().memory, None);
     Run {
         outcome,

@@ -8,7 +8,7 @@ use alloc::string::String;
 use crate::{
     client::{
         Secret,
-        memory::{Account, Exclusive, Memory},
+        secret_cache::{Account, Exclusive, SecretCache},
     },
     hash::sha256_hex,
     limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
@@ -36,14 +36,14 @@ impl LoginState {
     }
 
     /// Returns the end of the pause, if the account is paused.
-    pub(super) fn paused_until(&self, memory: &Memory, now: Timestamp) -> Option<Timestamp> {
+    pub(super) fn paused_until(&self, memory: &SecretCache, now: Timestamp) -> Option<Timestamp> {
         self.valid_until(REFUSED, memory, now)
     }
 
     /// Returns how a session is serialized, unless the login has recently worked.
     pub(in crate::notify) fn exclusive(
         &self,
-        memory: &Memory,
+        memory: &SecretCache,
         now: Timestamp,
     ) -> Option<Exclusive> {
         let is_untested = self.valid_until(ACCEPTED, memory, now).is_none();
@@ -58,14 +58,14 @@ impl LoginState {
     pub(in crate::notify) fn record(
         &self,
         is_accepted: bool,
-        memory: &Memory,
+        memory: &SecretCache,
         now: Timestamp,
-    ) -> Memory {
+    ) -> SecretCache {
         let result = Secret::new(if is_accepted { ACCEPTED } else { REFUSED });
         memory.with(&self.entry, result, now + REFUSED_LOGIN_PAUSE_MAX)
     }
 
-    fn valid_until(&self, result: &str, memory: &Memory, now: Timestamp) -> Option<Timestamp> {
+    fn valid_until(&self, result: &str, memory: &SecretCache, now: Timestamp) -> Option<Timestamp> {
         let (known, until) = memory.entry(&self.entry)?;
         // A wall clock that was set back does not lengthen the pause.
         let is_current = now < *until && until.since(now) <= REFUSED_LOGIN_PAUSE_MAX;

@@ -9,10 +9,13 @@ use serde_json::Value;
 
 use super::*;
 use crate::{
-    client::{Answer, Cause, Fed, HttpConfig, SendError, SendErrorKind, dialogue::Want},
+    client::{
+        Cause, HttpConfig, HttpResponse, SendError, SendErrorKind, SessionInput,
+        stream_protocol::IoRequest,
+    },
     label::Labels,
     notify::{
-        Attempt, Job, Kind, Step, Told,
+        Attempt, Job, Kind, NotificationAlert, Step,
         fixture::{attempt, firing, job, make_alert, resolved},
     },
     time::Timestamp,
@@ -32,7 +35,7 @@ fn config() -> EmailConfig {
     config
 }
 
-fn of(config: EmailConfig, alerts: Vec<Told>) -> Job {
+fn of(config: EmailConfig, alerts: Vec<NotificationAlert>) -> Job {
     let mut job = job(alerts, Kind::Email(Box::new(config)), HttpConfig::default());
     let Some(integration) = alloc::sync::Arc::get_mut(&mut job.integration) else { return job };
     integration.send_resolved = integration.kind.send_resolved();
@@ -49,7 +52,7 @@ fn session(step: Step) -> Session {
 
 #[track_caller]
 fn error(job: &Job) -> String {
-    match attempt().step(job, Fed::Start) {
+    match attempt().step(job, SessionInput::Start) {
         Step::Done(Outcome::Fail { error, cause: Cause::Other }) => error,
         step => panic!("{step:?}"),
     }
@@ -57,7 +60,7 @@ fn error(job: &Job) -> String {
 
 #[track_caller]
 fn mail(job: &Job) -> (Vec<String>, String) {
-    let session = session(attempt().step(job, Fed::Start));
+    let session = session(attempt().step(job, SessionInput::Start));
     let text = String::from_utf8(session.mail().content.clone()).expect("ASCII");
     let (head, body) = text.split_once("\r\n\r\n").expect("an empty line");
     (head.split("\r\n").map(String::from).collect(), body.into())
@@ -113,7 +116,7 @@ fn emails_match_those_of_alertmanager() {
     let mut count = 0;
     for line in RECORDED.lines() {
         let case: Value = serde_json::from_str(line).expect("JSON");
-        let session = session(attempt().step(&recorded_job(&case), Fed::Start));
+        let session = session(attempt().step(&recorded_job(&case), SessionInput::Start));
         let expected = case["response"]["body"].as_str().expect("a mail");
         assert_eq!(normalized(&session.mail().content), expected, "case {count}");
         assert_eq!(
@@ -175,7 +178,7 @@ fn all_attempts_share_the_id_of_a_mail() {
     assert!(id.ends_with("@am.example>"), "{id}");
     let mut later =
         Attempt::new(Timestamp::from_parts(1_709_260_000, 0), 8, alloc::sync::Arc::default());
-    let content = session(later.step(&job, Fed::Start)).mail().content.clone();
+    let content = session(later.step(&job, SessionInput::Start)).mail().content.clone();
     let text = String::from_utf8(content).expect("ASCII");
     assert!(text.contains(id.as_str()), "{text}");
     let mut other = job;
@@ -192,14 +195,14 @@ fn a_refused_login_is_not_repeated_at_once() {
     };
     let refused = || {
         let message = "PLAIN auth: 535 5.7.8 no".into();
-        Fed::Sent(Err(SendError { kind: SendErrorKind::Invalid, message }))
+        SessionInput::Sent(Err(SendError { kind: SendErrorKind::Invalid, message }))
     };
     let job = of(login("s3cret"), [firing("A")].into());
     let at = |secs: i64| Timestamp::from_parts(1_709_260_000 + secs, 0);
     let mut memory = alloc::sync::Arc::default();
     let mut attempt_at = |secs, job: &Job| {
         let mut attempt = Attempt::new(at(secs), 8, alloc::sync::Arc::clone(&memory));
-        let is_tried = match attempt.step(job, Fed::Start) {
+        let is_tried = match attempt.step(job, SessionInput::Start) {
             Step::Mail(_) => true,
             Step::Done(Outcome::Retry { error, cause: Cause::Other, .. }) => {
                 assert!(error.contains("refused the login of u"), "{error}");
@@ -307,15 +310,15 @@ fn the_session_result_decides_the_outcome() {
     let job = of(config(), [firing("A"), resolved("B")].into());
     let mut attempt = attempt();
     let begun = attempt.clone();
-    session(attempt.step(&job, Fed::Start));
-    let response = Answer { status: 250, ..Answer::default() };
-    let step = attempt.step(&job, Fed::Sent(Ok(response)));
+    session(attempt.step(&job, SessionInput::Start));
+    let response = HttpResponse { status: 250, ..HttpResponse::default() };
+    let step = attempt.step(&job, SessionInput::Sent(Ok(response)));
     assert!(matches!(step, Step::Done(Outcome::Delivered)), "{step:?}");
     for kind in [SendErrorKind::Connection, SendErrorKind::Timeout] {
         let mut attempt = begun.clone();
-        session(attempt.step(&job, Fed::Start));
+        session(attempt.step(&job, SessionInput::Start));
         let error = SendError { kind, message: "send RCPT command: 550 no".into() };
-        let step = attempt.step(&job, Fed::Sent(Err(error)));
+        let step = attempt.step(&job, SessionInput::Sent(Err(error)));
         let Step::Done(Outcome::Retry { error, cause: Cause::Other, .. }) = step else {
             panic!("{step:?}")
         };
@@ -327,20 +330,20 @@ fn the_session_result_decides_the_outcome() {
 fn login_line(config: EmailConfig, files: &[&str], offers: &str) -> String {
     let job = of(config, [firing("A")].into());
     let mut attempt = attempt();
-    let mut step = attempt.step(&job, Fed::Start);
+    let mut step = attempt.step(&job, SessionInput::Start);
     for content in files {
         assert!(matches!(step, Step::Read(_)), "{step:?}");
-        step = attempt.step(&job, Fed::File(Ok(content.as_bytes().to_vec())));
+        step = attempt.step(&job, SessionInput::File(Ok(content.as_bytes().to_vec())));
     }
     let mut session = session(step);
     let mut replies = vec![format!("250-x\r\n250 AUTH {offers}\r\n"), "220 x\r\n".into()];
     loop {
         match session.next() {
-            Want::Write(bytes) if replies.is_empty() => {
+            IoRequest::Write(bytes) if replies.is_empty() => {
                 return String::from_utf8(bytes).expect("text").trim_end().to_string();
             }
-            Want::Write(_) => {}
-            Want::Read(_) => session.feed(replies.pop().unwrap_or_default().as_bytes()),
+            IoRequest::Write(_) => {}
+            IoRequest::Read(_) => session.feed(replies.pop().unwrap_or_default().as_bytes()),
             want => panic!("{want:?}"),
         }
     }

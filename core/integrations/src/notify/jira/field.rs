@@ -9,7 +9,7 @@ use crate::{
     notify::render::Render,
     schema::{Context, Field},
     template::truncate_chars,
-    yaml::{Abort, At, Out, Value, emit::Fields},
+    yaml::{Abort, Cursor, Out, Value, emit::Fields},
 };
 
 /// An issue field: a template, optionally with `enable_update`.
@@ -43,7 +43,7 @@ crate::schema::type_names! {
 }
 
 impl Field for JiraText {
-    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+    fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if !matches!(at.node.value, Value::Map(_)) {
             if let Some(text) = at.text() {
                 text.clone_into(&mut self.template);

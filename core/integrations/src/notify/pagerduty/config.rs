@@ -10,8 +10,8 @@ use alloc::{
 use crate::{
     client::{HttpConfig, Secret},
     notify::pair,
-    schema::{Any, Context, GoSpan, Url, schema},
-    yaml::{Abort, At},
+    schema::{Any, Context, GoDuration, Url, schema},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -55,7 +55,7 @@ schema! {
         /// The affected group of components; a template.
         pub group: String,
         /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoSpan; always,
+        pub timeout: GoDuration; always,
     }
 }
 
@@ -94,7 +94,7 @@ fn default_details() -> BTreeMap<String, Any> {
 }
 
 impl PagerdutyConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let routing = (!self.routing_key.is_empty(), !self.routing_key_file.is_empty());
         let service = (!self.service_key.is_empty(), !self.service_key_file.is_empty());
         if (routing, service) == ((false, false), (false, false)) {

@@ -9,8 +9,8 @@ use alloc::{
 use crate::{
     client::{HttpConfig, Secret, secret::SecretUrl},
     notify::pair,
-    schema::{Context, GoSpan, Url, schema},
-    yaml::{Abort, At},
+    schema::{Context, GoDuration, Url, schema},
+    yaml::{Abort, Cursor},
 };
 
 /// The endpoint for bots, the only one whose messages can be updated or have threads.
@@ -78,7 +78,7 @@ schema! {
         /// Whether later notifications of a group are posted to the thread of its first message.
         pub post_updates_to_thread: bool,
         /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoSpan; always,
+        pub timeout: GoDuration; always,
     }
 }
 
@@ -129,7 +129,7 @@ schema! {
 }
 
 impl SlackField {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         match (self.title.is_empty(), self.value.is_empty()) {
             (true, _) => Err(at.fail("missing title in Slack field configuration")),
             (_, true) => Err(at.fail("missing value in Slack field configuration")),
@@ -139,7 +139,7 @@ impl SlackField {
 }
 
 impl SlackAction {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.kind.is_empty() {
             return Err(at.fail("missing type in Slack action configuration"));
         }
@@ -159,7 +159,7 @@ impl SlackAction {
 }
 
 impl SlackConfirmation {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.text.is_empty() {
             return Err(at.fail("missing text in Slack confirmation configuration"));
         }
@@ -179,7 +179,7 @@ impl SlackConfig {
         self.has_token() && self.api_url.0.is_masked()
     }
 
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         let url = (!self.api_url.0.is_empty(), !self.api_url_file.is_empty());
         let token = (!self.app_token.is_empty(), !self.app_token_file.is_empty());
         pair::at_most_one(at, "api_url", url.0, url.1)?;

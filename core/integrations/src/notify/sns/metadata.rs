@@ -13,8 +13,8 @@ use super::{
     progress::Progress,
 };
 use crate::{
-    client::{Answer, Outcome, Request, Secret, outcome::retry},
-    notify::service::{Talk, Turn},
+    client::{HttpResponse, Outcome, Request, Secret, outcome::retry},
+    notify::service::{AttemptContext, NextAction},
 };
 
 /// The lifetime of the metadata session token, in seconds.
@@ -26,11 +26,11 @@ const ROLES: &str = "latest/meta-data/iam/security-credentials/";
 
 /// Returns the container's credentials, or the request for them.
 pub(super) fn of_container(
-    context: &Talk<'_>,
+    context: &AttemptContext<'_>,
     url: &str,
     token: &Secret,
     progress: &mut Progress<'_>,
-) -> Result<Result<Keys, Turn>, Outcome> {
+) -> Result<Result<Keys, NextAction>, Outcome> {
     let prefix = "AWS container credentials: ";
     let name = format!("container {url}");
     if let Some(keys) = progress.recall(context, &name) {
@@ -49,11 +49,11 @@ pub(super) fn of_container(
 /// Returns the instance's credentials, or the next of three requests: for a session token, for the
 /// role's name, and for the credentials.
 pub(super) fn of_instance(
-    context: &Talk<'_>,
+    context: &AttemptContext<'_>,
     endpoint: &str,
     searched: &str,
     progress: &mut Progress<'_>,
-) -> Result<Result<Keys, Turn>, Outcome> {
+) -> Result<Result<Keys, NextAction>, Outcome> {
     let prefix = &*format!("{searched}, and none from the EC2 instance metadata service: ");
     let name = format!("machine {endpoint}");
     if let Some(keys) = progress.recall(context, &name) {
@@ -91,7 +91,11 @@ fn new_request(method: &'static str, url: String, prefix: &str) -> Request {
     request
 }
 
-fn text_of(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<String, Outcome> {
+fn text_of(
+    context: &AttemptContext<'_>,
+    response: &HttpResponse,
+    prefix: &str,
+) -> Result<String, Outcome> {
     match context.judge_body(response, &[]) {
         Outcome::Delivered => Ok(String::from_utf8_lossy(&response.body).trim().to_string()),
         outcome => Err(outcome.with_prefix(prefix)),
@@ -100,12 +104,12 @@ fn text_of(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<String
 
 /// Parses the credentials in a response, and caches them.
 fn parse_and_cache(
-    context: &Talk<'_>,
-    response: &Answer,
+    context: &AttemptContext<'_>,
+    response: &HttpResponse,
     name: String,
     prefix: &str,
     progress: &mut Progress<'_>,
-) -> Result<Result<Keys, Turn>, Outcome> {
+) -> Result<Result<Keys, NextAction>, Outcome> {
     let text = text_of(context, response, prefix)?;
     let json = serde_json::from_str::<Json>(&text).unwrap_or_default();
     let Some((keys, until)) = from_metadata(&json) else {

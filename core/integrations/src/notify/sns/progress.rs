@@ -7,29 +7,29 @@ use alloc::{
 
 use super::credentials::Keys;
 use crate::{
-    client::{Answer, memory::Memory},
-    notify::service::Talk,
+    client::{HttpResponse, secret_cache::SecretCache},
+    notify::service::AttemptContext,
     time::Timestamp,
 };
 
 /// The progress of an attempt through its requests.
 pub(super) struct Progress<'t> {
-    pub(super) responses: &'t [Answer],
-    pub(super) memory: Memory,
+    pub(super) responses: &'t [HttpResponse],
+    pub(super) memory: SecretCache,
     /// The cache keys of the temporary credentials in use.
     pub(super) cache_keys: Vec<String>,
 }
 
 impl<'t> Progress<'t> {
     /// Returns the next response, if it has arrived.
-    pub(super) fn next(&mut self) -> Option<&'t Answer> {
+    pub(super) fn next(&mut self) -> Option<&'t HttpResponse> {
         let (response, responses) = self.responses.split_first()?;
         self.responses = responses;
         Some(response)
     }
 
     /// Returns cached temporary credentials that are still valid.
-    pub(super) fn recall(&mut self, context: &Talk<'_>, name: &str) -> Option<Keys> {
+    pub(super) fn recall(&mut self, context: &AttemptContext<'_>, name: &str) -> Option<Keys> {
         let keys = Keys::of_secret(self.memory.recall(name, context.now)?)?;
         self.cache_keys.push(name.to_string());
         Some(keys)

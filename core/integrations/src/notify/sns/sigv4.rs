@@ -5,7 +5,7 @@ use alloc::string::String;
 use crate::{
     client::Secret,
     schema::{Context, schema},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -31,7 +31,7 @@ schema! {
 }
 
 impl Sigv4 {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         if self.access_key.is_empty() != self.secret_key.is_empty() {
             return Err(at.fail(
                 "must provide a AWS SigV4 Access key and Secret Key if credentials are specified \

@@ -6,7 +6,7 @@ use core::fmt::Write as _;
 use crate::{
     label::Labels,
     notify::{
-        Told,
+        NotificationAlert,
         data::{Data, status},
     },
     time::{Stamp, rfc3339::write_nanos},
@@ -16,7 +16,7 @@ use crate::{
 /// Writes the body: the fields in Alertmanager's order, a line feed at the end. `version` is that
 /// of the format.
 pub fn write(data: &Data<'_>, version: &str) -> String {
-    let size = |entry: &&Told| {
+    let size = |entry: &&NotificationAlert| {
         let alert = &entry.alert;
         let labels = alert.labels.as_bytes().len() + alert.annotations.as_bytes().len();
         256 + 2 * labels + alert.generator_url.len()
@@ -47,7 +47,7 @@ pub fn write(data: &Data<'_>, version: &str) -> String {
     out
 }
 
-fn alert(out: &mut String, entry: &Told, scratch: &mut Vec<u8>) {
+fn alert(out: &mut String, entry: &NotificationAlert, scratch: &mut Vec<u8>) {
     let alert = &entry.alert;
     field(out, "{\"status\":", status(entry.resolved));
     object(out, ",\"labels\":", &alert.labels, scratch);

@@ -9,10 +9,10 @@ use crate::{
         destination::Identity,
         json,
         pair::exactly_one,
-        service::{Service, Talk, Turn},
+        service::{AttemptContext, NextAction, Service},
     },
-    schema::{Any, Context, GoSpan, schema},
-    yaml::{Abort, At},
+    schema::{Any, Context, GoDuration, schema},
+    yaml::{Abort, Cursor},
 };
 
 schema! {
@@ -29,14 +29,14 @@ schema! {
         /// The maximum number of alerts in one notification; 0 means no limit.
         pub max_alerts: u64; always,
         /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoSpan; always,
+        pub timeout: GoDuration; always,
         /// A custom payload that replaces the standard body; a structure of templates.
         pub payload: Option<Any>,
     }
 }
 
 impl WebhookConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
         self.payload = self.payload.take().filter(|payload| *payload != Any::Null);
         exactly_one(at, "url", !self.url.0.is_empty(), !self.url_file.is_empty())
     }
@@ -60,7 +60,7 @@ impl Service for WebhookConfig {
         id.literal(&[&self.url_file]);
     }
 
-    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(context.judge_body(response, &[]).into());
         }

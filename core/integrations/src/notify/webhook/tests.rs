@@ -12,21 +12,21 @@ use serde_json::Value;
 use super::WebhookConfig;
 use crate::{
     client::{
-        Answer, Cause, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource, SendError,
-        SendErrorKind,
+        Cause, Exchange, HttpConfig, HttpResponse, Outcome, Secret, SecretSource, SendError,
+        SendErrorKind, SessionInput,
         http::{Auth, Header, TextSource},
         secret::TemplateUrl,
     },
     label::Labels,
     nflog::Reason,
     notify::{
-        Attempt, Job, Kind, Notification, Step, Told,
+        Attempt, Job, Kind, Notification, NotificationAlert, Step,
         fixture::{attempt, firing, job, make_alert, notification, resolved, webhook},
     },
-    schema::GoSpan,
+    schema::GoDuration,
 };
 
-fn of(config: WebhookConfig, alerts: Vec<Told>) -> Job {
+fn of(config: WebhookConfig, alerts: Vec<NotificationAlert>) -> Job {
     job(alerts, Kind::Webhook(config.into()), HttpConfig::default())
 }
 
@@ -45,7 +45,7 @@ fn done(step: Step) -> Outcome {
 }
 
 fn body(job: &Job) -> Value {
-    let exchange = sent(attempt().step(job, Fed::Start));
+    let exchange = sent(attempt().step(job, SessionInput::Start));
     serde_json::from_slice(&exchange.body).expect("the body is JSON")
 }
 
@@ -86,7 +86,7 @@ fn requests_equal_alertmanagers() {
         let case: Value = serde_json::from_str(line).expect("a recorded case");
         let job = recorded_job(&case);
         let mut attempt = attempt();
-        let exchange = sent(attempt.step(&job, Fed::Start));
+        let exchange = sent(attempt.step(&job, SessionInput::Start));
         let request = &case["request"];
         assert_eq!(exchange.method, request["method"]);
         assert_eq!(exchange.url.expose(), request["url"]);
@@ -98,12 +98,12 @@ fn requests_equal_alertmanagers() {
         let body = body.replace(",\"externalURL\"", ",\"routeLabels\":{},\"externalURL\"");
         assert_eq!(from_utf8(&exchange.body).expect("UTF-8"), body);
 
-        let response = Answer {
+        let response = HttpResponse {
             status: case["answer"]["status"].as_u64().expect("a code") as u16,
             headers: Vec::new(),
             body: case["answer"]["body"].as_str().expect("a text").into(),
         };
-        let (error, retry) = match done(attempt.step(&job, Fed::Sent(Ok(response)))) {
+        let (error, retry) = match done(attempt.step(&job, SessionInput::Sent(Ok(response)))) {
             Outcome::Delivered => (Value::Null, false),
             Outcome::Fail { error, .. } => (error.into(), false),
             Outcome::Retry { error, .. } => (error.into(), true),
@@ -171,7 +171,7 @@ fn with_files() -> Job {
 }
 
 fn feed(attempt: &mut Attempt, job: &Job, content: &str) -> Step {
-    attempt.step(job, Fed::File(Ok(content.into())))
+    attempt.step(job, SessionInput::File(Ok(content.into())))
 }
 
 fn wants(step: &Step, path: &str) {
@@ -182,7 +182,7 @@ fn wants(step: &Step, path: &str) {
 fn files_are_read_one_by_one_and_before_the_request() {
     let job = with_files();
     let mut attempt = attempt();
-    wants(&attempt.step(&job, Fed::Start), "url");
+    wants(&attempt.step(&job, SessionInput::Start), "url");
     wants(&feed(&mut attempt, &job, "\n http://h.example/p4th-of-hook\r\n"), "user");
     wants(&feed(&mut attempt, &job, "me "), "pass");
     wants(&feed(&mut attempt, &job, "p:wörd\n"), "key");
@@ -202,7 +202,10 @@ fn files_are_read_one_by_one_and_before_the_request() {
         ]
     );
     assert!(matches!(
-        attempt.step(&job, Fed::Sent(Ok(Answer { status: 204, ..Answer::default() }))),
+        attempt.step(
+            &job,
+            SessionInput::Sent(Ok(HttpResponse { status: 204, ..HttpResponse::default() }))
+        ),
         Step::Done(Outcome::Delivered)
     ));
 }
@@ -213,9 +216,9 @@ fn secrets_never_show() {
     let job = with_files();
     let mut attempt = attempt();
     let mut seen = format!("{job:?}");
-    attempt.step(&job, Fed::Start);
+    attempt.step(&job, SessionInput::Start);
     for content in ["http://h.example/p4th-of-hook", "me", "p:wörd", "thr ee"] {
-        let fed = Fed::File(Ok(content.into()));
+        let fed = SessionInput::File(Ok(content.into()));
         seen += &format!("{fed:?}");
         let step = attempt.step(&job, fed);
         seen += &format!("{step:?} {attempt:?}");
@@ -223,11 +226,11 @@ fn secrets_never_show() {
     let echo = "no route /p4th-of-hook for Basic bWU6cDp3w7ZyZA== (p:wörd), thr ee, two2; GET \
                 http://h.example/p4th-of-hook";
     let responses = [
-        Ok(Answer { status: 404, headers: Vec::new(), body: echo.into() }),
+        Ok(HttpResponse { status: 404, headers: Vec::new(), body: echo.into() }),
         Err(SendError { kind: SendErrorKind::Connection, message: echo.into() }),
     ];
     for response in responses {
-        let step = attempt.clone().step(&job, Fed::Sent(response));
+        let step = attempt.clone().step(&job, SessionInput::Sent(response));
         let text = format!("{step:?}");
         assert!(text.contains("no route <redacted> for Basic <redacted>"), "{text}");
         seen += &text;
@@ -241,8 +244,8 @@ fn secrets_never_show() {
 fn unreadable_files_end_the_attempt() {
     let job = with_files();
     let mut attempt = attempt();
-    attempt.step(&job, Fed::Start);
-    let gone = || Fed::File(Err("no such file".into()));
+    attempt.step(&job, SessionInput::Start);
+    let gone = || SessionInput::File(Err("no such file".into()));
     assert_eq!(
         done(attempt.clone().step(&job, gone())),
         Outcome::Fail {
@@ -250,7 +253,7 @@ fn unreadable_files_end_the_attempt() {
             cause: Cause::Other
         }
     );
-    let step = attempt.clone().step(&job, Fed::File(Ok(vec![0xff])));
+    let step = attempt.clone().step(&job, SessionInput::File(Ok(vec![0xff])));
     assert!(matches!(done(step), Outcome::Fail { error, .. } if error.contains("UTF-8")));
     feed(&mut attempt, &job, "http://h");
     assert_eq!(
@@ -270,24 +273,24 @@ fn an_empty_url_is_an_error() {
     let config = WebhookConfig { url_file: "url".into(), ..WebhookConfig::default() };
     let job = of(config, vec![firing("a")]);
     let mut attempt = attempt();
-    attempt.step(&job, Fed::Start);
+    attempt.step(&job, SessionInput::Start);
     let error = String::from("webhook URL is empty after templating");
     assert_eq!(done(feed(&mut attempt, &job, " \n")), Outcome::Fail { error, cause: Cause::Other });
 }
 
 #[test]
 fn a_timeout_names_the_configured_limit() {
-    let config = WebhookConfig { timeout: GoSpan(5_000_000_000), ..webhook() };
+    let config = WebhookConfig { timeout: GoDuration(5_000_000_000), ..webhook() };
     let job = of(config, vec![firing("a")]);
     let mut attempt = attempt();
-    let exchange = sent(attempt.step(&job, Fed::Start));
+    let exchange = sent(attempt.step(&job, SessionInput::Start));
     assert_eq!(exchange.timeout, Some(Duration::from_secs(5)));
     let error =
         SendError { kind: SendErrorKind::Timeout, message: "context deadline exceeded".into() };
     let text = "Post \"<redacted>\": context deadline exceeded: configured webhook timeout \
                 reached (5s)";
     assert_eq!(
-        done(attempt.step(&job, Fed::Sent(Err(error)))),
+        done(attempt.step(&job, SessionInput::Sent(Err(error)))),
         Outcome::Retry { error: text.into(), cause: Cause::Other, retry_after: None }
     );
 }

@@ -12,8 +12,8 @@ use super::{CHECK_INTERVAL, Digest, STARTUP_GRACE, labels_of};
 use crate::{
     config::{Config, Receiver},
     label::Labels,
-    limits::STAND_IN_INTERVAL,
-    nflog::{Key, belief},
+    limits::FALLBACK_INTERVAL,
+    nflog::{Key, notified},
     node::{
         digest::PREFIX,
         notification_log::has,
@@ -121,7 +121,9 @@ impl Notifier {
         for key in &keys {
             hashes.extend(cx.log.owed(key));
             if let Some(entry) = cx.log.get(key) {
-                hashes.extend(entry.firing.iter().copied().chain(belief::unsure(entry)));
+                hashes.extend(
+                    entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry)),
+                );
                 // A peer, or the last run, forwarded these.
                 digest.forwarded.extend(&*entry.resolved);
             }
@@ -150,13 +152,13 @@ impl Notifier {
         }
         digest.hashes = digest.members.iter().map(|id| cx.state.alert(*id).nflog_hash).collect();
         if !joined.is_empty() {
-            digest.quiet_until = now.instant + STAND_IN_INTERVAL;
+            digest.quiet_until = now.instant + FALLBACK_INTERVAL;
         }
         let waiting = owed.iter().filter(|(hash, _)| !overdue(hash)).map(|(_, due)| *due);
         let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);
         let next_due = waiting.min().map(|due| due.max(not_before));
         let is_active = !digest.members.is_empty() || !owed.is_empty();
-        digest.next_flush = earliest(next_due, is_active.then(|| now.instant + STAND_IN_INTERVAL));
+        digest.next_flush = earliest(next_due, is_active.then(|| now.instant + FALLBACK_INTERVAL));
         let group_key = digest.group_key.clone();
         if !joined.is_empty() {
             keys.iter().for_each(|key| cx.log.add_owed(now.wall, key, &joined));

@@ -44,15 +44,15 @@ fn expired_leases_are_swept_incrementally() {
     };
     let start = Instant::from_nanos(0);
     let mut leases = Leases::default();
-    for index in 0..CLAIMS_MAX + 10 {
+    for index in 0..LEASES_MAX + 10 {
         leases.receive(start, lease(index));
     }
-    assert_eq!(leases.received.len(), CLAIMS_MAX);
+    assert_eq!(leases.received.len(), LEASES_MAX);
     leases.swept = None;
     let later = start + Duration::from_secs(6);
-    leases.receive(later, lease(CLAIMS_MAX));
-    assert_eq!(leases.received.len(), CLAIMS_MAX + 1 - SWEPT_PER_LEASE);
-    assert!(leases.first(later, &lease(CLAIMS_MAX).key, |_| true).is_some());
+    leases.receive(later, lease(LEASES_MAX));
+    assert_eq!(leases.received.len(), LEASES_MAX + 1 - SWEPT_PER_LEASE);
+    assert!(leases.first(later, &lease(LEASES_MAX).key, |_| true).is_some());
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn a_lease_is_over_once_its_notification_is_logged() {
 
     // A first notification that was cut off does not count as delivered.
     let mut data = BTreeMap::new();
-    belief::set_told_nothing(&mut data);
+    notified::set_never_notified(&mut data);
     let mut log = nflog::Log::default();
     log.record(now, key.clone(), Arc::from([]), Arc::from([]), data, hour);
     assert!(!lease(None).is_over(&log));

@@ -11,7 +11,7 @@ use core::time::Duration;
 use super::{at, drain, log, post, state};
 use crate::{
     cli::Options,
-    client::{Answer, Exchange},
+    client::{Exchange, HttpResponse},
     delivery::{Deliveries, Effect, End, Finished},
     event::{Event, Level},
     health,
@@ -131,7 +131,7 @@ impl Rig {
     fn respond(&mut self, status: u16) {
         assert_eq!(self.requests.len(), 1);
         let (id, _) = self.requests.remove(0);
-        let response = Ok(Answer { status, ..Answer::default() });
+        let response = Ok(HttpResponse { status, ..HttpResponse::default() });
         assert!(self.notifier.deliveries_mut().on_sent(self.fx.ids(), id, response));
         self.poll();
     }

@@ -1,7 +1,7 @@
 //! Routes, inhibit rules, time intervals and receivers.
 
 use campana_core::{
-    limits::STAND_IN_AFTER,
+    limits::FALLBACK_AFTER,
     route::{GROUP_INTERVAL, GROUP_WAIT, REPEAT_INTERVAL},
 };
 
@@ -78,7 +78,7 @@ pub(super) fn sections() -> Vec<Section> {
         ]),
         Section::new("on_failure", "Sends alerts to a fallback receiver if no integration of their own receiver has delivered them in time.", vec![
             typed("receiver", "string", "Name of the fallback receiver. Fallback receivers must not form a cycle.").required().campana_only(),
-            typed("after", "duration", "How long an alert may stay undelivered before the fallback receiver gets it.").or_duration(STAND_IN_AFTER).campana_only(),
+            typed("after", "duration", "How long an alert may stay undelivered before the fallback receiver gets it.").or_duration(FALLBACK_AFTER).campana_only(),
         ]),
     ]
 }

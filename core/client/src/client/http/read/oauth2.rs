@@ -10,7 +10,7 @@ use super::{
 use crate::{
     client::http::{JWT_BEARER, OAuth2},
     schema::{Context, Field as _},
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 const KEYS: [&str; 23] = [
@@ -44,13 +44,13 @@ const KEYS: [&str; 23] = [
 ///
 /// # Errors
 /// The first invalid value.
-pub(super) fn read(at: &At<'_>, context: &Context<'_>) -> Result<(OAuth2, [bool; 2]), Abort> {
+pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<(OAuth2, [bool; 2]), Abort> {
     let mut read = OAuth2::default();
     let mut secret = Pair::default();
     let mut key = Pair::default();
     let mut refresh = Pair::default();
     at.fields(&KEYS, |name, at| {
-        let text = |at: &At<'_>| -> Arc<str> { at.text().unwrap_or_default().into() };
+        let text = |at: &Cursor<'_>| -> Arc<str> { at.text().unwrap_or_default().into() };
         match name {
             "client_id" => read.client_id = text(&at),
             "client_secret" => secret.inline = value(&at),
@@ -91,7 +91,7 @@ pub(super) fn read(at: &At<'_>, context: &Context<'_>) -> Result<(OAuth2, [bool;
 /// Additional token request parameters, as name and value.
 type Parameters = Vec<(Arc<str>, Arc<str>)>;
 
-fn parameters(at: &At<'_>) -> Result<Parameters, Abort> {
+fn parameters(at: &Cursor<'_>) -> Result<Parameters, Abort> {
     let mut read = Vec::new();
     at.entries(|name, at| {
         read.push((name.into(), at.text().unwrap_or_default().into()));

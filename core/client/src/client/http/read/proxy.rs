@@ -3,11 +3,11 @@
 use crate::{
     client::{Secret, http::ProxyConfig},
     schema::url,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// Reads `key` if it is a proxy setting, and ignores it otherwise.
-pub(super) fn read_proxy(key: &str, at: &At<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {
+pub(super) fn read_proxy(key: &str, at: &Cursor<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {
     match key {
         "proxy_url" => {
             if let Some(text) = at.text() {
@@ -20,7 +20,7 @@ pub(super) fn read_proxy(key: &str, at: &At<'_>, proxy: &mut ProxyConfig) -> Res
         "proxy_connect_header" => {
             at.entries(|name, at| {
                 let values = at.texts().unwrap_or_default();
-                let text = |at: &At<'_>| Secret::new(at.text().unwrap_or_default());
+                let text = |at: &Cursor<'_>| Secret::new(at.text().unwrap_or_default());
                 proxy.connect_header.push((name.into(), values.iter().map(text).collect()));
                 Ok(())
             })?;

@@ -6,7 +6,7 @@ use super::value::{Pair, path, refuse_ref, value};
 use crate::{
     client::http::{TlsConfig, TlsVersion},
     schema::Context,
-    yaml::{Abort, At},
+    yaml::{Abort, Cursor},
 };
 
 /// The start of every message about a configured version below TLS 1.2.
@@ -17,7 +17,7 @@ pub const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
 ///
 /// # Errors
 /// The first invalid value.
-pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> {
+pub fn read_tls(at: &Cursor<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> {
     let mut ca = Pair::default();
     let mut cert = Pair::default();
     let mut key = Pair::default();
@@ -57,7 +57,7 @@ pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> 
                 tls.max_version = version(&at)?;
                 if tls.max_version.is_some_and(|max| max < TlsVersion::Tls12) {
                     let text = format!("{OLD_VERSIONS}, so every TLS connection will fail");
-                    context.warn_untold(&at, text);
+                    context.warn_missed_notifications(&at, text);
                 }
             }
             _ => refuse_ref(&at),
@@ -88,7 +88,7 @@ pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> 
 ///
 /// # Errors
 /// The value is not a known TLS version.
-pub fn version(at: &At<'_>) -> Result<Option<TlsVersion>, Abort> {
+pub fn version(at: &Cursor<'_>) -> Result<Option<TlsVersion>, Abort> {
     let Some(text) = at.text() else { return Ok(None) };
     match TlsVersion::parse(text) {
         Some(version) => Ok(Some(version)),

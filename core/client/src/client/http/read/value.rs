@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use crate::{
     client::{Secret, SecretSource, http::TextSource},
     schema::Context,
-    yaml::At,
+    yaml::Cursor,
 };
 
 /// A value that may be inline or in a file, as written.
@@ -36,16 +36,16 @@ impl Pair {
 }
 
 /// Reads a string. An empty one counts as unset, as in Alertmanager.
-pub(super) fn value(at: &At<'_>) -> Option<Arc<str>> {
+pub(super) fn value(at: &Cursor<'_>) -> Option<Arc<str>> {
     at.text().filter(|text| !text.is_empty()).map(Arc::from)
 }
 
-pub(super) fn path(at: &At<'_>, context: &Context<'_>) -> Option<Arc<str>> {
+pub(super) fn path(at: &Cursor<'_>, context: &Context<'_>) -> Option<Arc<str>> {
     value(at).map(|path| Arc::from(context.join(&path)))
 }
 
 /// Refuses the `*_ref` keys at load; Alertmanager accepts them and fails when it builds the client.
-pub(super) fn refuse_ref(at: &At<'_>) {
+pub(super) fn refuse_ref(at: &Cursor<'_>) {
     if value(at).is_some() {
         at.note("cannot use secret ref without manager; give the value itself or a file");
     }

@@ -11,9 +11,9 @@ const PATH_BYTES_MIN: usize = 8;
 
 /// The secrets to redact from the errors of one request.
 #[derive(Clone, Debug, Default)]
-pub struct Hidden(Vec<Secret>);
+pub struct Redactor(Vec<Secret>);
 
-impl Hidden {
+impl Redactor {
     /// Adds a secret.
     pub fn add(&mut self, secret: &str) {
         if secret.len() >= SECRET_BYTES_MIN && self.0.iter().all(|s| s.expose() != secret) {
@@ -52,3 +52,8 @@ pub fn shorten(mut text: String, max: usize) -> String {
     }
     text
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::Redactor as Hidden;

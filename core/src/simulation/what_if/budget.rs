@@ -5,9 +5,9 @@ use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use crate::{
     config::Config,
-    foresee::past::Replay,
     history::script::Script,
     limits::{WHAT_IF_OUTPUT_BYTES, WHAT_IF_OUTPUT_FACTOR, WHAT_IF_STATE_BYTES_MAX},
+    simulation::past::Replay,
 };
 
 /// Estimated bytes of a group, and of its log entry and delivery for each integration.

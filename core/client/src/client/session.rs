@@ -12,40 +12,40 @@ use alloc::{
 use core::fmt;
 
 use super::{
-    Answer, Exchange, Outcome, Request, Secret, SendError, SendErrorKind, Sender,
+    Exchange, HttpResponse, Outcome, Request, Secret, SendError, SendErrorKind, Sender,
     files::Files,
-    hidden::{Hidden, shorten},
     http::Auth,
-    memory::{Exclusive, Memory},
     oauth2::{AuthStyle, Client, RequestContext, TokenResult},
     outcome::{fail, retry},
+    redactor::{Redactor, shorten},
     request,
     secret::MASK,
+    secret_cache::{Exclusive, SecretCache},
     smtp::is_login_refused,
 };
 use crate::{
-    limits::{ERROR_DETAIL_BYTES_MAX, LIGHT_ANSWER_BYTES_MAX},
-    time::{Timestamp, duration::format_go_span},
+    limits::{ERROR_DETAIL_BYTES_MAX, LIGHT_RESPONSE_BYTES_MAX},
+    time::{Timestamp, duration::format_go_duration},
 };
 
-/// An input of a [`Conversation`].
+/// An input of a [`HttpSession`].
 #[derive(Clone)]
-pub enum Fed {
+pub enum SessionInput {
     /// The file's content, or why it could not be read.
     File(Result<Vec<u8>, String>),
     /// The result of the HTTP exchange.
-    Sent(Result<Answer, SendError>),
+    Sent(Result<HttpResponse, SendError>),
     /// The initial input.
     Start,
 }
 
-impl Fed {
+impl SessionInput {
     /// Returns whether the input is cheap to process.
     #[doc(hidden)]
     pub fn is_light(&self) -> bool {
         match self {
             Self::Start | Self::Sent(Err(_)) => true,
-            Self::Sent(Ok(response)) => response.body.len() <= LIGHT_ANSWER_BYTES_MAX,
+            Self::Sent(Ok(response)) => response.body.len() <= LIGHT_RESPONSE_BYTES_MAX,
             // The file may contain a template.
             Self::File(_) => false,
         }
@@ -53,7 +53,7 @@ impl Fed {
 }
 
 /// Files mostly hold secrets, so their content is not shown.
-impl fmt::Debug for Fed {
+impl fmt::Debug for SessionInput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(content) => {
@@ -65,7 +65,7 @@ impl fmt::Debug for Fed {
     }
 }
 
-/// The next action that a [`Conversation`] needs.
+/// The next action that a [`HttpSession`] needs.
 #[derive(Debug)]
 pub enum Next {
     /// Read this file.
@@ -74,14 +74,14 @@ pub enum Next {
     Send(Exchange),
     /// The files have been read, or this response has arrived. The caller sends the next request or
     /// finishes.
-    Turn(Option<Answer>),
+    Turn(Option<HttpResponse>),
     /// Finished, with this outcome.
     Done(Outcome),
 }
 
 /// The state of a sequence of requests to one server. It is plain data between steps.
 #[derive(Clone, Debug)]
-pub struct Conversation {
+pub struct HttpSession {
     /// The wall-clock time at the start.
     #[doc(hidden)]
     pub now: Timestamp,
@@ -90,11 +90,11 @@ pub struct Conversation {
     pub nonce: u64,
     /// The cache left by earlier conversations, with the changes of this one.
     #[doc(hidden)]
-    pub memory: Arc<Memory>,
+    pub memory: Arc<SecretCache>,
     #[doc(hidden)]
     pub files: Files,
     #[doc(hidden)]
-    pub hidden: Hidden,
+    pub hidden: Redactor,
     /// The request that is awaiting a response.
     request: Option<Box<Request>>,
     /// The token request in flight, which precedes `request`.
@@ -108,15 +108,15 @@ pub struct Conversation {
     is_memory_changed: bool,
 }
 
-impl Conversation {
+impl HttpSession {
     /// Creates a conversation that starts by reading `files`.
-    pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>, files: Files) -> Self {
+    pub fn new(now: Timestamp, nonce: u64, memory: Arc<SecretCache>, files: Files) -> Self {
         Self {
             now,
             nonce,
             memory,
             files,
-            hidden: Hidden::default(),
+            hidden: Redactor::default(),
             request: None,
             token_request: None,
             token: None,
@@ -126,17 +126,19 @@ impl Conversation {
     }
 
     /// Handles an input and returns the next action.
-    pub fn feed(&mut self, sender: &Sender<'_>, fed: Fed) -> Next {
+    pub fn feed(&mut self, sender: &Sender<'_>, fed: SessionInput) -> Next {
         match fed {
             // An attempt starts over if it has waited for another one to fetch the token.
-            Fed::Start => self.token_request = None,
-            Fed::File(content) => {
+            SessionInput::Start => self.token_request = None,
+            SessionInput::File(content) => {
                 if let Err(outcome) = self.files.put(content) {
                     return Next::Done(outcome);
                 }
             }
-            Fed::Sent(Ok(response)) => return self.on_response(sender, response),
-            Fed::Sent(Err(error)) => return Next::Done(self.on_transport_error(sender, &error)),
+            SessionInput::Sent(Ok(response)) => return self.on_response(sender, response),
+            SessionInput::Sent(Err(error)) => {
+                return Next::Done(self.on_transport_error(sender, &error));
+            }
         }
         match self.files.missing() {
             Some(path) => Next::Read(path),
@@ -181,7 +183,7 @@ impl Conversation {
     }
 
     /// Returns the cache for the next conversation, if this one has changed it.
-    pub fn learned(&self) -> Option<&Memory> {
+    pub fn learned(&self) -> Option<&SecretCache> {
         self.is_memory_changed.then_some(&self.memory)
     }
 
@@ -232,7 +234,7 @@ impl Conversation {
     }
 
     /// Handles a response from the token endpoint or from the target server.
-    fn on_response(&mut self, sender: &Sender<'_>, response: Answer) -> Next {
+    fn on_response(&mut self, sender: &Sender<'_>, response: HttpResponse) -> Next {
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(response)) };
         let client = Client::new(config, &self.files);
         if let Some(token_request) = self.token_request.take() {
@@ -266,7 +268,7 @@ impl Conversation {
     }
 
     #[doc(hidden)]
-    pub fn remember(&mut self, memory: Memory) {
+    pub fn remember(&mut self, memory: SecretCache) {
         self.memory = Arc::new(memory);
         self.is_memory_changed = true;
     }
@@ -274,7 +276,7 @@ impl Conversation {
     /// Returns the prefix of error messages about the current request.
     fn error_prefix(&self) -> String {
         let Some(request) = &self.request else { return String::new() };
-        format!("{}{} \"<redacted>\": ", request.prefix, request::title(request.method))
+        format!("{}{} \"<redacted>\": ", request.prefix, request::go_method_name(request.method))
     }
 
     /// Classifies a transport error.
@@ -292,7 +294,7 @@ impl Conversation {
             && error.kind == SendErrorKind::Timeout
         {
             let name = sender.name;
-            let limit = format_go_span(timeout);
+            let limit = format_go_duration(timeout);
             message += &format!(": configured {name} timeout reached ({limit})");
         }
         let text = self.error_prefix() + &message;
@@ -303,3 +305,8 @@ impl Conversation {
         }
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{HttpSession as Conversation, SessionInput as Fed};

@@ -4,21 +4,24 @@
 use alloc::{boxed::Box, collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{Ears, Run, Told, World, printing, undisturbed};
+use super::{
+    ForecastNotification, RecordingReceivers, Run, World, simulation_options,
+    with_logging_integrations,
+};
 use crate::{
     alert::{Alert, AlertBatch},
-    api::{Ahead, Call},
+    api::{Call, ForecastSubject},
     cli::Options,
     cow::Slab,
+    decision_log::IntegrationId,
     event::Event,
     group::Group,
     id::{AlertId, CallId, GroupId},
-    limits::{FORECAST_ALERTS_MAX, FORECAST_ITEMS_MAX, FORECAST_SPAN, FORECAST_STOPS},
+    limits::{FORECAST_ALERTS_MAX, FORECAST_HORIZON, FORECAST_ITEMS_MAX, FORECAST_STOPS},
     node::{Input, Node, Output},
     silence::{self, Draft},
     time::{Now, Stamp, Timestamp},
-    trail::Who,
-    view::{Scratch, View, ahead::Forecast},
+    view::{Scratch, View, forecast::Forecast},
 };
 
 /// A time that no forecast reaches.
@@ -41,7 +44,7 @@ struct Subject<'a> {
 /// The result of one run.
 struct Outcome {
     /// The notifications that have an alert of the subject.
-    sent: Vec<Told>,
+    sent: Vec<ForecastNotification>,
     /// The time up to which that list is complete.
     until: Timestamp,
 }
@@ -49,7 +52,7 @@ struct Outcome {
 /// Receivers that accept everything, and the work done so far.
 #[derive(Default)]
 struct Metered {
-    receivers: Ears,
+    receivers: RecordingReceivers,
     work: u64,
 }
 
@@ -63,21 +66,21 @@ impl World for Metered {
 }
 
 /// Returns the forecast for an alert or a silence.
-pub fn look(view: &Arc<View>, now: Timestamp, ahead: Ahead<'_>) -> Forecast {
+pub fn make_forecast(view: &Arc<View>, now: Timestamp, ahead: ForecastSubject<'_>) -> Forecast {
     // The view shows the node's last turn, and nothing has happened since.
     let idle = now.since(view.at.wall);
     let at = Now { instant: view.at.instant + idle, wall: view.at.wall + idle };
     let view = &View { at, ..(**view).clone() };
     match ahead {
-        Ahead::Alert(id) => alert(view, id),
-        Ahead::Silence(draft) => silence(view, draft),
+        ForecastSubject::Alert(id) => alert(view, id),
+        ForecastSubject::Silence(draft) => silence(view, draft),
     }
 }
 
 fn alert(view: &View, id: AlertId) -> Forecast {
     let Some(entry) = view.alerts.get(id.0) else { return Forecast::default() };
     let (subject, now) = (Subject::new(view, &BTreeSet::from([id])), view.at.wall);
-    let end = now + FORECAST_SPAN;
+    let end = now + FORECAST_HORIZON;
     let stays = subject.run(None, end, FORECAST_ITEMS_MAX);
     let ends_at = Stamp::utc(now.min(entry.alert.ends_at.at));
     // An alert that was posted with an end only also starts at that time.
@@ -103,11 +106,11 @@ fn silence(view: &View, draft: &Draft) -> Forecast {
     let is_complete = without.until == draft.ends_at && with.until == end;
     // Readers recognize a complete forecast by an `until` after the end of the silence.
     let until = if is_complete { end } else { without.until.min(with.until) };
-    let identity = |it: &Told| {
+    let identity = |it: &ForecastNotification| {
         let to = (it.receiver.clone(), it.integration.clone(), it.group_key.clone());
         (it.at, to, it.firing, it.resolved)
     };
-    let (unchanged, second): (Vec<Told>, Vec<Told>) =
+    let (unchanged, second): (Vec<ForecastNotification>, Vec<ForecastNotification>) =
         with.before(until).into_iter().partition(|it| it.at < draft.ends_at);
     let unchanged: BTreeSet<_> = unchanged.iter().map(identity).collect();
     let mut first = without.before(until.min(draft.ends_at));
@@ -125,7 +128,7 @@ fn groups_of<'a>(view: &'a View, ids: &BTreeSet<AlertId>) -> impl Iterator<Item 
 }
 
 impl Outcome {
-    fn before(mut self, until: Timestamp) -> Vec<Told> {
+    fn before(mut self, until: Timestamp) -> Vec<ForecastNotification> {
         self.sent.retain(|it| it.at < until);
         self.sent
     }
@@ -234,9 +237,9 @@ impl<'a> Subject<'a> {
         let options = Options {
             alerts_gc_interval: FOREVER,
             dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
-            ..undisturbed(&Options::default())
+            ..simulation_options(&Options::default())
         };
-        let config = printing((*view.config).clone());
+        let config = with_logging_integrations((*view.config).clone());
         let mut node = Node::fork(&part, Arc::new(options), Arc::new(config));
         node.adopt_pending(view);
         node
@@ -244,11 +247,13 @@ impl<'a> Subject<'a> {
 
     /// Returns whether a notification that the node has just sent has an alert of the subject.
     /// Unless it `is_last` under its key, the log shows the resolution that followed it.
-    fn is_in(&self, node: &Node, sent: &Told, is_last: bool) -> bool {
+    fn is_in(&self, node: &Node, sent: &ForecastNotification, is_last: bool) -> bool {
         let receiver = self.view.config.receiver(&sent.receiver);
         let mut integrations = receiver.iter().flat_map(|it| &it.integrations);
         let entry = integrations
-            .find(|it| *Who { name: it.name, index: it.index }.to_string() == *sent.integration)
+            .find(|it| {
+                *IntegrationId { name: it.name, index: it.index }.to_string() == *sent.integration
+            })
             .and_then(|it| node.nflog().get(&it.log_key(&sent.group_key, &sent.receiver)));
         let has = |list: &[u64]| list.iter().any(|hash| self.hashes.contains(hash));
         entry.is_some_and(|it| {
@@ -257,3 +262,8 @@ impl<'a> Subject<'a> {
         })
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::make_forecast as look;

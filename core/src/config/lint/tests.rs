@@ -6,17 +6,17 @@ use core::time::Duration;
 
 use proptest::prelude::*;
 
-use super::{advise, logic, real_repeat_interval};
+use super::{lint_warnings, logic, real_repeat_interval};
 use crate::{
-    config::{Origin, Rules, load::load},
+    config::{LoadOptions, Origin, load::load},
     label::{Labels, Matcher, Mode, Op},
 };
 
 fn advice(text: &str) -> Vec<String> {
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
     let config = load(text.as_bytes(), &Origin { file: "f", directory: "" }, &rules);
     let config = config.unwrap_or_else(|e| panic!("{e}"));
-    advise(&config, text.as_bytes()).iter().map(ToString::to_string).collect()
+    lint_warnings(&config, text.as_bytes()).iter().map(ToString::to_string).collect()
 }
 
 fn routes(routes: &str) -> Vec<String> {
@@ -170,9 +170,9 @@ proptest! {
         let config = load(
             crate::config::default_text().as_bytes(),
             &Origin { file: "f", directory: "" },
-            &Rules { mode: Mode::Fallback, retention: Duration::from_secs(1) },
+            &LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(1) },
         );
         // The text need not be the source of the configuration; then only the locations are wrong.
-        advise(&config.expect("it is fine"), text.as_bytes());
+        lint_warnings(&config.expect("it is fine"), text.as_bytes());
     }
 }

@@ -7,7 +7,7 @@ use crate::{health::State, time::Timestamp};
 
 /// A notification that was or would be sent to an integration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct ForecastNotification {
     /// The wall-clock time of the notification.
     pub at: Timestamp,
     /// The receiver.
@@ -28,7 +28,7 @@ pub struct Told {
     pub alerts: Vec<Arc<str>>,
 }
 
-impl Told {
+impl ForecastNotification {
     /// Returns the last error of the integration if it is failing, which makes a predicted delivery
     /// uncertain.
     pub(crate) fn failure<'a>(&self, view: &'a View) -> Option<&'a str> {
@@ -53,7 +53,12 @@ pub struct Forecast {
     /// this is after the end of the silence.
     pub until: Timestamp,
     /// For an alert, the notifications if nothing changes. For a silence, those that it suppresses.
-    pub first: Vec<Told>,
+    pub first: Vec<ForecastNotification>,
     /// For an alert, the notifications if it resolves now. For a silence, those sent at its expiry.
-    pub second: Vec<Told>,
+    pub second: Vec<ForecastNotification>,
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::ForecastNotification as Told;

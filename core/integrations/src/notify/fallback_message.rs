@@ -8,15 +8,18 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Told, data::Data};
+use super::{NotificationAlert, data::Data};
 use crate::{
-    limits::{FACTS_ALERTS_MAX, FACTS_ASIDE_BYTES_MAX, FACTS_BYTES_MAX, FACTS_SAYING_BYTES_MAX},
+    limits::{
+        FALLBACK_ALERTS_MAX, FALLBACK_BYTES_MAX, FALLBACK_SECONDARY_BYTES_MAX,
+        FALLBACK_SUMMARY_BYTES_MAX,
+    },
     template::{escape_query, truncate_bytes},
 };
 
 /// The format and size limit of a human-readable field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Form {
+pub struct FieldFormat {
     /// The markup language in which the service interprets the field.
     pub markup: Markup,
     /// Whether the field is a single line, such as a title.
@@ -46,7 +49,7 @@ pub enum Markup {
     TelegramMarkdownV2,
 }
 
-impl Form {
+impl FieldFormat {
     /// A single-line field, such as a title.
     pub const fn line(markup: Markup, bytes_max: usize) -> Self {
         Self { markup, is_line: true, bytes_max }
@@ -59,7 +62,7 @@ impl Form {
 
     /// A short secondary field, such as a footer or a column.
     pub const fn aside(markup: Markup) -> Self {
-        Self::line(markup, FACTS_ASIDE_BYTES_MAX)
+        Self::line(markup, FALLBACK_SECONDARY_BYTES_MAX)
     }
 
     /// Returns whether the field is HTML, so that its template is rendered by the HTML engine.
@@ -138,9 +141,9 @@ impl Markup {
 
 /// Builds the fallback message without using a template: the numbers of firing and resolved alerts,
 /// their names and summaries, a link to the web UI, and which field's template failed and why.
-pub fn write(data: &Data<'_>, field: &str, error: &str, form: &Form) -> String {
+pub fn write(data: &Data<'_>, field: &str, error: &str, form: &FieldFormat) -> String {
     let markup = form.markup;
-    let room = form.bytes_max.min(FACTS_BYTES_MAX);
+    let room = form.bytes_max.min(FALLBACK_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
     let error_note = format!("{between}(the template of {field} failed: {})", short_error(error));
     // If space is tight, the alerts take priority over the error.
@@ -205,14 +208,14 @@ fn lines(data: &Data<'_>) -> String {
     out
 }
 
-fn firing_first<'a>(data: &Data<'a>) -> impl Iterator<Item = &'a Told> {
+fn firing_first<'a>(data: &Data<'a>) -> impl Iterator<Item = &'a NotificationAlert> {
     let firing = data.alerts.iter().filter(|entry| !entry.resolved);
     let resolved = data.alerts.iter().filter(|entry| entry.resolved);
     firing.chain(resolved).copied().collect::<Vec<_>>().into_iter()
 }
 
 /// Returns an alert's summary, else its description, else its labels.
-fn alert_summary(entry: &Told) -> String {
+fn alert_summary(entry: &NotificationAlert) -> String {
     let alert = &entry.alert;
     let annotation = |name| alert.annotations.get(name).filter(|text| !text.trim().is_empty());
     match annotation("summary").or_else(|| annotation("description")) {
@@ -224,23 +227,28 @@ fn alert_summary(entry: &Told) -> String {
 fn one_line(text: &str) -> String {
     let words: Vec<&str> = text.split(|c: char| c.is_whitespace() || c.is_control()).collect();
     let words: Vec<&str> = words.into_iter().filter(|word| !word.is_empty()).collect();
-    truncate_bytes(&words.join(" "), FACTS_SAYING_BYTES_MAX).0.into_owned()
+    truncate_bytes(&words.join(" "), FALLBACK_SUMMARY_BYTES_MAX).0.into_owned()
 }
 
-/// Returns the first `FACTS_ALERTS_MAX` distinct strings, and whether there are more.
+/// Returns the first `FALLBACK_ALERTS_MAX` distinct strings, and whether there are more.
 fn distinct(texts: impl Iterator<Item = String>) -> (Vec<String>, bool) {
     let mut found: Vec<String> = Vec::new();
     for text in texts {
         if found.contains(&text) {
             continue;
         }
-        if found.len() == FACTS_ALERTS_MAX {
+        if found.len() == FALLBACK_ALERTS_MAX {
             return (found, true);
         }
         found.push(text);
     }
     (found, false)
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::FieldFormat as Form;
 
 #[cfg(test)]
 mod tests {
@@ -262,13 +270,13 @@ mod tests {
     const NOT_DEFINED: &str =
         "template: :1:12: executing \"\" at <{{template \"t\" .}}>: template \"t\" not defined";
 
-    fn fallback(alerts: Vec<Told>, error: &str, form: &Form) -> String {
+    fn fallback(alerts: Vec<NotificationAlert>, error: &str, form: &FieldFormat) -> String {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(alerts, kind, HttpConfig::default());
         write(&Data::new(&job, 0), "title", error, form)
     }
 
-    fn down(summary: &str) -> Told {
+    fn down(summary: &str) -> NotificationAlert {
         let annotations = Labels::from_pairs([("summary", summary), ("description", "long")]);
         make_alert(Labels::from_pairs([("alertname", "Down")]), annotations, "2024-01-01", "", "")
     }
@@ -276,14 +284,14 @@ mod tests {
     #[test]
     fn the_fallback_lists_firing_and_resolved_alerts() {
         let alerts = vec![resolved("Slow"), down("It is\n down."), down("It is down.")];
-        let text = fallback(alerts.clone(), NOT_DEFINED, &Form::lines(Markup::Plain, 1000));
+        let text = fallback(alerts.clone(), NOT_DEFINED, &FieldFormat::lines(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow\n\n- firing: Down: It is down.\n- resolved: Slow: \
              {alertname=\"Slow\"}\n\nhttp://am.example:9093/#/alerts?receiver=x\n\n(the template of \
              title failed: template \"t\" not defined)"
         );
-        let text = fallback(alerts, NOT_DEFINED, &Form::line(Markup::Plain, 1000));
+        let text = fallback(alerts, NOT_DEFINED, &FieldFormat::line(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow: It is down.; {alertname=\"Slow\"} \
@@ -294,8 +302,8 @@ mod tests {
 
     #[test]
     fn many_alerts_are_not_all_named() {
-        let alerts = (0..FACTS_ALERTS_MAX + 1).map(|i| firing(&format!("A{i:02}"))).collect();
-        let text = fallback(alerts, NOT_DEFINED, &Form::lines(Markup::Plain, 4000));
+        let alerts = (0..FALLBACK_ALERTS_MAX + 1).map(|i| firing(&format!("A{i:02}"))).collect();
+        let text = fallback(alerts, NOT_DEFINED, &FieldFormat::lines(Markup::Plain, 4000));
         assert!(text.starts_with("[FIRING:11] A00, ") && text.contains(", A09, ...\n"), "{text}");
         assert!(text.contains("\n- firing: A09: ") && text.contains("\n- ...\n\nhttp"), "{text}");
     }
@@ -339,7 +347,7 @@ mod tests {
             bytes_max in 0_usize..1200,
         ) {
             for markup in [Markup::HtmlPage, Markup::TelegramMarkdownV2, Markup::Ascii] {
-                let form = Form { markup, is_line, bytes_max };
+                let form = FieldFormat { markup, is_line, bytes_max };
                 let text = fallback(vec![down(&summary)], NOT_DEFINED, &form);
                 prop_assert!(text.len() <= bytes_max, "{}: {text}", text.len());
                 if markup == Markup::HtmlPage {

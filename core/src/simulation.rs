@@ -1,6 +1,6 @@
 //! Simulates a node in virtual time: which receivers are notified of which alerts, when and why.
 //!
-//! A [`Run`] is a node in virtual time, in a [`World`] that executes its outputs. [`foresee`] is
+//! A [`Run`] is a node in virtual time, in a [`World`] that executes its outputs. [`simulate`] is
 //! the shortcut: it feeds inputs to a node whose receivers accept everything, and returns their
 //! notifications. [`reload`] compares two such nodes, [`past`] replays history, [`what_if`] replays
 //! it with another configuration, and [`forecast`] continues from a server's current state.
@@ -12,7 +12,7 @@
 //!     alert::AlertBatch,
 //!     api::Call,
 //!     cli::Options,
-//!     foresee::{Question, foresee},
+//!     simulation::{Question, foresee},
 //!     id::CallId,
 //!     label::Labels,
 //!     node::{Input, load_config},
@@ -54,18 +54,18 @@ use core::time::Duration;
 
 use crate::{
     cli::Options,
-    client::Answer,
+    client::HttpResponse,
     config::Config,
     drive::{self, Execute},
     event::{Event, Level},
-    node::{Done, Input, Node, Output, Start, Work},
+    node::{Input, Node, Output, Start, Work, WorkResult},
     notify::{Integration, Kind, log::LogConfig},
     persist::Saved,
     rng::Seed,
     time::{Instant, Now, Timestamp},
 };
 
-pub use crate::view::ahead::Told;
+pub use crate::view::forecast::ForecastNotification;
 
 /// The environment of a simulated node: its disk, its receivers and its API clients.
 pub trait World {
@@ -73,7 +73,7 @@ pub trait World {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input>;
 
     /// Does work that the node runs within its turn.
-    fn work(&mut self, work: Work) -> Done {
+    fn work(&mut self, work: Work) -> WorkResult {
         work.run()
     }
 
@@ -189,15 +189,15 @@ impl<W: World> Execute for Outputs<'_, W> {
         self.0.push(output);
     }
 
-    fn run(&mut self, work: Work) -> Done {
+    fn run(&mut self, work: Work) -> WorkResult {
         self.1.work(work)
     }
 }
 
 /// Returns the result of an output in an environment where receivers accept every notification and
 /// every disk write succeeds. There are no files to read.
-pub fn smoothly(output: Output) -> Option<Input> {
-    let accepted = |status| Ok(Answer { status, ..Answer::default() });
+pub fn successful_result(output: Output) -> Option<Input> {
+    let accepted = |status| Ok(HttpResponse { status, ..HttpResponse::default() });
     Some(match output {
         Output::Append(append) => Input::Appended(append.id, Ok(())),
         Output::Glob(id, _) => Input::Globbed(id, Ok(Vec::new())),
@@ -220,16 +220,16 @@ pub fn smoothly(output: Output) -> Option<Input> {
 }
 
 /// Receivers that accept everything and record their notifications. For a node whose integrations
-/// [only log](printing).
+/// [only log](with_logging_integrations).
 #[derive(Clone, Debug, Default)]
-pub struct Ears {
+pub struct RecordingReceivers {
     /// The notifications, in the order sent.
-    pub told: Vec<Told>,
+    pub told: Vec<ForecastNotification>,
     /// The last logged notification, which counts as sent once its success is logged.
-    printed: Option<Told>,
+    printed: Option<ForecastNotification>,
 }
 
-impl Ears {
+impl RecordingReceivers {
     /// Processes a log event.
     pub fn hear(&mut self, now: Now, event: Event) {
         match event {
@@ -242,7 +242,7 @@ impl Ears {
                 resolved,
                 alerts,
             } => {
-                self.printed = Some(Told {
+                self.printed = Some(ForecastNotification {
                     at: now.wall,
                     receiver,
                     integration: Arc::default(),
@@ -256,7 +256,8 @@ impl Ears {
             }
             // An attempt with nothing to send succeeds too, but logs no notification.
             Event::NotifySuccess { integration, .. } => {
-                let sent = self.printed.take().map(|sent| Told { integration, ..sent });
+                let sent =
+                    self.printed.take().map(|sent| ForecastNotification { integration, ..sent });
                 self.told.extend(sent);
             }
             _ => {}
@@ -264,14 +265,14 @@ impl Ears {
     }
 }
 
-impl World for Ears {
+impl World for RecordingReceivers {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
         match output {
             Output::Log(event) => {
                 self.hear(now, event);
                 None
             }
-            output => smoothly(output),
+            output => successful_result(output),
         }
     }
 }
@@ -280,8 +281,8 @@ impl World for Ears {
 /// Timing is unaffected: it depends only on the names and indexes of integrations, and on
 /// `send_resolved`.
 #[must_use]
-pub fn printing(config: Config) -> Config {
-    doing(config, |_, integration| logging_kind(integration))
+pub fn with_logging_integrations(config: Config) -> Config {
+    replace_integrations(config, |_, integration| logging_kind(integration))
 }
 
 /// Returns the logging replacement of an integration.
@@ -292,7 +293,10 @@ fn logging_kind(integration: &Integration) -> Kind {
 /// Replaces each integration with the result of `kind`, which also gets the receiver's name, and
 /// disables tracing and the event recorder.
 #[must_use]
-pub fn doing(mut config: Config, kind: impl Fn(&str, &Integration) -> Kind) -> Config {
+pub fn replace_integrations(
+    mut config: Config,
+    kind: impl Fn(&str, &Integration) -> Kind,
+) -> Config {
     for receiver in &mut config.receivers {
         for integration in &mut receiver.integrations {
             let kind = kind(&receiver.name, integration);
@@ -306,7 +310,7 @@ pub fn doing(mut config: Config, kind: impl Fn(&str, &Integration) -> Kind) -> C
 /// Returns options for a run in which only the notifications matter: the node logs everything,
 /// notifies without a start delay, and writes nothing to disk.
 #[must_use]
-pub fn undisturbed(options: &Options) -> Options {
+pub fn simulation_options(options: &Options) -> Options {
     let mut options = options.clone();
     options.log_level = Level::Debug;
     options.storage_journal = false;
@@ -318,9 +322,9 @@ pub fn undisturbed(options: &Options) -> Options {
     options
 }
 
-/// The input of [`foresee`].
+/// The input of [`simulate`].
 #[derive(Debug)]
-pub struct Question {
+pub struct Simulation {
     /// The configuration.
     pub config: Config,
     /// The initial state of the node.
@@ -333,7 +337,7 @@ pub struct Question {
     pub lasts: Duration,
 }
 
-impl Question {
+impl Simulation {
     /// Creates a simulation of a node without saved state and without inputs.
     pub fn new(config: Config, begins: Timestamp) -> Self {
         let saved = Saved::default();
@@ -344,11 +348,11 @@ impl Question {
 }
 
 /// Runs a simulation and returns the notifications that would be sent, in chronological order.
-pub fn foresee(question: Question) -> Vec<Told> {
-    let Question { config, saved, begins, mut happenings, lasts } = question;
+pub fn simulate(question: Simulation) -> Vec<ForecastNotification> {
+    let Simulation { config, saved, begins, mut happenings, lasts } = question;
     let start = Start {
-        options: Arc::new(undisturbed(&Options::default())),
-        config: Arc::new(printing(config)),
+        options: Arc::new(simulation_options(&Options::default())),
+        config: Arc::new(with_logging_integrations(config)),
         external_url: Arc::default(),
         hostname: Arc::default(),
         gossip: None,
@@ -356,7 +360,8 @@ pub fn foresee(question: Question) -> Vec<Told> {
         seed: Seed::from_number(0),
     };
     let first = Instant::from_nanos(0);
-    let mut run = Run::begin(Now { instant: first, wall: begins }, start, Ears::default());
+    let mut run =
+        Run::begin(Now { instant: first, wall: begins }, start, RecordingReceivers::default());
     happenings.sort_by_key(|(after, _)| *after);
     for (after, input) in happenings.into_iter().filter(|(after, _)| *after <= lasts) {
         run.play_until(first + after);
@@ -365,6 +370,15 @@ pub fn foresee(question: Question) -> Vec<Told> {
     run.play_until(first + lasts);
     run.world.told
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    ForecastNotification as Told, RecordingReceivers as Ears, Simulation as Question,
+    replace_integrations as doing, simulate as foresee, simulation_options as undisturbed,
+    successful_result as smoothly, with_logging_integrations as printing,
+};
 
 #[cfg(test)]
 mod tests {
@@ -397,14 +411,14 @@ receivers:
             Input::Call(CallId(1), Call::PostAlerts(batch))
         };
         let at = Duration::from_secs;
-        let sent = foresee(Question {
+        let sent = simulate(Simulation {
             happenings: vec![
                 (at(4), post("A", "web", 104)),
                 (at(0), post("A", "web", 900)),
                 (at(1), post("B", "db", 900)),
             ],
             lasts: at(60),
-            ..Question::new(config, Timestamp::from_parts(100, 0))
+            ..Simulation::new(config, Timestamp::from_parts(100, 0))
         });
         let sent: Vec<(i64, &str, &str, &str, u64, u64)> = sent
             .iter()

@@ -15,7 +15,7 @@ use crate::{
     id::RouteId,
     inhibit,
     label::Matcher,
-    limits::ADVICE_PAIRS_MAX,
+    limits::LINT_PAIRS_MAX,
     notify::Kind,
     route::{Route, Tree},
     schema::Warning,
@@ -26,7 +26,7 @@ use crate::{
 /// Returns the lint warnings, in the order of the file's sections.
 ///
 /// `text` is the source of the configuration; the warnings refer to locations in it.
-pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
+pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
     let text = decode(text).unwrap_or_default();
     let root = yaml::load(&text).ok().flatten();
     let mut found = lint(config, root.as_ref()).found;
@@ -51,7 +51,7 @@ pub(super) fn undelivered(config: &Config, document: &Node) -> Vec<Warning> {
 fn lint<'a>(config: &Config, document: Option<&'a Node>) -> Linter<'a> {
     let found = Vec::new();
     let undelivered = Vec::new();
-    let mut linter = Linter { document, found, undelivered, pairs_left: ADVICE_PAIRS_MAX };
+    let mut linter = Linter { document, found, undelivered, pairs_left: LINT_PAIRS_MAX };
     let root = config.tree.root();
     linter.route(&config.tree, root, "route", &mut Vec::new());
     for (i, rule) in config.inhibit_rules.iter().enumerate() {

@@ -52,9 +52,9 @@ pub struct Exclusive {
 
 /// A cache of named secrets, each with an expiry time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Memory(BTreeMap<String, Entry>);
+pub struct SecretCache(BTreeMap<String, Entry>);
 
-impl Memory {
+impl SecretCache {
     /// Returns the secret stored under `name`, unless it has expired.
     pub fn recall(&self, name: &str, now: Timestamp) -> Option<&Secret> {
         self.0.get(name).filter(|(_, until)| now < *until).map(|(secret, _)| secret)
@@ -124,3 +124,8 @@ impl Memory {
         tail.take_while(move |(name, _)| name.starts_with(prefix))
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::SecretCache as Memory;

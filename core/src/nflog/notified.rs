@@ -3,7 +3,7 @@
 //! An entry describes the last notification to a receiver. For some alerts that is incomplete: a
 //! notification about them was interrupted, they are muted and were omitted from the last one, or
 //! their resolution was not delivered. The receiver may consider them firing. Such alerts are
-//! *unconfirmed* (`unsure`): if one fires it is notified again, and if it has resolved, its
+//! *unconfirmed* (`unconfirmed_alerts`): if one fires it is notified again, and if it has resolved, its
 //! resolution is sent.
 //!
 //! Their hashes are stored in the entry's receiver data, so that peers and later runs know them,
@@ -70,20 +70,20 @@ pub(crate) fn set_numbers(data: &mut BTreeMap<String, Value>, name: &str, number
 
 /// Returns the hashes of an entry's unconfirmed alerts, ascending. The receiver may consider them
 /// firing.
-pub fn unsure(entry: &Entry) -> Vec<u64> {
+pub fn unconfirmed_alerts(entry: &Entry) -> Vec<u64> {
     let mut hashes = numbers(&entry.receiver_data, UNCONFIRMED);
     hashes.sort_unstable();
     hashes
 }
 
 /// Stores the hashes of the unconfirmed alerts in the receiver data.
-pub fn set_unsure(data: &mut BTreeMap<String, Value>, hashes: &[u64]) {
+pub fn set_unconfirmed(data: &mut BTreeMap<String, Value>, hashes: &[u64]) {
     set_numbers(data, UNCONFIRMED, hashes);
 }
 
 /// Stores in the receiver data which firing or unconfirmed alerts were notified as firing only by
 /// an earlier notification, and when.
-pub fn set_kept(data: &mut BTreeMap<String, Value>, kept: &[(u64, Timestamp)]) {
+pub fn set_carried_over(data: &mut BTreeMap<String, Value>, kept: &[(u64, Timestamp)]) {
     let numbers: Vec<u64> =
         kept.iter().flat_map(|(hash, at)| [*hash, at.as_nanos().max(0).unsigned_abs()]).collect();
     set_numbers(data, KEPT, &numbers);
@@ -91,13 +91,13 @@ pub fn set_kept(data: &mut BTreeMap<String, Value>, kept: &[(u64, Timestamp)]) {
 
 /// When each alert of an entry was last notified as firing.
 #[derive(Clone, Debug)]
-pub struct ToldAt {
+pub struct NotifiedAt {
     /// The alerts carried over from earlier notifications, by ascending hash.
     kept: Vec<(u64, Timestamp)>,
     entry_time: Timestamp,
 }
 
-impl ToldAt {
+impl NotifiedAt {
     /// Reads the times from an entry.
     pub fn of(entry: &Entry) -> Self {
         let kept = numbers(&entry.receiver_data, KEPT);
@@ -162,13 +162,13 @@ pub fn set_lineage(data: &mut BTreeMap<String, Value>, at: Timestamp, known: &[T
 }
 
 /// Marks in the receiver data that, as far as the writer knows, no member has notified yet.
-pub fn set_told_nothing(data: &mut BTreeMap<String, Value>) {
+pub fn set_never_notified(data: &mut BTreeMap<String, Value>) {
     set_numbers(data, LINEAGE, &[NOTHING]);
 }
 
 /// Returns when the entry's notification was sent, ignoring alerts marked unconfirmed since then;
 /// `None` if nothing was notified.
-pub fn last_told(entry: &Entry) -> Option<Timestamp> {
+pub fn last_notified_at(entry: &Entry) -> Option<Timestamp> {
     if is_never_notified(entry) {
         return None;
     }
@@ -205,14 +205,14 @@ pub fn ignores(later: &Entry, earlier: &Entry) -> bool {
 }
 
 /// Returns whether the receiver may consider an alert firing.
-pub fn may_believe(entry: &Entry, unsure: &[u64], hash: u64) -> bool {
+pub fn may_show_firing(entry: &Entry, unsure: &[u64], hash: u64) -> bool {
     entry.firing.binary_search(&hash).is_ok() || unsure.binary_search(&hash).is_ok()
 }
 
 /// Like [`decide`], but takes unconfirmed alerts into account. A resolution counts only if the
 /// receiver may consider the alert firing: an alert never notified as firing needs none, and alerts
 /// that only peers know are for those peers to resolve.
-pub fn decide_by_belief(
+pub fn decide_with_unconfirmed(
     entry: Option<&Entry>,
     firing: &[u64],
     resolved: &[u64],
@@ -223,8 +223,8 @@ pub fn decide_by_belief(
     let Some(known) = entry.filter(|_| !resolved.is_empty() || firing.is_empty()) else {
         return decide(entry, firing, resolved, send_resolved, tick, repeat_interval);
     };
-    let unsure = unsure(known);
-    let is_awaited = |hash: &u64| may_believe(known, &unsure, *hash);
+    let unsure = unconfirmed_alerts(known);
+    let is_awaited = |hash: &u64| may_show_firing(known, &unsure, *hash);
     let awaited: Vec<u64> = resolved.iter().copied().filter(is_awaited).collect();
     match (firing.is_empty(), awaited.is_empty()) {
         (false, _) => decide(entry, firing, &awaited, send_resolved, tick, repeat_interval),
@@ -264,8 +264,8 @@ pub fn reconciled(later: &Entry, earlier: &Entry, max_delay: Duration) -> Option
     // more.
     let before = lineage(later).unwrap_or_default();
     let is_last = !before.iter().skip(1).any(|at| *at > earlier.timestamp);
-    let later_unconfirmed = unsure(later);
-    let earlier_unconfirmed = unsure(earlier);
+    let later_unconfirmed = unconfirmed_alerts(later);
+    let earlier_unconfirmed = unconfirmed_alerts(earlier);
     let all = [
         &*later.firing,
         &later.resolved,
@@ -320,9 +320,9 @@ pub fn reconciled(later: &Entry, earlier: &Entry, max_delay: Duration) -> Option
     }
 
     let at = later.timestamp + Duration::from_nanos(1);
-    let later_times = ToldAt::of(later);
-    let earlier_times = ToldAt::of(earlier);
-    let notified_firing = |entry: &Entry, notified_at: &ToldAt, hash: u64| {
+    let later_times = NotifiedAt::of(later);
+    let earlier_times = NotifiedAt::of(earlier);
+    let notified_firing = |entry: &Entry, notified_at: &NotifiedAt, hash: u64| {
         let fires = entry.firing.binary_search(&hash).is_ok();
         if fires { Some(notified_at.get(hash)) } else { notified_at.kept(hash) }
     };
@@ -335,8 +335,8 @@ pub fn reconciled(later: &Entry, earlier: &Entry, max_delay: Duration) -> Option
     known.extend(known_from(earlier).into_iter().take(1));
     known.sort_unstable_by(|one, other| other.cmp(one));
     let mut receiver_data = later.receiver_data.clone();
-    set_unsure(&mut receiver_data, &unconfirmed);
-    set_kept(&mut receiver_data, &kept);
+    set_unconfirmed(&mut receiver_data, &unconfirmed);
+    set_carried_over(&mut receiver_data, &kept);
     set_lineage(&mut receiver_data, at, &known);
     Some(Entry {
         timestamp: at,
@@ -366,13 +366,13 @@ fn with_ancestor(later: &Entry, earlier: &Entry) -> Option<Entry> {
 
 /// Returns a copy of an entry with these alerts marked unconfirmed. Its timestamp `at` must be
 /// later than the original's, so that it wins every merge of the two.
-pub fn doubted(entry: &Entry, at: Timestamp, hashes: &[u64]) -> Entry {
-    let mut all = unsure(entry);
+pub fn with_unconfirmed(entry: &Entry, at: Timestamp, hashes: &[u64]) -> Entry {
+    let mut all = unconfirmed_alerts(entry);
     all.extend(hashes);
     all.sort_unstable();
     all.dedup();
     let mut receiver_data = entry.receiver_data.clone();
-    set_unsure(&mut receiver_data, &all);
+    set_unconfirmed(&mut receiver_data, &all);
     Entry {
         timestamp: at,
         expires_at: entry.expires_at,
@@ -387,6 +387,16 @@ pub(crate) fn without(list: &Arc<[u64]>, left_out: &[u64]) -> Arc<[u64]> {
     let stays = |hash: &u64| left_out.binary_search(hash).is_err();
     if list.iter().all(stays) { list.clone() } else { list.iter().copied().filter(stays).collect() }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{
+    NotifiedAt as ToldAt, decide_with_unconfirmed as decide_by_belief,
+    last_notified_at as last_told, may_show_firing as may_believe, set_carried_over as set_kept,
+    set_never_notified as set_told_nothing, set_unconfirmed as set_unsure,
+    unconfirmed_alerts as unsure, with_unconfirmed as doubted,
+};
 
 #[cfg(test)]
 mod tests {
@@ -406,7 +416,7 @@ mod tests {
     }
 
     fn decided(entry: &Entry, firing: &[u64], resolved: &[u64]) -> Decision {
-        decide_by_belief(Some(entry), firing, resolved, true, at(1), HOUR)
+        decide_with_unconfirmed(Some(entry), firing, resolved, true, at(1), HOUR)
     }
 
     #[test]
@@ -435,25 +445,25 @@ mod tests {
     fn unconfirmed_alerts_round_trip() {
         let mut sure = entry(&[1, 2], &[3]);
         sure.receiver_data.insert("ts".into(), Value::Int(1));
-        assert_eq!(unsure(&sure), [0; 0]);
-        let doubted_once = doubted(&sure, at(1), &[2, u64::MAX]);
-        assert_eq!(unsure(&doubted_once), [2, u64::MAX]);
+        assert_eq!(unconfirmed_alerts(&sure), [0; 0]);
+        let doubted_once = with_unconfirmed(&sure, at(1), &[2, u64::MAX]);
+        assert_eq!(unconfirmed_alerts(&doubted_once), [2, u64::MAX]);
         assert_eq!((*doubted_once.firing).to_vec(), [1]);
-        let twice = doubted(&doubted_once, at(2), &[3, 2]);
-        assert_eq!(unsure(&twice), [2, 3, u64::MAX]);
+        let twice = with_unconfirmed(&doubted_once, at(2), &[3, 2]);
+        assert_eq!(unconfirmed_alerts(&twice), [2, 3, u64::MAX]);
         assert_eq!((twice.resolved.len(), twice.timestamp), (0, at(2)));
         assert_eq!(twice.receiver_data["ts"], Value::Int(1));
         let mut data = twice.receiver_data;
-        set_unsure(&mut data, &[]);
+        set_unconfirmed(&mut data, &[]);
         assert_eq!(data, sure.receiver_data);
     }
 
     #[test]
     fn unconfirmed_alerts_are_notified_again() {
-        let unsure = doubted(&entry(&[1, 2], &[]), at(0), &[2]);
+        let unsure = with_unconfirmed(&entry(&[1, 2], &[]), at(0), &[2]);
         assert_eq!(decided(&unsure, &[1, 2], &[]), Decision::Notify(Reason::NewAlertsAdded));
         assert_eq!(decided(&unsure, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
-        let only = doubted(&entry(&[2], &[]), at(0), &[2]);
+        let only = with_unconfirmed(&entry(&[2], &[]), at(0), &[2]);
         assert_eq!(decided(&only, &[2], &[]), Decision::Notify(Reason::FirstNotification));
         assert_eq!(decided(&only, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
         assert_eq!(decided(&only, &[], &[3]), Decision::Skip(SkipReason::AlreadyResolved));
@@ -465,7 +475,7 @@ mod tests {
         let earlier = entry(&[2, 3, 5], &[1, 4]);
         let both = reconciled(&later, &earlier, Duration::ZERO).expect("they differ");
         assert_eq!((*both.firing).to_vec(), [2, 5]);
-        assert_eq!(((*both.resolved).to_vec(), unsure(&both)), (vec![4], vec![1, 3]));
+        assert_eq!(((*both.resolved).to_vec(), unconfirmed_alerts(&both)), (vec![4], vec![1, 3]));
         assert!(both.timestamp > later.timestamp);
         assert_eq!(reconciled(&later, &entry(&[1, 2], &[]), Duration::ZERO), None);
         assert_eq!(reconciled(&later, &later, Duration::ZERO), None);
@@ -477,11 +487,11 @@ mod tests {
         let later = |secs| Entry { timestamp: at(secs), ..entry(&[1], &[]) };
         let max_delay = Duration::from_secs(300);
         let both = reconciled(&later(300), &earlier, max_delay).expect("the alert may be resolved");
-        assert_eq!((both.firing.len(), unsure(&both)), (0, vec![1]));
+        assert_eq!((both.firing.len(), unconfirmed_alerts(&both)), (0, vec![1]));
         assert_eq!(reconciled(&later(3600), &earlier, max_delay), None);
-        let doubted = doubted(&earlier, at(1), &[1]);
+        let doubted = with_unconfirmed(&earlier, at(1), &[1]);
         assert_eq!(
-            reconciled(&later(300), &doubted, max_delay).map(|it| unsure(&it)),
+            reconciled(&later(300), &doubted, max_delay).map(|it| unconfirmed_alerts(&it)),
             Some(vec![1])
         );
     }
@@ -490,7 +500,10 @@ mod tests {
     fn a_second_concurrent_resolution_does_not_settle_a_conflict() {
         let resolved = |secs| Entry { timestamp: at(secs), ..entry(&[], &[1]) };
         let both = reconciled(&resolved(1), &entry(&[1], &[]), HOUR).expect("they differ");
-        assert_eq!(reconciled(&resolved(2), &both, HOUR).map(|it| unsure(&it)), Some(vec![1]));
+        assert_eq!(
+            reconciled(&resolved(2), &both, HOUR).map(|it| unconfirmed_alerts(&it)),
+            Some(vec![1])
+        );
     }
 
     #[test]
@@ -501,8 +514,14 @@ mod tests {
             reconciled(&later, &Entry { timestamp: at(100), ..entry(&[1, 2], &[]) }, Duration::ZERO)
         };
         let both = |known: i64| later(known).expect("they differ");
-        assert_eq!(((*both(90).firing).to_vec(), unsure(&both(90))), (vec![1, 2], vec![]));
-        assert_eq!(((*both(400).firing).to_vec(), unsure(&both(400))), (vec![1], vec![2]));
+        assert_eq!(
+            ((*both(90).firing).to_vec(), unconfirmed_alerts(&both(90))),
+            (vec![1, 2], vec![])
+        );
+        assert_eq!(
+            ((*both(400).firing).to_vec(), unconfirmed_alerts(&both(400))),
+            (vec![1], vec![2])
+        );
     }
 
     #[test]
@@ -524,28 +543,31 @@ mod tests {
         assert!(ignores(&old, &Entry { timestamp: Timestamp::from_parts(6, 5000), ..other(6) }));
         assert!(!ignores(&old, &other(5)));
         // Marking alerts unconfirmed leaves it the same entry, and is not a notification.
-        let shortly = doubted(&follows, at(10) + Duration::from_nanos(1), &[1]);
+        let shortly = with_unconfirmed(&follows, at(10) + Duration::from_nanos(1), &[1]);
         assert!(!ignores(&shortly, &follows) && ignores(&shortly, &other(6)));
-        assert_eq!(last_told(&doubted(&follows, at(20), &[1])), Some(at(10)));
+        assert_eq!(last_notified_at(&with_unconfirmed(&follows, at(20), &[1])), Some(at(10)));
         // An interrupted first notification does not undo another member's notification.
         let mut interrupted = entry(&[], &[]);
-        set_told_nothing(&mut interrupted.receiver_data);
-        let interrupted = doubted(&interrupted, at(20), &[1, 2]);
+        set_never_notified(&mut interrupted.receiver_data);
+        let interrupted = with_unconfirmed(&interrupted, at(20), &[1, 2]);
         assert!(ignores(&interrupted, &follows) && !ignores(&interrupted, &interrupted));
         let both = reconciled(&interrupted, &follows, Duration::ZERO).expect("they differ");
-        assert_eq!(((*both.firing).to_vec(), unsure(&both)), (vec![1], vec![2]));
-        assert_eq!(last_told(&interrupted), None);
+        assert_eq!(((*both.firing).to_vec(), unconfirmed_alerts(&both)), (vec![1], vec![2]));
+        assert_eq!(last_notified_at(&interrupted), None);
         // Whether the alert fires is unconfirmed, but the time of its notification is known.
         let over = Entry { timestamp: at(5), ..entry(&[], &[2]) };
         let both = reconciled(&other(7), &over, Duration::ZERO).expect("they differ");
-        let notified_at = ToldAt::of(&both);
+        let notified_at = NotifiedAt::of(&both);
         assert_eq!(
-            (unsure(&both), notified_at.kept(2), notified_at.kept(1)),
+            (unconfirmed_alerts(&both), notified_at.kept(2), notified_at.kept(1)),
             (vec![2], Some(at(7)), None)
         );
         // Receiver data copied from another entry is ignored.
         let notified = Entry { timestamp: at(30), firing: Arc::from([1]), ..interrupted };
-        assert_eq!((last_told(&notified), ignores(&notified, &other(6))), (Some(at(30)), false));
+        assert_eq!(
+            (last_notified_at(&notified), ignores(&notified, &other(6))),
+            (Some(at(30)), false)
+        );
         let copied = Entry { timestamp: at(20), ..follows };
         assert!(!ignores(&copied, &other(6)));
         assert_eq!(known_from(&copied), vec![at(20); 4]);
@@ -558,7 +580,7 @@ mod tests {
             Decision::Skip(SkipReason::AlreadyResolved)
         );
         assert_eq!(
-            decide_by_belief(None, &[], &[2], true, at(1), HOUR),
+            decide_with_unconfirmed(None, &[], &[2], true, at(1), HOUR),
             Decision::Skip(SkipReason::NothingFiring)
         );
     }
@@ -568,7 +590,7 @@ mod tests {
         for text in ["", "xyz", "00000000000000zz", "é23456789012345"] {
             let mut odd = entry(&[], &[]);
             odd.receiver_data.insert(UNCONFIRMED.into(), Value::Str(text.into()));
-            assert_eq!(unsure(&odd), vec![0; 0], "{text}");
+            assert_eq!(unconfirmed_alerts(&odd), vec![0; 0], "{text}");
         }
     }
 }

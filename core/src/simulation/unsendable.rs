@@ -3,17 +3,17 @@
 use alloc::{boxed::Box, string::String};
 
 use crate::{
-    client::{Fed, outcome::fail},
+    client::{SessionInput, outcome::fail},
     config::Config,
     delivery::{StepDone, StepWork},
-    node::Done,
+    node::WorkResult,
     notify::{Job, Step, dry_run},
 };
 
 /// Returns why the integration of `real` could not render or address the notification that `work`
 /// begins. `real` is the configuration before its integrations were [replaced](super::doing).
 pub fn error(real: &Config, work: &StepWork) -> Option<String> {
-    if !matches!(work.fed, Fed::Start) {
+    if !matches!(work.fed, SessionInput::Start) {
         return None;
     }
     let simulated = &work.job.integration;
@@ -24,6 +24,6 @@ pub fn error(real: &Config, work: &StepWork) -> Option<String> {
 }
 
 /// Ends an attempt with a permanent failure instead of running its step.
-pub fn refuse(work: StepWork, error: String) -> Done {
-    Done::Step(Box::new(StepDone { attempt: work.attempt, step: Step::Done(fail(error)) }))
+pub fn refuse(work: StepWork, error: String) -> WorkResult {
+    WorkResult::Step(Box::new(StepDone { attempt: work.attempt, step: Step::Done(fail(error)) }))
 }

@@ -12,19 +12,19 @@ use alloc::{
 use core::time::Duration;
 
 use crate::{
-    client::{Answer, Exchange, Secret, secret::TemplateUrl},
+    client::{Exchange, HttpResponse, Secret, secret::TemplateUrl},
     config::{Config, is_undefined_template},
-    foresee::{World, doing, logging_kind, smoothly, unsendable},
+    decision_log::IntegrationId,
     history::script::Script,
-    node::{Done, Input, Output, Work},
+    node::{Input, Output, Work, WorkResult},
     notify::{Kind, WebhookConfig},
+    simulation::{World, logging_kind, replace_integrations, successful_result, unsendable},
     time::{Instant, Now, Timestamp},
-    trail::Who,
     wire::json::write_string,
 };
 
 /// A receiver and one of its integrations, such as `webhook[0]`.
-pub(in crate::foresee) type Slot = (String, String);
+pub(in crate::simulation) type Slot = (String, String);
 
 /// An upper bound on the time between a turn and the start of the requests that it sends.
 const SEND_LEAD: Duration = Duration::from_millis(5);
@@ -67,11 +67,11 @@ struct Period {
 
 /// The first error of each integration that could not render or address a notification.
 #[derive(Debug, Default)]
-pub(in crate::foresee) struct Findings {
+pub(in crate::simulation) struct Findings {
     /// The notification failed.
-    pub(in crate::foresee) unsendable: BTreeMap<Slot, String>,
+    pub(in crate::simulation) unsendable: BTreeMap<Slot, String>,
     /// It counts as sent, since a missing template file may explain the error.
-    pub(in crate::foresee) unchecked: BTreeMap<Slot, String>,
+    pub(in crate::simulation) unchecked: BTreeMap<Slot, String>,
 }
 
 impl ReplayWorld {
@@ -114,8 +114,9 @@ impl ReplayWorld {
 
     /// Replaces the integrations of a configuration with ones that this world responds to.
     pub(super) fn adapt(&self, config: Config) -> Config {
-        doing(config, |receiver, integration| {
-            let who = Who { name: integration.name, index: integration.index }.to_string();
+        replace_integrations(config, |receiver, integration| {
+            let who =
+                IntegrationId { name: integration.name, index: integration.index }.to_string();
             let Ok(index) = self.slots.binary_search(&(receiver.into(), who)) else {
                 return logging_kind(integration);
             };
@@ -173,7 +174,8 @@ impl World for ReplayWorld {
             }
             Output::Send(id, exchange, _) => {
                 let (status, at) = self.respond(now.wall, &exchange);
-                let answer = Input::Sent(id, Ok(Answer { status, ..Answer::default() }));
+                let answer =
+                    Input::Sent(id, Ok(HttpResponse { status, ..HttpResponse::default() }));
                 if at <= now.wall {
                     return Some(answer);
                 }
@@ -183,20 +185,23 @@ impl World for ReplayWorld {
             }
             Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),
             Output::Log(_) => None,
-            output => smoothly(output),
+            output => successful_result(output),
         }
     }
 
-    fn work(&mut self, work: Work) -> Done {
+    fn work(&mut self, work: Work) -> WorkResult {
         let step = match work {
             Work::Step(step) => step,
             // The checkpoint of a replay is never read.
-            Work::EncodeCheckpoint(_) => return Done::Checkpoint(Vec::new()),
+            Work::EncodeCheckpoint(_) => return WorkResult::Checkpoint(Vec::new()),
             work => return work.run(),
         };
         self.alerts_rendered += step.job.notification.alerts.len();
         if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
-            let who = Who { name: step.job.integration.name, index: step.job.integration.index };
+            let who = IntegrationId {
+                name: step.job.integration.name,
+                index: step.job.integration.index,
+            };
             let slot = (step.job.notification.receiver.to_string(), who.to_string());
             if !(self.lacks_templates && is_undefined_template(&error)) {
                 self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());

@@ -14,21 +14,21 @@ use super::{
 };
 use crate::{
     config::Config,
-    history::{Course, GapCause, Past, Told, What},
+    history::{EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput},
     label::Labels,
-    limits::SAME_TIME,
+    limits::REPLAY_TOLERANCE,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
 
 /// Returns whether a notification was delivered.
-fn is_delivered(notification: &Told) -> bool {
+fn is_delivered(notification: &NotificationRecord) -> bool {
     notification.error.is_empty()
 }
 
 /// Adds a note if other cluster members sent some notifications; their positions are not known.
-pub fn note_peers(comparison: &mut Comparison, course: &Course) {
+pub fn note_peers(comparison: &mut Comparison, course: &ReplayInput) {
     if course.had_peers {
         let text =
             "other cluster members sent some notifications; in both runs one member sends all";
@@ -37,7 +37,12 @@ pub fn note_peers(comparison: &mut Comparison, course: &Course) {
 }
 
 /// Compares the notifications of two runs from `since` on.
-pub fn compare(before: &Past, after: &Past, new: &Config, since: Timestamp) -> Comparison {
+pub fn compare(
+    before: &RecordedHistory,
+    after: &RecordedHistory,
+    new: &Config,
+    since: Timestamp,
+) -> Comparison {
     let [before, after] = [before, after].map(|past| {
         let mut tally = Tally::new(since, Timestamp::MAX);
         tally.add(past);
@@ -123,7 +128,7 @@ fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
     }
     let longest = |sign: i64| {
         let shifts = was.iter().filter_map(|(slot, at)| u64::try_from(sign * (is[slot] - at)).ok());
-        shifts.map(Duration::from_micros).max().filter(|shift| *shift > SAME_TIME)
+        shifts.map(Duration::from_micros).max().filter(|shift| *shift > REPLAY_TOLERANCE)
     };
     let gain = (is.len() > was.len()).then_some(Difference::Elsewhere);
     longest(1).map(Difference::Later).or(gain).or_else(|| longest(-1).map(Difference::Earlier))
@@ -185,10 +190,10 @@ struct Notification {
     is_found: bool,
 }
 
-fn notifications(past: &Past, since: i64, until: i64) -> Vec<Notification> {
+fn notifications(past: &RecordedHistory, since: i64, until: i64) -> Vec<Notification> {
     let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
     let sent = events.filter_map(|event| match event.what {
-        What::Told(index) => Some((event.at, &past.told[index as usize])),
+        EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
         _ => None,
     });
     sent.filter(|(_, notification)| is_delivered(notification))
@@ -200,7 +205,7 @@ fn notifications(past: &Past, since: i64, until: i64) -> Vec<Notification> {
                 past.text(notification.integration)
             ),
             alerts: past
-                .told_alerts(notification)
+                .notified_alerts(notification)
                 .iter()
                 .map(|(alert, resolved)| {
                     let state = if *resolved { "resolved " } else { "" };
@@ -215,8 +220,8 @@ fn notifications(past: &Past, since: i64, until: i64) -> Vec<Notification> {
 /// Compares a replay with the recorded notifications. Times within `slack` count as equal, because
 /// a notification at the edge of the period may fall on either side of it.
 pub fn verify(
-    then: &Past,
-    replayed: &Past,
+    then: &RecordedHistory,
+    replayed: &RecordedHistory,
     (since, until): (Timestamp, Timestamp),
     slack: Duration,
 ) -> Verdict {

@@ -29,7 +29,7 @@ pub enum Step {
 
 /// A step with its time.
 #[derive(Clone, Debug)]
-pub struct Timed {
+pub struct TimedStep {
     /// The time of the step, as if the wall clock had never jumped.
     pub at: Timestamp,
     /// How long a flush that ran after this step had already been due at that time.
@@ -69,7 +69,7 @@ pub struct Delivery {
 
 /// The input of a replay: a complete recorded state of a server, and the events that followed.
 #[derive(Clone, Debug, Default)]
-pub struct Course {
+pub struct ReplayInput {
     /// The start of the period.
     pub begins: Timestamp,
     /// The end of the period.
@@ -81,7 +81,7 @@ pub struct Course {
     /// The configuration that was active at the start, with secrets masked.
     pub config: String,
     /// The events, in chronological order.
-    pub steps: Vec<Timed>,
+    pub steps: Vec<TimedStep>,
     /// The periods in which integrations were failing.
     pub outages: Vec<Outage>,
     /// The deliveries whose duration matters.
@@ -95,14 +95,14 @@ pub struct Course {
     pub had_peers: bool,
 }
 
-impl Course {
+impl ReplayInput {
     /// Returns the server's local time zone at the start of the period.
     pub fn local_zone(&self) -> LocalZone {
         local_zone(&self.flags)
     }
 }
 
-/// Returns the recorded time zone of a server, given its [flags](Course::flags).
+/// Returns the recorded time zone of a server, given its [flags](ReplayInput::flags).
 pub(crate) fn local_zone(flags: &str) -> LocalZone {
     let text = flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));
     text.and_then(LocalZone::parse).unwrap_or_default()

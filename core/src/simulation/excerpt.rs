@@ -18,7 +18,8 @@ use crate::{
     client::secret::MASK,
     config::shareable,
     history::{
-        Change, End, Event, GapCause, Life, Past, Record, TICK, Text, Told, What, Words, Writer,
+        Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord,
+        Record, RecordedHistory, Resolution, TICK, Text, Writer,
         detail::{self, Detail, Outcome},
         file_name, header,
         script::{Purpose, Script},
@@ -34,7 +35,7 @@ use crate::{
 ///
 /// # Errors
 /// A recorded configuration cannot be read.
-pub fn excerpt(past: &Past, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, String> {
+pub fn excerpt(past: &RecordedHistory, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, String> {
     let since = Timestamp::from_micros(since.as_micros());
     // Nothing runs during a pause, and the work that became due in it must be included.
     let mut pauses = past.spans.iter().flat_map(|file| &file.pauses);
@@ -65,7 +66,10 @@ pub fn excerpt(past: &Past, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
 }
 
 /// Replays history up to a time. Returns `None` if no complete state was recorded before it.
-fn state_at(past: &Past, time: Timestamp) -> Result<Option<(View, detail::State)>, String> {
+fn state_at(
+    past: &RecordedHistory,
+    time: Timestamp,
+) -> Result<Option<(View, detail::State)>, String> {
     let script = Script::new(past, (time, Timestamp::MAX), Purpose::Repeat);
     let Some(mut script) = script.filter(|it| it.course.begins < time) else { return Ok(None) };
     script.steps.retain(|step| step.at < time);
@@ -76,7 +80,7 @@ fn state_at(past: &Past, time: Timestamp) -> Result<Option<(View, detail::State)
 }
 
 struct Copier<'a> {
-    past: &'a Past,
+    past: &'a RecordedHistory,
     /// The new files, each with the time at which it begins.
     files: Vec<(i64, Writer)>,
     /// The shareable form of each recorded configuration.
@@ -87,10 +91,10 @@ struct Copier<'a> {
 }
 
 impl<'a> Copier<'a> {
-    fn new(past: &'a Past, since: Timestamp) -> Self {
+    fn new(past: &'a RecordedHistory, since: Timestamp) -> Self {
         let events = past.events.iter().filter(|event| event.time() >= since);
         let hashes = events.filter_map(|event| match event.what {
-            What::Fires { alert, .. } | What::Ends { alert, .. } => {
+            EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
                 Some(past.alerts[alert as usize].0.nflog_hash())
             }
             _ => None,
@@ -154,16 +158,16 @@ impl<'a> Copier<'a> {
         let mut members = BTreeSet::new();
         for event in earlier {
             match event.what {
-                What::Run(version, flags, _) => run = [version, flags],
-                What::Config(hash, text) => config = Some((hash, text)),
-                What::Member(name, true) => _ = members.insert(past.text(name)),
-                What::Member(name, false) => _ = members.remove(&past.text(name)),
+                EventKind::Run(version, flags, _) => run = [version, flags],
+                EventKind::Config(hash, text) => config = Some((hash, text)),
+                EventKind::Member(name, true) => _ = members.insert(past.text(name)),
+                EventKind::Member(name, false) => _ = members.remove(&past.text(name)),
                 _ => {}
             }
         }
         self.files.push((now.as_micros(), Writer::default()));
         let [version, flags] = run.map(|text| past.text(text));
-        self.writer().run(now, &version, &flags, Life::GoesOn);
+        self.writer().run(now, &version, &flags, Lifecycle::GoesOn);
         if let Some((hash, text)) = config {
             self.config(now, hash, text)?;
         }
@@ -183,33 +187,35 @@ impl<'a> Copier<'a> {
         let writer = self.writer();
         writer.late(Duration::from_micros(event.late));
         match event.what {
-            What::Fires { alert, words, starts_at, is_known } => {
+            EventKind::Fires { alert, words, starts_at, is_known } => {
                 let (alert, hash) = recorded_alert(past, alert, words, at(starts_at));
                 writer.fires(now, &alert, hash, is_known);
                 writer.reworded(now, hash, &alert.annotations);
             }
-            What::Ends { alert, ended_at, how } => {
+            EventKind::Ends { alert, ended_at, how } => {
                 // Its start, if it matters, is in a detail before it.
                 let (alert, hash) = recorded_alert(past, alert, Text::default(), at(ended_at));
                 match how {
-                    End::Again => writer.ends_again(now, &alert, hash),
-                    End::Said | End::Silent => {
-                        writer.ends(now, hash, at(ended_at), how == End::Said)
+                    Resolution::Again => writer.ends_again(now, &alert, hash),
+                    Resolution::Said | Resolution::Silent => {
+                        writer.ends(now, hash, at(ended_at), how == Resolution::Said)
                     }
                 }
             }
-            What::Told(index) => write_notification(writer, now, past, &past.told[index as usize]),
-            What::Silence(index, is_known) => {
+            EventKind::Told(index) => {
+                write_notification(writer, now, past, &past.told[index as usize])
+            }
+            EventKind::Silence(index, is_known) => {
                 let change = if is_known { Change::Known } else { Change::Set };
                 writer.silence(now, &clean_silence(&past.silences[index as usize]), change);
             }
-            What::Config(hash, text) => self.config(now, hash, text)?,
-            What::Member(name, is_there) => writer.member(now, &past.text(name), is_there),
-            What::Run(version, flags, life) => {
+            EventKind::Config(hash, text) => self.config(now, hash, text)?,
+            EventKind::Member(name, is_there) => writer.member(now, &past.text(name), is_there),
+            EventKind::Run(version, flags, life) => {
                 writer.run(now, &past.text(version), &past.text(flags), life);
             }
-            What::Clock(by) => writer.clock_set(now, by),
-            What::Whole(file) => {
+            EventKind::Clock(by) => writer.clock_set(now, by),
+            EventKind::Whole(file) => {
                 let begun = &past.begun[file as usize];
                 begun.nflog.iter().for_each(|(key, entry)| writer.log(now, key, entry));
                 begun.groups.iter().for_each(|(mark, state)| writer.group(now, *mark, state));
@@ -259,14 +265,19 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     writer.whole(now);
 }
 
-fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, notification: &Told) {
+fn write_notification(
+    writer: &mut Writer,
+    now: Timestamp,
+    past: &RecordedHistory,
+    notification: &NotificationRecord,
+) {
     let mut alerts = Vec::new();
-    for (alert, is_resolved) in past.told_alerts(notification) {
+    for (alert, is_resolved) in past.notified_alerts(notification) {
         let (alert, hash) = recorded_alert(past, *alert, Text::default(), now);
         writer.alert(&alert, hash);
         alerts.push((hash, *is_resolved));
     }
-    let words = Words {
+    let words = NotificationFields {
         receiver: &past.text(notification.receiver),
         integration: &past.text(notification.integration),
         group_key: &past.text(notification.group_key),
@@ -278,15 +289,20 @@ fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, notifica
     if notification.outcome != Outcome::default() {
         writer.detail(now, &Detail::Outcome(notification.outcome));
     }
-    writer.told(now, &words, alerts.into_iter());
+    writer.notified(now, &words, alerts.into_iter());
 }
 
 /// Returns an alert that starts and ends at `time`, with its hash in the notification log.
-fn recorded_alert(past: &Past, index: u32, annotations: Text, time: Timestamp) -> (Alert, u64) {
+fn recorded_alert(
+    past: &RecordedHistory,
+    index: u32,
+    annotations: Text,
+    time: Timestamp,
+) -> (Alert, u64) {
     let (labels, generator_url) = &past.alerts[index as usize];
     let alert = Alert {
         labels: labels.clone(),
-        annotations: past.words(annotations),
+        annotations: past.annotation_set(annotations),
         generator_url: past.text(*generator_url).into(),
         starts_at: Stamp::utc(time),
         ends_at: Stamp::utc(time),

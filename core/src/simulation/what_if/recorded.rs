@@ -4,7 +4,7 @@ use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    history::{Course, Gap, Past},
+    history::{Gap, RecordedHistory, ReplayInput},
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
@@ -21,7 +21,11 @@ pub struct Period {
 }
 
 /// Returns for how much of the period the server was recording, and notes that describe it.
-pub(super) fn measure(past: &Past, course: &Course, period: Period) -> (Duration, Vec<String>) {
+pub(super) fn measure(
+    past: &RecordedHistory,
+    course: &ReplayInput,
+    period: Period,
+) -> (Duration, Vec<String>) {
     let (mut since, until) = (period.since.max(course.begins), course.ends);
     let mut gaps = past.gaps(since, until);
     if gaps.first().is_some_and(|gap| gap.from == period.since) {

@@ -19,7 +19,7 @@ use crate::wire::url::{split_authority, split_host_port, split_userinfo};
 
 /// The connection plan for one request.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Way {
+pub struct ConnectionPlan {
     /// Whether the connection to the target uses TLS.
     pub https: bool,
     /// Host and port as the `Host` header shows them.
@@ -36,7 +36,7 @@ pub struct Way {
 
 /// A connection pool key. Requests can share a connection if this and their TLS settings are equal.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Peer {
+pub struct PoolKey {
     proxy: Option<Arc<Proxy>>,
     /// `None` if a proxy relays requests to any host.
     target: Option<(bool, String, u16)>,
@@ -47,14 +47,14 @@ impl Exchange {
     ///
     /// # Errors
     /// The URL cannot be used. The error never quotes it.
-    pub fn way(&self) -> Result<Way, SendError> {
-        let mut way = Way::new(self.url.expose(), None)?;
+    pub fn way(&self) -> Result<ConnectionPlan, SendError> {
+        let mut way = ConnectionPlan::new(self.url.expose(), None)?;
         way.proxy = self.proxies.of(way.https, &way.host, way.port).cloned();
         Ok(way)
     }
 }
 
-impl Way {
+impl ConnectionPlan {
     /// Returns the connection plan for an absolute URL, direct or through a proxy.
     ///
     /// # Errors
@@ -131,9 +131,9 @@ impl Way {
     }
 
     /// Returns the connection pool key.
-    pub fn peer(&self) -> Peer {
+    pub fn peer(&self) -> PoolKey {
         let target = (self.https, self.host.clone(), self.port);
-        Peer { proxy: self.proxy.clone(), target: (!self.is_relayed()).then_some(target) }
+        PoolKey { proxy: self.proxy.clone(), target: (!self.is_relayed()).then_some(target) }
     }
 
     /// Builds the error for a failure to connect to [`dial`](Self::dial), with `why` as the cause.
@@ -146,3 +146,8 @@ impl Way {
         SendError { kind: SendErrorKind::Connection, message: format!("{prefix}{why}") }
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{ConnectionPlan as Way, PoolKey as Peer};

@@ -3,16 +3,16 @@
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::cell::RefCell;
 
-pub use super::render::{Broken, Role};
+pub use super::render::{Role, TemplateFailure};
 use super::{
-    Integration, Job, Notification, Told,
+    Integration, Job, Notification, NotificationAlert,
     data::Data,
     render::{Diagnostics, FailedTemplate, RenderedTemplate, template_data},
-    service::Talk,
+    service::AttemptContext,
 };
 use crate::{
     alert::Alert,
-    client::{files::Files, hidden::Hidden, memory::Memory},
+    client::{files::Files, redactor::Redactor, secret_cache::SecretCache},
     label::Labels,
     nflog::Reason,
     template::{Set, Value},
@@ -25,13 +25,13 @@ const START: i64 = 1_704_067_200;
 
 /// A template of an integration that fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Flaw {
+pub struct TemplateDefect {
     /// The template as written; empty if it is one of several in a structure.
     pub template: String,
     /// The role of the field in the notification.
     pub role: Role,
     /// The field, if known, and the error.
-    pub broken: Broken,
+    pub broken: TemplateFailure,
     /// Whether it fails in every notification that reaches the faulty action, or is only known to
     /// fail for the sample alerts.
     pub is_certain: bool,
@@ -39,7 +39,7 @@ pub struct Flaw {
 
 /// Runs sample renders of integrations with one set of templates.
 #[derive(Debug)]
-pub struct Trials<'a> {
+pub struct SampleRenderer<'a> {
     templates: &'a Set,
     /// The static errors by template and whether it is HTML. Cached, since receivers share many
     /// templates.
@@ -48,12 +48,16 @@ pub struct Trials<'a> {
 
 /// Builds an integration's first request for sample alerts, and returns the first template that
 /// fails.
-pub fn run(receiver: &Arc<str>, integration: &Arc<Integration>, templates: &Set) -> Option<Broken> {
-    let flaws = Trials::new(templates).flaws(receiver, integration);
+pub fn run(
+    receiver: &Arc<str>,
+    integration: &Arc<Integration>,
+    templates: &Set,
+) -> Option<TemplateFailure> {
+    let flaws = SampleRenderer::new(templates).flaws(receiver, integration);
     flaws.into_iter().next().map(|flaw| flaw.broken)
 }
 
-impl<'a> Trials<'a> {
+impl<'a> SampleRenderer<'a> {
     /// Creates a checker with an empty cache.
     pub const fn new(templates: &'a Set) -> Self {
         Self { templates, known: BTreeMap::new() }
@@ -61,11 +65,15 @@ impl<'a> Trials<'a> {
 
     /// Builds an integration's first request for sample alerts, first firing and then resolved.
     /// Returns the templates that fail for them, and those with static errors.
-    pub fn flaws(&mut self, receiver: &Arc<str>, integration: &Arc<Integration>) -> Vec<Flaw> {
-        let mut flaws: Vec<Flaw> = Vec::new();
+    pub fn flaws(
+        &mut self,
+        receiver: &Arc<str>,
+        integration: &Arc<Integration>,
+    ) -> Vec<TemplateDefect> {
+        let mut flaws: Vec<TemplateDefect> = Vec::new();
         for resolved in [[false, false], [true, true]] {
             let job = job(receiver, integration, self.templates, resolved);
-            if job.told().next().is_none() {
+            if job.sent_alerts().next().is_none() {
                 // Without `send_resolved`, resolved alerts alone cause no notification.
                 continue;
             }
@@ -83,8 +91,8 @@ impl<'a> Trials<'a> {
                 }
                 let errors = self.static_errors(receiver, integration, &template, is_html);
                 flaws.extend(errors.iter().map(|error| {
-                    let broken = Broken { field: String::new(), error: error.clone() };
-                    Flaw { template: template.clone(), role, broken, is_certain: true }
+                    let broken = TemplateFailure { field: String::new(), error: error.clone() };
+                    TemplateDefect { template: template.clone(), role, broken, is_certain: true }
                 }));
             }
             for FailedTemplate { role, template, broken } in diagnostics.failed.into_inner() {
@@ -92,7 +100,7 @@ impl<'a> Trials<'a> {
                     .iter()
                     .any(|flaw| flaw.template == template || flaw.broken.error == broken.error);
                 if !is_known {
-                    flaws.push(Flaw { template, role, broken, is_certain: false });
+                    flaws.push(TemplateDefect { template, role, broken, is_certain: false });
                 }
             }
         }
@@ -141,15 +149,15 @@ fn field_of(out: &Out, path: &str, template: &str) -> Option<String> {
 /// Builds the first request only to collect its templates in `diagnostics`, and discards it.
 fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
     let integration = &job.integration;
-    let context = Talk {
+    let context = AttemptContext {
         job,
         now: Timestamp::from_parts(START + 120, 0),
         nonce: 0,
         answers: &[],
         token: None,
-        memory: &Memory::default(),
+        memory: &SecretCache::default(),
         files: &Files::made_up(integration.kind.files(), &integration.http),
-        hidden: &Hidden::default(),
+        hidden: &Redactor::default(),
         diagnostics,
     };
     drop(integration.kind.turn(&context));
@@ -170,7 +178,7 @@ fn job(
             ("severity", "info"),
         ]);
         let stamp = |secs| Stamp::utc(Timestamp::from_parts(START + secs, 0));
-        Told {
+        NotificationAlert {
             fingerprint: labels.fingerprint(),
             hash: labels.nflog_hash(),
             resolved,
@@ -212,6 +220,11 @@ fn job(
     }
 }
 
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{SampleRenderer as Trials, TemplateDefect as Flaw, TemplateFailure as Broken};
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -220,7 +233,7 @@ mod tests {
         notify::{Kind, discord::DiscordConfig},
     };
 
-    fn trial(config: DiscordConfig) -> Option<Broken> {
+    fn trial(config: DiscordConfig) -> Option<TemplateFailure> {
         let send_resolved = config.send_resolved;
         let kind = Kind::Discord(config.into());
         let http = Arc::new(HttpConfig::default());
@@ -256,7 +269,7 @@ mod tests {
         let integration =
             Integration { name: kind.name(), kind, index: 0, send_resolved: true, http };
         let set = Set::with_defaults();
-        let flaws = Trials::new(&set).flaws(&"x".into(), &Arc::new(integration));
+        let flaws = SampleRenderer::new(&set).flaws(&"x".into(), &Arc::new(integration));
         let found = flaws.iter().map(|flaw| (&*flaw.broken.field, flaw.is_certain));
         assert_eq!(found.collect::<Vec<_>>(), [("title", true), ("message", false)]);
         assert!(flaws.iter().all(|flaw| flaw.role == Role::Told));

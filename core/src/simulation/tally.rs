@@ -5,11 +5,11 @@ use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 use super::past::Slot;
 use crate::{
     config::Config,
-    history::{Course, Past, Told, What},
+    decision_log::IntegrationId,
+    history::{EventKind, NotificationRecord, RecordedHistory, ReplayInput},
     label::Labels,
     nflog::Reason,
     time::Timestamp,
-    trail::Who,
     view::compared::Counts,
 };
 
@@ -64,7 +64,7 @@ impl Tally {
 
     /// Adds the alerts that were delivered before the replay's start, if `config` routes them to
     /// the same integration. A replay does not send them until they repeat.
-    pub(super) fn add_earlier(&mut self, course: &Course, config: &Config) {
+    pub(super) fn add_earlier(&mut self, course: &ReplayInput, config: &Config) {
         let alerts = course.saved.alerts.iter();
         let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();
         let mut routes = Vec::new();
@@ -74,7 +74,7 @@ impl Tally {
             let found =
                 integrations.find(|it| *it.name == *key.integration && it.index == key.index);
             let Some(found) = found else { continue };
-            let who = Who { name: found.name, index: found.index };
+            let who = IntegrationId { name: found.name, index: found.index };
             let slot = self.slot((key.receiver.to_string(), who.to_string()));
             for alert in entry.firing.iter().filter_map(|hash| alerts.get(hash)) {
                 routes.clear();
@@ -88,19 +88,19 @@ impl Tally {
     }
 
     /// Adds the next part of the run's history.
-    pub(super) fn add(&mut self, past: &Past) {
+    pub(super) fn add(&mut self, past: &RecordedHistory) {
         let labels = |alert: u32| &past.alerts[alert as usize].0;
         for event in &past.events {
             match event.what {
-                What::Fires { alert, starts_at, .. } => {
+                EventKind::Fires { alert, starts_at, .. } => {
                     self.fires(labels(alert), starts_at).ended_at = None;
                 }
-                What::Ends { alert, ended_at, .. } => {
+                EventKind::Ends { alert, ended_at, .. } => {
                     if let Some(episode) = self.latest(labels(alert)) {
                         episode.ended_at.get_or_insert(ended_at);
                     }
                 }
-                What::Told(index) => {
+                EventKind::Told(index) => {
                     self.add_notification(past, &past.told[index as usize], event.at)
                 }
                 _ => {}
@@ -115,7 +115,12 @@ impl Tally {
         all.filter(|(_, it)| it.ended_at.is_none_or(|at| at >= self.since))
     }
 
-    fn add_notification(&mut self, past: &Past, notification: &Told, at: i64) {
+    fn add_notification(
+        &mut self,
+        past: &RecordedHistory,
+        notification: &NotificationRecord,
+        at: i64,
+    ) {
         let is_repeat = past.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
         if !notification.error.is_empty() || at > self.until && is_repeat {
             return;
@@ -134,7 +139,7 @@ impl Tally {
         }
         // An alert that was due is delivered as firing even after it has resolved.
         for (alert, _) in
-            past.told_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
+            past.notified_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
         {
             if let Some(episode) = self.latest(&past.alerts[*alert as usize].0) {
                 episode.receive(slot, at);

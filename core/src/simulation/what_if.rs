@@ -17,12 +17,12 @@ use super::{
 use crate::{
     config::Config,
     history::{
-        Past,
+        RecordedHistory,
         script::{Purpose, Script},
     },
     id::RouteId,
     limits::REPLAY_STOPS,
-    node::{Part, Parted, WhatIf},
+    node::{Part, PartResult, WhatIf},
 };
 
 /// The maximum number of untested routes that a note names.
@@ -66,13 +66,17 @@ impl Job {
     ///
     /// # Errors
     /// There is no history, or a recorded configuration is invalid.
-    pub fn new(past: &Past, candidate: Candidate, period: Period) -> Result<Self, String> {
+    pub fn new(
+        past: &RecordedHistory,
+        candidate: Candidate,
+        period: Period,
+    ) -> Result<Self, String> {
         Self::prepare(past, candidate, period, |_, _| Ok(()))
     }
 
     /// As [`new`](Self::new); `check` can reject the candidate before a replay begins.
     fn prepare(
-        past: &Past,
+        past: &RecordedHistory,
         candidate: Candidate,
         period: Period,
         check: fn(&Script, &Config) -> Result<(), String>,
@@ -219,10 +223,10 @@ struct ServerJob {
 }
 
 /// Starts a job on a server: reads the history and both configurations.
-pub fn begin(request: WhatIf) -> Parted {
+pub fn begin(request: WhatIf) -> PartResult {
     match ServerJob::new(request) {
-        Ok(job) => Parted::GoesOn(0.0, Box::new(job)),
-        Err(error) => Parted::Ended(Err(error)),
+        Ok(job) => PartResult::GoesOn(0.0, Box::new(job)),
+        Err(error) => PartResult::Ended(Err(error)),
     }
 }
 
@@ -233,7 +237,7 @@ impl ServerJob {
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
         let period = Period { since: request.since, until: request.until };
-        let past = Past::read(request.files);
+        let past = RecordedHistory::read(request.files);
         let job = Job::prepare(&past, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }
@@ -245,11 +249,11 @@ impl ServerJob {
 }
 
 impl Part for ServerJob {
-    fn go_on(mut self: Box<Self>) -> Parted {
+    fn go_on(mut self: Box<Self>) -> PartResult {
         match self.step() {
-            Ok(None) => Parted::GoesOn(self.job.progress(), self),
-            Ok(Some(report)) => Parted::Ended(Ok(report.comparison)),
-            Err(error) => Parted::Ended(Err(error)),
+            Ok(None) => PartResult::GoesOn(self.job.progress(), self),
+            Ok(Some(report)) => PartResult::Ended(Ok(report.comparison)),
+            Err(error) => PartResult::Ended(Err(error)),
         }
     }
 }

@@ -5,7 +5,7 @@ use core::fmt;
 
 use crate::{
     cow::Sorted,
-    limits::TRAIL_RECORDS_MAX,
+    limits::DECISION_LOG_RECORDS_MAX,
     nflog::{Key, Pending, SkipReason},
     time::Timestamp,
 };
@@ -20,19 +20,19 @@ pub struct Record {
     /// The receiver.
     pub receiver: Arc<str>,
     /// The decision.
-    pub what: What,
+    pub what: DecisionKind,
 }
 
 /// Identifies an integration within its receiver; displayed as `webhook[0]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Who {
+pub struct IntegrationId {
     /// The kind of integration.
     pub name: &'static str,
     /// The index among the receiver's integrations of this kind.
     pub index: u32,
 }
 
-impl fmt::Display for Who {
+impl fmt::Display for IntegrationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}[{}]", self.name, self.index)
     }
@@ -40,7 +40,7 @@ impl fmt::Display for Who {
 
 /// The kinds of decisions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum DecisionKind {
     /// The group flushed.
     Flushed {
         /// Alerts in the group.
@@ -51,43 +51,43 @@ pub enum What {
     /// A notification is to be sent, and why. It has not been delivered yet.
     Told {
         /// The integration.
-        integration: Who,
+        integration: IntegrationId,
         /// The reason.
         reason: &'static str,
     },
     /// No notification is sent to an integration.
     Skipped {
         /// The integration.
-        integration: Who,
+        integration: IntegrationId,
         /// The reason.
         reason: SkipReason,
     },
     /// An attempt failed and will be retried.
     Retried {
         /// The integration.
-        integration: Who,
+        integration: IntegrationId,
         /// The error, without secrets.
         error: String,
     },
     /// The notification was delivered.
     Delivered {
         /// The integration.
-        integration: Who,
+        integration: IntegrationId,
         /// The number of attempts.
         attempts: u32,
     },
     /// The notification failed.
     Failed {
         /// The integration.
-        integration: Who,
+        integration: IntegrationId,
         /// The error, without secrets.
         error: String,
     },
 }
 
-impl What {
+impl DecisionKind {
     /// Returns the integration that the decision concerns, if any.
-    pub const fn integration(&self) -> Option<Who> {
+    pub const fn integration(&self) -> Option<IntegrationId> {
         match self {
             Self::Flushed { .. } => None,
             Self::Told { integration, .. }
@@ -131,7 +131,7 @@ impl What {
 /// The decision log: the latest decisions, oldest first, each with whether it is a wait. A clone
 /// shares them until either side writes.
 #[derive(Clone, Debug, Default)]
-pub struct Trail {
+pub struct DecisionLog {
     records: Arc<VecDeque<(Record, bool)>>,
     /// Set in views only. It is here because `View`, which library users construct, cannot gain a
     /// field.
@@ -148,17 +148,17 @@ pub(crate) struct Outlook {
     pub(crate) is_recording: bool,
 }
 
-impl Trail {
+impl DecisionLog {
     /// Adds a decision, and drops the oldest one if the log is full.
     pub fn note(&mut self, record: Record) {
         self.push(record, false);
     }
 
-    /// Adds a decision. [`What`] has no variant for a wait, so a wait's record only carries the
+    /// Adds a decision. [`DecisionKind`] has no variant for a wait, so a wait's record only carries the
     /// integration and the reason.
     pub(crate) fn push(&mut self, record: Record, is_wait: bool) {
         let records = Arc::make_mut(&mut self.records);
-        if records.len() >= TRAIL_RECORDS_MAX {
+        if records.len() >= DECISION_LOG_RECORDS_MAX {
             records.pop_front();
         }
         records.push_back((record, is_wait));
@@ -183,3 +183,8 @@ impl Trail {
 
 /// The name of the record for a notification that is due and has to wait.
 pub(crate) const WAITING: &str = "waiting";
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{DecisionKind as What, DecisionLog as Trail, IntegrationId as Who};

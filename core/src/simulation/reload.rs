@@ -8,27 +8,29 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Ears, Run, Told, printing, undisturbed};
+use super::{
+    ForecastNotification, RecordingReceivers, Run, simulation_options, with_logging_integrations,
+};
 use crate::{
     config::Config,
     group::{Change, Next},
     id::GroupId,
-    limits::REHEARSAL_ITEMS_MAX,
-    node::{Node, Rehearsal},
+    limits::DRY_RUN_ITEMS_MAX,
+    node::{Node, ReloadDryRun},
     view::View,
     wire::json::Json,
 };
 
 /// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of
 /// the change itself are listed, not notifications that are due anyway.
-pub fn answer(dry_run: Rehearsal) -> String {
-    let Rehearsal { view, options, config } = dry_run;
-    let options = Arc::new(undisturbed(&options));
-    let before = Arc::new(printing((*view.config).clone()));
+pub fn dry_run_report(dry_run: ReloadDryRun) -> String {
+    let ReloadDryRun { view, options, config } = dry_run;
+    let options = Arc::new(simulation_options(&options));
+    let before = Arc::new(with_logging_integrations((*view.config).clone()));
     let node = Node::fork(&view, options.clone(), before.clone());
     let change = node.compare_groups(&config);
     let due = flush_all(node, &view, None);
-    let after = Arc::new(printing((*config).clone()));
+    let after = Arc::new(with_logging_integrations((*config).clone()));
     let sent = flush_all(Node::fork(&view, options, before), &view, Some(after));
     let caused = caused(&view, &config, &change, &due, sent);
     report(&view, &config, &change, &caused)
@@ -36,8 +38,8 @@ pub fn answer(dry_run: Rehearsal) -> String {
 
 /// Returns the notifications that a node sends if every group flushes now, after applying `config`
 /// if one is given.
-fn flush_all(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
-    let mut run = Run::of(view.at, node, Ears::default());
+fn flush_all(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<ForecastNotification> {
+    let mut run = Run::of(view.at, node, RecordingReceivers::default());
     // Growing a large list may make the allocator copy it while other threads wait for memory.
     run.world.told.reserve(view.groups.len());
     if let Some(config) = config {
@@ -53,9 +55,9 @@ fn caused(
     view: &View,
     config: &Config,
     change: &Change,
-    due: &[Told],
-    mut sent: Vec<Told>,
-) -> Vec<Told> {
+    due: &[ForecastNotification],
+    mut sent: Vec<ForecastNotification>,
+) -> Vec<ForecastNotification> {
     let due: BTreeSet<(&str, &str, &str)> =
         due.iter().map(|it| (&*it.receiver, &*it.integration, &*it.group_key)).collect();
     // The current key of each surviving group, by its new key.
@@ -73,7 +75,12 @@ fn caused(
     sent
 }
 
-fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> String {
+fn report(
+    view: &View,
+    config: &Config,
+    change: &Change,
+    caused: &[ForecastNotification],
+) -> String {
     let group = |id: GroupId| view.groups.get(id.0);
     let receiver = |next: &Next| config.tree.route(next.route).receiver.clone();
     let key = |next: &Next| config.tree.route(next.route).group_key(&next.labels);
@@ -106,7 +113,7 @@ fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> Str
         });
         json.number("warningsCount", config.warnings.len());
         json.key("warnings");
-        json.list(config.warnings.iter().take(REHEARSAL_ITEMS_MAX), |json, warning| {
+        json.list(config.warnings.iter().take(DRY_RUN_ITEMS_MAX), |json, warning| {
             json.string(&format!("{warning}"));
         });
     });
@@ -118,7 +125,12 @@ fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> Str
 fn list<T>(json: &mut Json, name: &str, items: &[T], mut write: impl FnMut(&mut Json, &T)) {
     json.number(&format!("{name}Count"), items.len());
     json.key(name);
-    json.list(items.iter().take(REHEARSAL_ITEMS_MAX), |json, item| {
+    json.list(items.iter().take(DRY_RUN_ITEMS_MAX), |json, item| {
         json.object(|json| write(json, item));
     });
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::dry_run_report as answer;

@@ -5,23 +5,23 @@ use core::{fmt, time::Duration};
 
 use alloc::vec::Vec;
 
-use super::{Answer, SendError, http::TlsConfig};
+use super::{HttpResponse, SendError, http::TlsConfig};
 
-/// The next I/O operation that a [`Dialogue`] needs.
-pub enum Want {
+/// The next I/O operation that a [`StreamProtocol`] needs.
+pub enum IoRequest {
     /// Finished. Close the connection.
-    Done(Result<Answer, SendError>),
-    /// Compress these bytes with gzip, and [`feed`](Dialogue::feed) the result.
+    Done(Result<HttpResponse, SendError>),
+    /// Compress these bytes with gzip, and [`feed`](StreamProtocol::feed) the result.
     Pack(Vec<u8>),
-    /// Read at least one byte within this timeout, and [`feed`](Dialogue::feed) the data.
+    /// Read at least one byte within this timeout, and [`feed`](StreamProtocol::feed) the data.
     Read(Duration),
-    /// Perform a TLS handshake with the settings from [`Dialogue::tls`].
+    /// Perform a TLS handshake with the settings from [`StreamProtocol::tls`].
     StartTls,
     /// Write all of these bytes.
     Write(Vec<u8>),
 }
 
-impl fmt::Debug for Want {
+impl fmt::Debug for IoRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Done(result) => f.debug_tuple("Done").field(result).finish(),
@@ -34,9 +34,9 @@ impl fmt::Debug for Want {
 }
 
 /// A client protocol state machine. The runtime connects to [`place`](Self::place), and then
-/// performs each operation that [`next`](Self::next) returns, until [`Want::Done`]. It reports I/O
+/// performs each operation that [`next`](Self::next) returns, until [`IoRequest::Done`]. It reports I/O
 /// errors with [`broken`](Self::broken).
-pub trait Dialogue: Send {
+pub trait StreamProtocol: Send {
     /// Returns the server's name or address, and its port.
     fn place(&self) -> (&str, u16);
 
@@ -48,7 +48,7 @@ pub trait Dialogue: Send {
 
     /// Returns the next operation, once the previous one has completed. The first call signals that
     /// the connection is established.
-    fn next(&mut self) -> Want;
+    fn next(&mut self) -> IoRequest;
 
     /// Handles bytes from the server. An empty slice means that the server closed the connection.
     fn feed(&mut self, bytes: &[u8]);
@@ -60,5 +60,10 @@ pub trait Dialogue: Send {
     ///
     /// # Errors
     /// The reason why it failed, or why its outcome is unknown.
-    fn result(&self) -> Result<Answer, SendError>;
+    fn result(&self) -> Result<HttpResponse, SendError>;
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{IoRequest as Want, StreamProtocol as Dialogue};

@@ -8,20 +8,20 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Muting, Scratch, View, ahead::Forecast};
+use super::{Muting, Scratch, View, forecast::Forecast};
 use crate::{
     alert::Entry,
+    decision_log::{IntegrationId, Record},
     group::Group,
     id::RouteId,
     limits::EXPLAINED_RECORDS_MAX,
     nflog,
     time::Timestamp,
-    trail::{Record, Who},
 };
 
 /// The data that explains an alert's notifications.
 #[derive(Debug)]
-pub struct Why<'a> {
+pub struct Explanation<'a> {
     /// The alert.
     pub entry: &'a Entry,
     /// The alert's muting status.
@@ -34,7 +34,7 @@ pub struct Why<'a> {
 
 impl View {
     /// Returns the explanation for the alert with a fingerprint, if that alert exists.
-    pub fn why(&self, now: Timestamp, fingerprint: &str) -> Option<Why<'_>> {
+    pub fn why(&self, now: Timestamp, fingerprint: &str) -> Option<Explanation<'_>> {
         let (id, entry) = self.alert_by_print(fingerprint)?;
         let muting = self.muting(entry, now, &mut Scratch::default());
         let groups: Vec<(&Group, Vec<String>)> = self
@@ -45,12 +45,12 @@ impl View {
             .collect();
         let keys: Vec<&str> = groups.iter().map(|(group, _)| &*group.key).collect();
         let records = self.trail.about(&keys, EXPLAINED_RECORDS_MAX);
-        Some(Why { entry, muting, groups, records })
+        Some(Explanation { entry, muting, groups, records })
     }
 
     /// Returns the latest decisions and waits of an alert's groups, newest first, each with one
     /// word for it.
-    pub(crate) fn decisions(&self, why: &Why<'_>) -> Vec<(&Record, &'static str)> {
+    pub(crate) fn decisions(&self, why: &Explanation<'_>) -> Vec<(&Record, &'static str)> {
         let is_asked = |key: &str| why.groups.iter().any(|(group, _)| *group.key == *key);
         self.trail.with_waits(is_asked).take(EXPLAINED_RECORDS_MAX).collect()
     }
@@ -71,12 +71,12 @@ impl View {
     }
 
     /// Returns the notification log entry of each integration of a group's receiver.
-    pub fn told<'a>(&'a self, group: &Group) -> Vec<(Who, Option<&'a nflog::Entry>)> {
+    pub fn told<'a>(&'a self, group: &Group) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
         let route = self.config.tree.route(group.route);
         let receiver = self.config.receiver(&route.receiver);
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
         let entries = integrations.iter().map(|integration| {
-            let who = Who { name: integration.name, index: integration.index };
+            let who = IntegrationId { name: integration.name, index: integration.index };
             (who, self.nflog.get(&integration.log_key(&group.key, &route.receiver)))
         });
         entries.collect()
@@ -86,7 +86,7 @@ impl View {
     /// Beyond the forecast, falls back to the group's next repeat unless something can mute it.
     pub(crate) fn next_notification(
         &self,
-        why: &Why<'_>,
+        why: &Explanation<'_>,
         group: &Group,
         forecast: Option<&Forecast>,
     ) -> Option<Timestamp> {
@@ -127,12 +127,17 @@ impl View {
 }
 
 /// Describes the last notified state of an alert, given its hash in the notification log.
-pub fn said(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
+pub fn last_notified_state(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
     match entry {
         None => "nothing yet",
         Some(entry) if entry.firing.binary_search(&hash).is_ok() => "that it fires",
         Some(entry) if entry.resolved.binary_search(&hash).is_ok() => "that it has ended",
-        Some(entry) if nflog::belief::unsure(entry).contains(&hash) => "unconfirmed",
+        Some(entry) if nflog::notified::unconfirmed_alerts(entry).contains(&hash) => "unconfirmed",
         Some(_) => "nothing of this alert",
     }
 }
+
+// Released names, which new code does not use.
+#[deprecated(note = "renamed")]
+#[doc(hidden)]
+pub use self::{Explanation as Why, last_notified_state as said};

@@ -14,18 +14,18 @@ use core::time::Duration;
 
 pub(super) use self::world::Slot;
 use self::world::{Findings, ReplayWorld};
-use super::{Run, undisturbed};
+use super::{Run, simulation_options};
 use crate::{
     alert::Alert,
     cli::Options,
     config::Config,
     event::Level,
     history::{
-        Course, Past, Step, TICK,
+        RecordedHistory, ReplayInput, Step, TICK,
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
-    limits::{HISTORY_FILE_LASTS, REPLAY_STOPS},
+    limits::{HISTORY_FILE_PERIOD, REPLAY_STOPS},
     node::{Input, Node, Start, load_config},
     persist::Saved,
     rng::Seed,
@@ -49,7 +49,7 @@ pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
     Ok(config)
 }
 
-/// Reads a recorded configuration under the recorded [flags](Course::flags).
+/// Reads a recorded configuration under the recorded [flags](ReplayInput::flags).
 ///
 /// # Errors
 /// The configuration is invalid.
@@ -62,7 +62,7 @@ pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, String> {
 /// Returns the options of a recorded process for its replay.
 fn options_of(restart: &Restart) -> Options {
     let recorded = Options::of_recorded(&restart.flags);
-    let mut options = undisturbed(&recorded);
+    let mut options = simulation_options(&recorded);
     options.maintenance_interval = recorded.maintenance_interval;
     let age = match &restart.running {
         Some((running, _)) => restart.wall.since(running.started_at),
@@ -74,7 +74,7 @@ fn options_of(restart: &Restart) -> Options {
     // History has only the alerts that were accepted.
     options.alerts_per_alertname_limit = 0;
     options.log_level = Level::Error;
-    options.history_retention = HISTORY_FILE_LASTS * 3650;
+    options.history_retention = HISTORY_FILE_PERIOD * 3650;
     options.history_size_max = u64::MAX;
     options
 }
@@ -122,12 +122,12 @@ fn start_node(
 }
 
 impl Replay {
-    /// Starts replaying `course` with its recorded flags; the options are ignored.
+    /// Starts replaying `replay_input` with its recorded flags; the options are ignored.
     ///
     /// # Errors
     /// The recorded configuration is invalid.
     pub fn begin(
-        course: Course,
+        course: ReplayInput,
         config: Option<Config>,
         _options: &Options,
     ) -> Result<Self, String> {
@@ -160,12 +160,18 @@ impl Replay {
     ///
     /// # Errors
     /// A recorded configuration is invalid.
-    pub fn go_on(&mut self, stops: usize) -> Result<bool, String> {
+    pub fn advance(&mut self, stops: usize) -> Result<bool, String> {
         let is_reached = self.play(Duration::ZERO, stops)?;
         if is_reached {
             self.stop();
         }
         Ok(is_reached)
+    }
+
+    #[deprecated(note = "renamed to `advance`")]
+    #[doc(hidden)]
+    pub fn go_on(&mut self, stops: usize) -> Result<bool, String> {
+        self.advance(stops)
     }
 
     /// Runs for at most `stops` stops, until `tail` after the end of the script. The node runs
@@ -233,11 +239,11 @@ impl Replay {
     }
 
     /// Removes and returns the oldest history file that is complete.
-    pub(super) fn take_file(&mut self) -> Option<Past> {
+    pub(super) fn take_file(&mut self) -> Option<RecordedHistory> {
         let files = &mut self.run.world.files;
         let is_complete = self.is_over || files.len() > 1;
         let file = is_complete.then(|| files.pop_first())??;
-        Some(Past::read(Vec::from([file])))
+        Some(RecordedHistory::read(Vec::from([file])))
     }
 
     /// Returns how many bytes of history the replay has written.
@@ -329,29 +335,29 @@ impl Replay {
     }
 
     /// Returns the history of the replay so far.
-    pub fn end(self) -> Past {
-        Past::read(self.run.world.files.into_iter().collect())
+    pub fn end(self) -> RecordedHistory {
+        RecordedHistory::read(self.run.world.files.into_iter().collect())
     }
 
-    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<Past, String> {
-        while !self.go_on(REPLAY_STOPS)? {
+    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<RecordedHistory, String> {
+        while !self.advance(REPLAY_STOPS)? {
             watch(self.done());
         }
         Ok(self.end())
     }
 }
 
-/// Replays all of `course`. `watch` receives the progress, from 0 to 1. A [`Course`] lacks some of
+/// Replays all of `replay_input`. `watch` receives the progress, from 0 to 1. A [`ReplayInput`] lacks some of
 /// the recorded state; [`repeat`] is exact.
 ///
 /// # Errors
 /// A recorded configuration is invalid.
 pub fn replay(
-    course: &Course,
+    course: &ReplayInput,
     config: Option<Config>,
     options: &Options,
     watch: impl FnMut(f64),
-) -> Result<Past, String> {
+) -> Result<RecordedHistory, String> {
     Replay::begin(course.clone(), config, options)?.finish(watch)
 }
 
@@ -360,7 +366,7 @@ pub fn replay(
 #[non_exhaustive]
 pub struct Repeated {
     /// The history of the replay.
-    pub past: Past,
+    pub past: RecordedHistory,
     /// The part of the period that was replayed.
     pub span: (Timestamp, Timestamp),
     /// The recorded circumstances that a replay cannot reproduce exactly.
@@ -373,7 +379,7 @@ pub struct Repeated {
 /// # Errors
 /// History has no record of the period, or a recorded configuration is invalid.
 pub fn repeat(
-    past: &Past,
+    past: &RecordedHistory,
     (since, until): (Timestamp, Timestamp),
     watch: impl FnMut(f64),
 ) -> Result<Repeated, String> {
@@ -405,12 +411,12 @@ mod tests {
     use crate::{
         alert::AlertBatch,
         api::Call,
-        client::Answer,
-        foresee::{World, compare::verify},
-        history::course,
+        client::HttpResponse,
+        history::replay_input,
         id::CallId,
         label::Labels,
         node::Output,
+        simulation::{World, compare::verify},
     };
 
     /// Receivers that respond with a delay, and a disk.
@@ -424,7 +430,8 @@ mod tests {
             // From 3 to 400 ms.
             self.1 = self.1.wrapping_mul(0x5851_F42D_4C95_7F2D).wrapping_add(0x1405_7B7E_F767_814F);
             let took = Duration::from_millis([3, 20, 90, 400][(self.1 >> 62) as usize]);
-            let answer = Input::Sent(id, Ok(Answer { status: 200, ..Answer::default() }));
+            let answer =
+                Input::Sent(id, Ok(HttpResponse { status: 200, ..HttpResponse::default() }));
             self.0.responses.insert((now.instant + took, self.0.requests), answer);
             None
         }
@@ -481,8 +488,8 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]
         }
         run.play_until(run.now.instant + Duration::from_secs(60));
         run.input(Input::Shutdown);
-        let past = Past::read(run.world.0.files.into_iter().collect());
-        let course = course(&past, wall, run.now.wall).expect("it began");
+        let past = RecordedHistory::read(run.world.0.files.into_iter().collect());
+        let course = replay_input(&past, wall, run.now.wall).expect("it began");
         assert!(!course.deliveries.is_empty());
         let replayed = replay(&course, None, &options, |_| {}).expect("it is valid");
         let verdict =

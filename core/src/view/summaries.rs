@@ -11,11 +11,11 @@ use crate::{alert::Entry, id::AlertId, label::Labels, time::Timestamp};
 
 /// A one-byte summary of each alert that passes a filter.
 #[derive(Clone, Debug)]
-pub struct Glance(Vec<u8>);
+pub struct AlertSummaries(Vec<u8>);
 
 /// The summary of one alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Glimpse {
+pub struct AlertSummary {
     /// Whether the alert is silenced.
     pub is_silenced: bool,
     /// Whether the alert is inhibited.
@@ -29,11 +29,11 @@ const CHOSEN: u8 = 0x80;
 const SILENCED: u8 = 0x40;
 const INHIBITED: u8 = 0x20;
 
-impl Glance {
+impl AlertSummaries {
     /// Returns the summary of an alert; `None` if the alert does not pass the filter.
-    pub fn of(&self, id: AlertId) -> Option<Glimpse> {
+    pub fn of(&self, id: AlertId) -> Option<AlertSummary> {
         let byte = self.0.get(id.0 as usize).copied().filter(|byte| byte & CHOSEN != 0)?;
-        Some(Glimpse {
+        Some(AlertSummary {
             is_silenced: byte & SILENCED != 0,
             is_inhibited: byte & INHIBITED != 0,
             class: byte & !(CHOSEN | SILENCED | INHIBITED),
@@ -41,7 +41,7 @@ impl Glance {
     }
 }
 
-impl Glimpse {
+impl AlertSummary {
     /// Returns whether the alert is silenced or inhibited.
     pub const fn is_muted(&self) -> bool {
         self.is_silenced || self.is_inhibited
@@ -56,7 +56,7 @@ impl View {
         filter: &AlertFilter,
         now: Timestamp,
         mut class: impl FnMut(&'a Labels) -> u8,
-    ) -> Glance {
+    ) -> AlertSummaries {
         let Scratch { mut silences, mut inhibition } = Scratch::default();
         let is_live = move |id| self.can_inhibit(id, now);
         let mut inhibited = self.inhibitor.query(is_live, &mut inhibition);
@@ -82,7 +82,7 @@ impl View {
                     | class(labels),
             );
         }
-        Glance(bytes)
+        AlertSummaries(bytes)
     }
 
     /// Returns for each route, by index, whether the filter selects its receiver.
