@@ -6,11 +6,11 @@ use std::sync::{Arc, LazyLock};
 
 use campana_core::{
     alert::Alert,
-    client::{Answer, Fed, Outcome},
-    config::{self, Config, Origin, Rules},
+    client::{HttpResponse, Outcome, SessionInput},
+    config::{self, Config, LoadOptions, Origin},
     label::{Labels, Mode},
     nflog::Reason,
-    notify::{Attempt, Job, Notification, Step, Told},
+    notify::{Attempt, Job, Notification, NotificationAlert, Step},
     time::{Stamp, Timestamp},
 };
 use libfuzzer_sys::fuzz_target;
@@ -20,7 +20,8 @@ const CONFIG: &str = include_str!("../receivers.yml");
 
 static CONFIGURED: LazyLock<Config> = LazyLock::new(|| {
     let origin = Origin { file: "c.yml", directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: std::time::Duration::from_secs(432_000) };
+    let rules =
+        LoadOptions { mode: Mode::Fallback, retention: std::time::Duration::from_secs(432_000) };
     let config = config::load(CONFIG.as_bytes(), &origin, &rules).expect("valid");
     config.complete(&[]).expect("there are no files")
 });
@@ -43,15 +44,17 @@ fuzz_target!(|input: (u8, Vec<Raw<'_>>)| {
     };
     let mut answers = answers.into_iter();
     let mut attempt = Attempt::new(NOW, 1, Arc::default());
-    let mut fed = Fed::Start;
+    let mut fed = SessionInput::Start;
     for _ in 0..64 {
         fed = match attempt.step(&job, fed) {
             Step::Done(outcome) => return look(&outcome),
             Step::Print(_) => return,
-            Step::Read(_) => {
-                Fed::File(Ok(answers.next().map_or(Vec::new(), |(.., body)| body.to_vec())))
+            Step::Read(_) => SessionInput::File(Ok(answers
+                .next()
+                .map_or(Vec::new(), |(.., body)| body.to_vec()))),
+            Step::Mail(_) => {
+                SessionInput::Sent(Ok(HttpResponse { status: 250, ..HttpResponse::default() }))
             }
-            Step::Mail(_) => Fed::Sent(Ok(Answer { status: 250, ..Answer::default() })),
             Step::Send(exchange) => {
                 let Some((status, name, value, body)) = answers.next() else { return };
                 let named = (name.to_ascii_lowercase(), value.to_owned());
@@ -60,11 +63,11 @@ fuzz_target!(|input: (u8, Vec<Raw<'_>>)| {
                     ("retry-after".to_owned(), value.to_owned()),
                     ("location".to_owned(), value.to_owned()),
                 ];
-                let answer = Answer { status, headers, body: body.to_vec() };
+                let answer = HttpResponse { status, headers, body: body.to_vec() };
                 if let Some(Ok(next)) = exchange.redirected(&exchange, &answer) {
                     let _ = next.way();
                 }
-                Fed::Sent(Ok(answer))
+                SessionInput::Sent(Ok(answer))
             }
         };
     }
@@ -88,7 +91,7 @@ fn notification() -> Arc<Notification> {
         updated_at: NOW,
         timeout: false,
     };
-    let notified = Told::new(alert, labels.fingerprint(), labels.nflog_hash(), NOW);
+    let notified = NotificationAlert::new(alert, labels.fingerprint(), labels.nflog_hash(), NOW);
     Arc::new(Notification {
         receiver: "r".into(),
         group_key: "{}:{alertname=\"A\"}".into(),

@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use campana_core::{
-    config::{self, Origin, Rules},
+    config::{self, LoadOptions, Origin},
     label::Mode,
 };
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     let origin = Origin { file: "fuzz.yml", directory: "" };
-    let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
     if let Ok(config) = config::load(bytes, &origin, &rules) {
         let _ = config::advise(&config, bytes);
     }

@@ -4,8 +4,8 @@
 
 use campana_core::{
     client::{
-        dialogue::{Dialogue as _, Want},
         grpc::{Call, Settings},
+        stream_protocol::{IoRequest, StreamProtocol as _},
     },
     wire::http2::{self, Frame, PREFACE, hpack::Decoder, kind},
 };
@@ -56,20 +56,22 @@ fn call<'a>(message_bytes: usize, mut chunks: impl Iterator<Item = &'a [u8]>) {
     let mut is_closed = false;
     for _ in 0..10_000_000 {
         match call.next() {
-            Want::Done(_) => return,
-            Want::Read(_) => {
+            IoRequest::Done(_) => return,
+            IoRequest::Read(_) => {
                 assert!(!is_closed, "the call reads from a closed connection");
                 // Running out of chunks closes the connection.
                 let chunk = chunks.next().unwrap_or_default();
                 is_closed = chunk.is_empty();
                 call.feed(chunk);
             }
-            Want::Write(bytes) => {
+            IoRequest::Write(bytes) => {
                 let mut frames = bytes.strip_prefix(PREFACE).unwrap_or(&bytes).to_vec();
                 while Frame::take(&mut frames).expect("frames within the size limit").is_some() {}
                 assert!(frames.is_empty(), "the call writes an incomplete frame");
             }
-            Want::Pack(_) | Want::StartTls => unreachable!("neither gzip nor TLS is configured"),
+            IoRequest::Pack(_) | IoRequest::StartTls => {
+                unreachable!("neither gzip nor TLS is configured")
+            }
         }
     }
     panic!("the call does not end");

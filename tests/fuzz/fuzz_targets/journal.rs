@@ -2,7 +2,7 @@
 //! leave. They must load completely or be rejected, never load in part.
 #![no_main]
 
-use campana_core::persist::{CHECKPOINT_FILE, Found, Record, decode, recover};
+use campana_core::persist::{CHECKPOINT_FILE, DataFile, Record, decode, recover};
 use libfuzzer_sys::fuzz_target;
 use xxhash_rust::xxh64::xxh64;
 
@@ -13,7 +13,7 @@ fuzz_target!(|parts: (Vec<Vec<u8>>, bool)| {
         let _ = Record::decode_all(records);
         block(&mut journal, records);
     }
-    let found = |name: &str, bytes: Vec<u8>| Found { name: name.to_owned(), bytes };
+    let found = |name: &str, bytes: Vec<u8>| DataFile { name: name.to_owned(), bytes };
     let _ = recover(vec![found("campana.journal.00000001", journal.clone())], repair);
     // Again with a preceding checkpoint, whose body is the first block.
     let body = blocks.first().map_or(&[][..], |block| block);

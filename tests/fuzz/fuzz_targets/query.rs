@@ -9,10 +9,9 @@ use std::{
 
 use campana_core::{
     alert::AlertBatch,
-    api::{Action, Call, Guard, Head, Side, Site},
+    api::{Action, Call, Guard, Head, QueryContext, Site},
     cli::{ExternalUrl, Options},
     config::{Origin, web},
-    simulation::{Ears, Run, forecast},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
     metrics::{Process, Traffic},
@@ -20,6 +19,7 @@ use campana_core::{
     persist::Saved,
     rng::Seed,
     silence::Draft,
+    simulation::{RecordingReceivers, Run, forecast},
     time::{Instant, Now, Timestamp},
     view::View,
 };
@@ -67,7 +67,7 @@ fuzz_target!(|request: (u8, &str, &str)| {
         if let Action::Query(query) = site.handle(&head, b"").action {
             let traffic = Traffic::new(1);
             let process = Process::default();
-            let side = Side {
+            let side = QueryContext {
                 traffic: &traffic,
                 process,
                 packets_dropped: 0,
@@ -99,7 +99,7 @@ inhibit_rules: [{source_matchers: [sev=crit], target_matchers: [sev=warn], equal
         gossip: None,
         seed: Seed::from_number(1),
     };
-    let mut run = Run::begin(now, start, Ears::default());
+    let mut run = Run::begin(now, start, RecordingReceivers::default());
     let mut batch = AlertBatch::new();
     for (name, sev, job) in [("A", "crit", "x"), ("B", "warn", "x"), ("C", "warn", "ÿ <\"&'>")] {
         let labels = Labels::from_pairs([("alertname", name), ("sev", sev), ("job", job)]);

@@ -4,8 +4,8 @@
 
 use campana_core::client::{
     Secret,
-    dialogue::Want,
     smtp::{Login, Mail, Security, Session, Settings},
+    stream_protocol::IoRequest,
 };
 use libfuzzer_sys::fuzz_target;
 
@@ -37,15 +37,15 @@ fuzz_target!(|input: (u8, Vec<&[u8]>)| {
     let mut pieces = pieces.into_iter();
     for _ in 0..100_000 {
         match session.next() {
-            Want::Done(result) => {
+            IoRequest::Done(result) => {
                 let error = result.err().filter(|_| is_known);
                 return assert!(!error.is_some_and(|it| it.message.contains("SECRET")));
             }
             // Running out of chunks closes the connection.
-            Want::Read(_) => session.feed(pieces.next().unwrap_or_default()),
-            Want::Pack(_) => unreachable!("mails are not packed"),
-            Want::StartTls => {}
-            Want::Write(bytes) => assert!(!bytes.is_empty()),
+            IoRequest::Read(_) => session.feed(pieces.next().unwrap_or_default()),
+            IoRequest::Pack(_) => unreachable!("mails are not packed"),
+            IoRequest::StartTls => {}
+            IoRequest::Write(bytes) => assert!(!bytes.is_empty()),
         }
     }
     panic!("the session does not end");

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use campana_core::client::{
     Environment, Secret,
+    connection_plan::{ConnectionPlan, TunnelStep},
     http::ProxyConfig,
     proxy::Proxies,
-    connection_plan::{TunnelStep, Way},
 };
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|input: (u8, &str, &str, Vec<&[u8]>)| {
     let (kind, target, except, pieces) = input;
-    let _ = Way::new(target, None);
+    let _ = ConnectionPlan::new(target, None);
     let kinds = ["http://p:1", "https://u:p@p:1", "socks5://p:1", "socks5://u:p@[::1]:1", target];
     let config = ProxyConfig {
         url: Some(Secret::new(kinds[usize::from(kind) % kinds.len()])),
@@ -21,8 +21,9 @@ fuzz_target!(|input: (u8, &str, &str, Vec<&[u8]>)| {
         ..ProxyConfig::default()
     };
     let Ok(proxies) = Proxies::new(&config, &Environment::default()) else { return };
-    let Ok(mut way) = Way::new("https://target:443/x", None) else { return };
-    let _ = Way::new(target, None).map(|way| proxies.of(way.https, &way.host, way.port).is_some());
+    let Ok(mut way) = ConnectionPlan::new("https://target:443/x", None) else { return };
+    let _ = ConnectionPlan::new(target, None)
+        .map(|way| proxies.of(way.https, &way.host, way.port).is_some());
     way.proxy = proxies.of(true, "target", 443).map(Arc::clone);
     let Some(mut tunnel) = way.tunnel() else { return };
     let mut pieces = pieces.into_iter();

@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use campana_core::persist::{Found, export, recover};
+use campana_core::persist::{DataFile, export, recover};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     for name in ["silences", "nflog"] {
         let take = |bytes: Vec<u8>, repair| {
-            recover(vec![Found { name: name.to_owned(), bytes }], repair).map(|it| it.saved)
+            recover(vec![DataFile { name: name.to_owned(), bytes }], repair).map(|it| it.saved)
         };
         let _ = take(bytes.to_vec(), false);
         let Ok(saved) = take(bytes.to_vec(), true) else { continue };
