@@ -30,18 +30,18 @@ fn main() {
 }
 
 /// The revision that a package was made of.
-fn packaged(folder: &Path) -> Option<String> {
-    let text = fs::read_to_string(folder.join(PACKAGED)).ok()?;
+fn packaged(directory: &Path) -> Option<String> {
+    let text = fs::read_to_string(directory.join(PACKAGED)).ok()?;
     let (_, rest) = text.split_once("\"sha1\"")?;
     revision(rest.split('"').nth(1)?)
 }
 
 /// The revision that git has checked out in a folder.
-fn checked_out(folder: &Path) -> Option<String> {
-    let mut git = folder.join(".git");
+fn checked_out(directory: &Path) -> Option<String> {
+    let mut git = directory.join(".git");
     // Of a further work tree, only this is in its folder.
     if let Ok(text) = fs::read_to_string(&git) {
-        git = folder.join(text.strip_prefix("gitdir:")?.trim());
+        git = directory.join(text.strip_prefix("gitdir:")?.trim());
     }
     let common = fs::read_to_string(git.join("commondir"))
         .map_or_else(|_| git.clone(), |path| git.join(path.trim()));

@@ -82,8 +82,8 @@ pub struct Config {
     pub event_recorder: Option<raw::recorder::EventRecorder>,
     /// Warnings about valid but suspicious settings, to be logged.
     pub warnings: Vec<Warning>,
-    /// The warnings and [lint warnings](lint_warnings) which mean that a notification will not be sent, or
-    /// not as configured.
+    /// The warnings and [lint warnings](lint_warnings) which mean that a notification will not be
+    /// sent, or not as configured.
     pub untold: Vec<Warning>,
     /// How many templates of receivers in use are certain to fail.
     pub broken_templates: usize,

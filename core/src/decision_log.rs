@@ -154,8 +154,8 @@ impl DecisionLog {
         self.push(record, false);
     }
 
-    /// Adds a decision. [`DecisionKind`] has no variant for a wait, so a wait's record only carries the
-    /// integration and the reason.
+    /// Adds a decision. [`DecisionKind`] has no variant for a wait, so a wait's record only carries
+    /// the integration and the reason.
     pub(crate) fn push(&mut self, record: Record, is_wait: bool) {
         let records = Arc::make_mut(&mut self.records);
         if records.len() >= DECISION_LOG_RECORDS_MAX {
@@ -173,11 +173,12 @@ impl DecisionLog {
     /// Returns the decisions and waits of the selected groups, newest first, each with its name.
     pub(crate) fn with_waits(
         &self,
-        is_asked: impl Fn(&str) -> bool,
+        is_selected: impl Fn(&str) -> bool,
     ) -> impl Iterator<Item = (&Record, &'static str)> {
-        let asked =
-            self.records.iter().rev().filter(move |(record, _)| is_asked(&record.group_key));
-        asked.map(|(record, is_wait)| (record, if *is_wait { WAITING } else { record.what.word() }))
+        let selected =
+            self.records.iter().rev().filter(move |(record, _)| is_selected(&record.group_key));
+        selected
+            .map(|(record, is_wait)| (record, if *is_wait { WAITING } else { record.what.word() }))
     }
 }
 

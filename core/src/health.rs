@@ -103,8 +103,8 @@ impl Default for Health {
 impl Health {
     /// Returns how many notifications were delivered within a day.
     pub fn delivered_of_late(&self, now: Timestamp) -> u64 {
-        let past = (now.parts().0.div_euclid(HOUR) - self.hour).clamp(0, 25) as usize;
-        self.hours[..25 - past].iter().map(|count| u64::from(*count)).sum()
+        let elapsed = (now.parts().0.div_euclid(HOUR) - self.hour).clamp(0, 25) as usize;
+        self.hours[..25 - elapsed].iter().map(|count| u64::from(*count)).sum()
     }
 
     /// Returns the end of the pause that the service has asked for, if it is in the future.
@@ -114,9 +114,9 @@ impl Health {
 
     fn count(&mut self, now: Timestamp) {
         let hour = now.parts().0.div_euclid(HOUR);
-        let past = (hour - self.hour).clamp(0, 25) as usize;
-        self.hours.rotate_right(past % 25);
-        self.hours[..past].fill(0);
+        let elapsed = (hour - self.hour).clamp(0, 25) as usize;
+        self.hours.rotate_right(elapsed % 25);
+        self.hours[..elapsed].fill(0);
         self.hour = self.hour.max(hour);
         self.hours[0] = self.hours[0].saturating_add(1);
     }
@@ -381,8 +381,8 @@ fn settle(
 
 /// Returns the health records to store across a restart.
 pub fn kept(table: &Table) -> Vec<StoredHealth> {
-    let tried = table.iter().filter(|(_, health)| health.state != State::Untried);
-    tried
+    let attempted = table.iter().filter(|(_, health)| health.state != State::Untried);
+    attempted
         .map(|(slot, health)| StoredHealth {
             receiver: slot.receiver.to_string(),
             integration: slot.integration.to_string(),
@@ -416,15 +416,15 @@ mod tests {
         Timestamp::from_parts(1_700_000_000 + seconds, 0)
     }
 
-    fn healths(count: u32) -> HealthTracker {
-        let mut healths = HealthTracker::default();
-        healths.configure((0..count).map(slot), |_| true);
-        healths
+    fn tracker(count: u32) -> HealthTracker {
+        let mut tracker = HealthTracker::default();
+        tracker.configure((0..count).map(slot), |_| true);
+        tracker
     }
 
     #[test]
     fn an_integration_fails_after_several_attempts_and_recovers_at_once() {
-        let mut all = healths(1);
+        let mut all = tracker(1);
         let error: Arc<str> = "refused".into();
         assert_eq!(all.delivered(&slot(0), "g", at(0), Duration::ZERO), None);
         assert_eq!(all.failed(&slot(0), at(10), &error, None, false), None);
@@ -441,7 +441,7 @@ mod tests {
         assert_eq!((health.paused(at(14)), health.paused(at(22))), (Some(at(22)), None));
 
         let kept = kept(&all.table());
-        let mut next = healths(1);
+        let mut next = tracker(1);
         next.restore(kept);
         let change = next.delivered(&slot(0), "g", at(70), Duration::ZERO);
         assert_eq!(change, Some(Change::Works(Duration::from_secs(60))));
@@ -452,7 +452,7 @@ mod tests {
 
     #[test]
     fn a_group_is_pending_until_one_integration_is_notified() {
-        let mut all = healths(2);
+        let mut all = tracker(2);
         let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
         for index in 0..2 {
             all.wanted(&slot(index), &a, at(5));

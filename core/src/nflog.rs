@@ -2,7 +2,7 @@
 //!
 //! [`log`] keeps one entry per group and integration, merges the entries of peers and removes
 //! expired ones. [`dedup`] compares an entry with a group and decides whether, and why, to notify.
-//! [`belief`] tracks the alerts whose state at the receiver is unconfirmed, and [`intent`] holds
+//! [`notified`] tracks the alerts whose state at the receiver is unconfirmed, and [`intent`] holds
 //! the entry that applies if a notification is interrupted.
 
 pub mod dedup;

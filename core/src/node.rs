@@ -199,10 +199,11 @@ impl Node {
     /// Returns a snapshot of the state for readers. It is cheap, and cheapest if no earlier view is
     /// alive.
     pub fn view(&self) -> Arc<View> {
-        let mut trail = self.observers.decisions().clone();
-        trail.outlook.pending = self.nflog.share_pending();
-        trail.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
-        trail.outlook.is_recording = self.observers.history().is_some_and(History::is_recording);
+        let mut decision_log = self.observers.decisions().clone();
+        decision_log.outlook.pending = self.nflog.share_pending();
+        decision_log.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
+        decision_log.outlook.is_recording =
+            self.observers.history().is_some_and(History::is_recording);
         Arc::new(View {
             config: self.state.config().clone(),
             alerts: self.state.alerts().snapshot(),
@@ -213,7 +214,7 @@ impl Node {
             metrics: self.observers.metrics_for_readers(),
             cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
-            trail,
+            trail: decision_log,
             health: self.observers.health().table(),
             what_if: self.what_ifs.last(),
             disk: view::disk::Disk {
@@ -471,8 +472,8 @@ impl Node {
                 if let Some(replaced) = &replaced {
                     self.report(now, &Observation::TemplatesFailed(replaced));
                 }
-                if let Some(remarks) = step.attempt.take_remarks() {
-                    self.report(now, &Observation::ServiceWarned(&remarks));
+                if let Some(warnings) = step.attempt.take_remarks() {
+                    self.report(now, &Observation::ServiceWarned(&warnings));
                 }
                 if !self.receiver_tests.is_empty()
                     && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)

@@ -12,10 +12,10 @@
 //!     alert::AlertBatch,
 //!     api::Call,
 //!     cli::Options,
-//!     simulation::{Question, foresee},
 //!     id::CallId,
 //!     label::Labels,
 //!     node::{Input, load_config},
+//!     simulation::{Simulation, simulate},
 //!     time::{Stamp, Timestamp},
 //! };
 //!
@@ -28,10 +28,10 @@
 //! let labels = Labels::from_pairs([("alertname", "DiskFull")]);
 //! let end = Timestamp::from_parts(1_000_000, 0);
 //! batch.push_labels(&labels, &Labels::empty(), "", (None, Some(Stamp::utc(end))));
-//! let sent = foresee(Question {
+//! let sent = simulate(Simulation {
 //!     happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
 //!     lasts: Duration::from_secs(5 * 3600),
-//!     ..Question::new(config, Timestamp::from_parts(8 * 3600, 0))
+//!     ..Simulation::new(config, Timestamp::from_parts(8 * 3600, 0))
 //! });
 //!
 //! let sent: Vec<(i64, &str)> = sent.iter().map(|it| (it.at.parts().0, &*it.reason)).collect();
@@ -166,8 +166,8 @@ impl<W: World> Run<W> {
             let Some(left) = stops.checked_sub(1) else { return false };
             *stops = left;
             self.set(next);
-            while let Some(answer) = self.world.answer(next) {
-                self.inputs.push_back(answer);
+            while let Some(response) = self.world.answer(next) {
+                self.inputs.push_back(response);
             }
             self.settle();
         }

@@ -203,9 +203,9 @@ impl Page {
         about: About<'_>,
         view: &View,
         now: Timestamp,
-        beside: RenderInputs<'_>,
+        inputs: RenderInputs<'_>,
     ) -> Rendered {
-        let RenderInputs { offset, remembers, files, foresee } = beside;
+        let RenderInputs { offset, remembers, files, foresee } = inputs;
         let cx = Context { about, view, now, offset, has_history: remembers, forecast: foresee };
         match self {
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
@@ -251,8 +251,9 @@ pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String>
 /// Reads the history of one alert.
 fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<RecordedHistory> {
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
-    let asked = HistoryFilter { fingerprint, ..HistoryFilter::default() };
-    (!files.is_empty() && fingerprint.is_some()).then(|| RecordedHistory::read_about(files, &asked))
+    let history_filter = HistoryFilter { fingerprint, ..HistoryFilter::default() };
+    (!files.is_empty() && fingerprint.is_some())
+        .then(|| RecordedHistory::read_about(files, &history_filter))
 }
 
 // Released names, which new code does not use.

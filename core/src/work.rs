@@ -31,9 +31,9 @@ impl Work {
             Self::Part(part) => WorkResult::Part(part.go_on()),
             Self::ReadStream(unread) => WorkResult::StreamRead(Box::new(unread.read())),
             Self::Regroup(job) => WorkResult::Regrouped(Box::new(job.run())),
-            Self::Rehearse(rehearsal) => WorkResult::Rehearsed(reload::dry_run_report(*rehearsal)),
+            Self::Rehearse(dry_run) => WorkResult::Rehearsed(reload::dry_run_report(*dry_run)),
             Self::Step(work) => WorkResult::Step(Box::new(work.run())),
-            Self::WhatIf(asked) => WorkResult::Part(what_if::begin(*asked)),
+            Self::WhatIf(request) => WorkResult::Part(what_if::begin(*request)),
         }
     }
 }

@@ -110,9 +110,9 @@ fn ordinary_files_get_no_false_lint_warnings() {
                 continue;
             }
         };
-        let advice = lint_warnings(&config, document.as_bytes());
+        let lints = lint_warnings(&config, document.as_bytes());
         let messages: Vec<String> =
-            config.warnings.iter().chain(&advice).map(ToString::to_string).collect();
+            config.warnings.iter().chain(&lints).map(ToString::to_string).collect();
         let is_right = match right {
             None => messages.is_empty(),
             Some(right) => messages.len() == 1 && messages[0].contains(right),

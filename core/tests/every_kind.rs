@@ -220,11 +220,11 @@ fn every_kind_has_its_row() {
 
 #[test]
 fn a_broken_template_blocks_a_notification_only_in_required_fields() {
-    let mut tried = 0;
+    let mut checked = 0;
     for (list, settings, field) in KINDS.iter().filter(|(list, ..)| LISTS.contains(list)) {
         for (field, text) in broken_defaults(&read(&config(list, settings)).original) {
             try_broken(list, &field, &text);
-            tried += 1;
+            checked += 1;
         }
         if !field.is_empty() {
             // If the row already sets the field, remove that setting.
@@ -232,10 +232,10 @@ fn a_broken_template_blocks_a_notification_only_in_required_fields() {
             let others = others.collect::<Vec<_>>().join(", ");
             let settings = format!("{others}, {field}: {BROKEN}");
             try_broken(list, field, &config(list, settings.trim_start_matches(", ")));
-            tried += 1;
+            checked += 1;
         }
     }
-    assert!(tried > 60, "only {tried}");
+    assert!(checked > 60, "only {checked}");
 }
 
 /// Returns the setting that gives `value` to a field of docs/FIELDS.md.

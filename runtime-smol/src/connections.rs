@@ -32,7 +32,7 @@ struct Open {
     connections: BTreeMap<u64, Phase>,
     /// The number of evicted connections that are still open.
     evicted: usize,
-    places: EvictionQueue<u64>,
+    eviction_queue: EvictionQueue<u64>,
 }
 
 impl Connections {
@@ -86,9 +86,10 @@ impl Connections {
 
     /// Evicts one connection, and returns whether there was a candidate.
     fn evict_one(&self, open: &mut Open) -> bool {
-        let Open { connections, evicted, places, .. } = open;
-        let look = |id| connections.get(&id).map(Phase::place);
-        let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
+        let Open { connections, evicted, eviction_queue, .. } = open;
+        let state_of = |id| connections.get(&id).map(Phase::place);
+        let chosen =
+            eviction_queue.choose(self.clock.now().instant, connections.keys().copied(), state_of);
         let Some(connection) = chosen.and_then(|id| connections.get(&id)) else { return false };
         connection.evict();
         *evicted += 1;

@@ -131,40 +131,42 @@ impl Client {
         exchange: &Exchange,
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let way = exchange.way()?;
-        self.dialer.egress.check_target(&way)?;
-        self.send_over(exchange, &way, at).await.map_err(|e| send_error::at(&way.host, way.port, e))
+        let plan = exchange.way()?;
+        self.dialer.egress.check_target(&plan)?;
+        self.send_over(exchange, &plan, at)
+            .await
+            .map_err(|e| send_error::at(&plan.host, plan.port, e))
     }
 
     async fn send_over(
         &'static self,
         exchange: &Exchange,
-        way: &ConnectionPlan,
+        plan: &ConnectionPlan,
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
         let http = &exchange.http;
         let mut tls = None;
-        if way.needs_tls() {
+        if plan.needs_tls() {
             let protocols = if http.enable_http2 { ALPN_WITH_HTTP2 } else { ALPN_HTTP1 }.to_vec();
             let config = self.dialer.tls_config(http.tls.clone().unwrap_or_default(), protocols);
             tls = Some(config.await.map_err(connection)?);
         }
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
-        let key = Key { peer: way.peer(), tls, server_name };
+        let key = Key { peer: plan.peer(), tls, server_name };
         let mut late = at.map_or_else(Timer::never, Timer::at);
         let failure_guard = FailureGuard { client: self, peer: &key.peer };
         let (mut link, response) =
-            with_deadline(&mut late, self.begin(exchange, way, &key)).await?;
-        let mut answer = head(&response);
-        match with_deadline(&mut late, link.read(response, &mut answer.body)).await {
+            with_deadline(&mut late, self.begin(exchange, plan, &key)).await?;
+        let mut http_response = head(&response);
+        match with_deadline(&mut late, link.read(response, &mut http_response.body)).await {
             Ok(complete) => {
                 mem::forget(failure_guard);
                 if complete && !link.over {
                     self.keep(key, link);
                 }
-                Ok(answer)
+                Ok(http_response)
             }
-            Err(e) => exchange.broken_off(answer, e),
+            Err(e) => exchange.broken_off(http_response, e),
         }
     }
 
@@ -172,21 +174,21 @@ impl Client {
     async fn begin(
         &self,
         exchange: &Exchange,
-        way: &ConnectionPlan,
+        plan: &ConnectionPlan,
         key: &Key,
     ) -> Result<(Link, Response<Incoming>), SendError> {
-        let mut request = request(exchange, way)?;
+        let mut request = request(exchange, plan)?;
         loop {
             let (mut link, kept) = match self.take(key) {
                 Some(link) => (link, true),
                 // Boxed, or every request future would contain the kilobytes of a TLS handshake.
-                None => (Box::pin(connect(self, way, key)).await?, false),
+                None => (Box::pin(connect(self, plan, key)).await?, false),
             };
             if kept && !link.is_alive().await {
                 continue;
             }
             if matches!(link.sender, Sender::Http2(_)) {
-                set_absolute_uri(&mut request, way)?;
+                set_absolute_uri(&mut request, plan)?;
             }
             match link.send(request).await {
                 Ok(response) => return Ok((link, response)),
@@ -227,21 +229,21 @@ impl Client {
     }
 }
 
-fn request(exchange: &Exchange, way: &ConnectionPlan) -> Result<Request<Full<Bytes>>, SendError> {
+fn request(exchange: &Exchange, plan: &ConnectionPlan) -> Result<Request<Full<Bytes>>, SendError> {
     let unusable = |_| invalid("invalid URL");
     let value = |text: &str| HeaderValue::from_bytes(text.as_bytes()).map_err(|_| ());
     let mut request = Request::new(Full::new(Bytes::from_owner(exchange.body.clone())));
     *request.method_mut() = exchange.method.parse().map_err(|_| unusable(()))?;
-    *request.uri_mut() = way.target().parse().map_err(|_| unusable(()))?;
+    *request.uri_mut() = plan.target().parse().map_err(|_| unusable(()))?;
     let headers = request.headers_mut();
     // By convention, `Host` is the first header.
-    headers.insert(header::HOST, value(&way.authority).map_err(unusable)?);
+    headers.insert(header::HOST, value(&plan.authority).map_err(unusable)?);
     for (name, text) in &exchange.headers {
         let bad = |()| invalid(format!("invalid header {name:?}"));
         let header = HeaderName::from_bytes(name.as_bytes()).map_err(|_| bad(()))?;
         headers.append(header, value(text.expose()).map_err(bad)?);
     }
-    if let Some(text) = way.proxy_authorization() {
+    if let Some(text) = plan.proxy_authorization() {
         headers.insert(header::PROXY_AUTHORIZATION, value(text.expose()).map_err(unusable)?);
     }
     Ok(request)
@@ -250,9 +252,9 @@ fn request(exchange: &Exchange, way: &ConnectionPlan) -> Result<Request<Full<Byt
 /// Converts the request for HTTP/2, which takes the host from the URI instead of the `Host` header.
 fn set_absolute_uri(
     request: &mut Request<Full<Bytes>>,
-    way: &ConnectionPlan,
+    plan: &ConnectionPlan,
 ) -> Result<(), SendError> {
-    let target = format!("https://{}{}", way.authority, way.target());
+    let target = format!("https://{}{}", plan.authority, plan.target());
     *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
     request.headers_mut().remove(header::HOST);
     Ok(())
@@ -290,7 +292,7 @@ enum Sender {
     Http2(http2::SendRequest<Full<Bytes>>),
 }
 
-type Tried = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
+type SendResult = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
 
 impl Sender {
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<hyper::Result<()>> {
@@ -303,7 +305,7 @@ impl Sender {
     fn try_send(
         &mut self,
         request: Request<Full<Bytes>>,
-    ) -> Pin<Box<dyn Future<Output = Tried> + Send>> {
+    ) -> Pin<Box<dyn Future<Output = SendResult> + Send>> {
         match self {
             Self::Http1(sender) => Box::pin(sender.try_send_request(request)),
             Self::Http2(sender) => Box::pin(sender.try_send_request(request)),
@@ -385,24 +387,24 @@ async fn with_deadline<T>(
     .await
 }
 
-async fn connect(client: &Client, way: &ConnectionPlan, key: &Key) -> Result<Link, SendError> {
-    let (host, port) = way.dial();
+async fn connect(client: &Client, plan: &ConnectionPlan, key: &Key) -> Result<Link, SendError> {
+    let (host, port) = plan.dial();
     let socket =
         Socket::new(client.dialer.connect(host, port).await.map_err(|e| match e.kind {
-            SendErrorKind::Connection => way.broken(&e.message),
+            SendErrorKind::Connection => plan.broken(&e.message),
             _ => e,
         })?);
     let force_read = socket.force_read();
     let mut stream: Box<dyn Stream> = Box::new(socket);
-    if let Some(host) = way.proxy_tls() {
-        (stream, _) = encrypt(stream, key, host).await.map_err(|why| way.broken(&why))?;
+    if let Some(host) = plan.proxy_tls() {
+        (stream, _) = encrypt(stream, key, host).await.map_err(|why| plan.broken(&why))?;
     }
-    if let Some(tunnel) = way.tunnel() {
-        open_tunnel(&mut stream, tunnel, way).await?;
+    if let Some(tunnel) = plan.tunnel() {
+        open_tunnel(&mut stream, tunnel, plan).await?;
     }
     let mut is_http2 = false;
-    if way.https {
-        (stream, is_http2) = encrypt(stream, key, &way.host).await.map_err(connection)?;
+    if plan.https {
+        (stream, is_http2) = encrypt(stream, key, &plan.host).await.map_err(connection)?;
     }
     let stream = Wire::new(stream);
     let failed = |e: hyper::Error| connection(error_text(&e));
@@ -447,9 +449,9 @@ async fn encrypt(
 async fn open_tunnel(
     stream: &mut Box<dyn Stream>,
     mut tunnel: Tunnel,
-    way: &ConnectionPlan,
+    plan: &ConnectionPlan,
 ) -> Result<(), SendError> {
-    let broken = |e: io::Error| way.broken(&io_message(&e));
+    let broken = |e: io::Error| plan.broken(&io_message(&e));
     let mut buffer = [0; 512];
     let mut received = 0;
     loop {
@@ -463,7 +465,7 @@ async fn open_tunnel(
             TunnelStep::Read => {
                 received = stream.read(&mut buffer).await.map_err(broken)?;
                 if received == 0 {
-                    return Err(way.broken("EOF"));
+                    return Err(plan.broken("EOF"));
                 }
             }
         }

@@ -3,7 +3,6 @@
 mod body;
 mod connections;
 mod dialer;
-mod dialogue;
 mod exchange;
 mod gossip;
 mod listen;
@@ -13,6 +12,7 @@ mod pace;
 mod resolver;
 mod serve;
 mod signal;
+mod stream_protocol;
 mod target;
 mod threads;
 mod wire;
@@ -42,9 +42,9 @@ use campana_host::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::BufferPool, connections::Connections, dialer::Dialer, dialogue::Mailer, exchange::Client,
-    gossip::Gossip, listen::Listeners, mailbox::Mailbox, node::Runtime, resolver::Resolver,
-    serve::Server,
+    body::BufferPool, connections::Connections, dialer::Dialer, exchange::Client, gossip::Gossip,
+    listen::Listeners, mailbox::Mailbox, node::Runtime, resolver::Resolver, serve::Server,
+    stream_protocol::Mailer,
 };
 
 #[cfg(target_env = "musl")]

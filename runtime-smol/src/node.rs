@@ -20,7 +20,7 @@ use campana_host::{
 };
 use smol::{Executor, Task, channel};
 
-use crate::{dialogue::Mailer, exchange::Client, gossip::Gossip, mailbox::Mailbox};
+use crate::{exchange::Client, gossip::Gossip, mailbox::Mailbox, stream_protocol::Mailer};
 
 /// The executors and clients that execute the node's outputs.
 pub(crate) struct Runtime {
@@ -88,15 +88,15 @@ impl Backend for Runtime {
         })
     }
 
-    fn start_dialogue(
+    fn start_stream_protocol(
         &self,
         id: SendId,
-        dialogue: Box<dyn StreamProtocol>,
+        protocol: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Task<()> {
         let &Self { senders, mailbox, mailer, clock, .. } = self;
         senders.spawn(async move {
-            let result = mailer.deliver(dialogue, clock.system(deadline)).await;
+            let result = mailer.deliver(protocol, clock.system(deadline)).await;
             mailbox.push(Input::Sent(id, result));
         })
     }

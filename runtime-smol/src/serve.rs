@@ -328,12 +328,12 @@ impl From<Parts> for OwnedHead {
 
 impl OwnedHead {
     /// Borrows the head as the core's type. Header values that are not valid strings are omitted.
-    fn with<T>(&self, look: impl FnOnce(&Head<'_>) -> T) -> T {
+    fn with<T>(&self, inspect: impl FnOnce(&Head<'_>) -> T) -> T {
         let headers: Vec<(&str, &str)> = self
             .headers
             .iter()
             .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)))
             .collect();
-        look(&Head { method: self.method.as_str(), target: &self.target, headers: &headers })
+        inspect(&Head { method: self.method.as_str(), target: &self.target, headers: &headers })
     }
 }

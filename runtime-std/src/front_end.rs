@@ -60,7 +60,7 @@ pub(crate) struct FrontEnd {
 struct Open {
     last: u64,
     connections: BTreeMap<u64, Connection>,
-    places: EvictionQueue<u64>,
+    eviction_queue: EvictionQueue<u64>,
     is_closing: bool,
     limit_logged_at: Option<Instant>,
 }
@@ -200,9 +200,10 @@ impl FrontEnd {
 
     /// Evicts one connection, and returns whether there was a candidate.
     fn evict_one(&self, open: &mut Open) -> bool {
-        let Open { connections, places, .. } = open;
-        let look = |id| connections.get(&id).map(Connection::place);
-        let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
+        let Open { connections, eviction_queue, .. } = open;
+        let state_of = |id| connections.get(&id).map(Connection::place);
+        let chosen =
+            eviction_queue.choose(self.clock.now().instant, connections.keys().copied(), state_of);
         let Some(chosen) = chosen.and_then(|id| connections.get_mut(&id)) else { return false };
         chosen.stream.shutdown(Shutdown::Read).ok();
         chosen.place = ConnectionState::Busy;
@@ -388,8 +389,8 @@ impl Drop for ConnectionGuard<'_> {
 
 /// Returns whether the socket has unread data, without blocking.
 fn has_arrived(stream: &TcpStream) -> bool {
-    let look = RecvFlags::PEEK | RecvFlags::DONTWAIT;
-    recv(stream, &mut [0; 1], look).is_ok_and(|(n, _)| n > 0)
+    let state_of = RecvFlags::PEEK | RecvFlags::DONTWAIT;
+    recv(stream, &mut [0; 1], state_of).is_ok_and(|(n, _)| n > 0)
 }
 
 /// Checks a read in the middle of a request, where EOF and timeouts end the connection.

@@ -126,15 +126,15 @@ impl Backend for Runtime {
         self.start_delivery(id, move || client.deliver(*exchange, clock.until(deadline)))
     }
 
-    fn start_dialogue(
+    fn start_stream_protocol(
         &self,
         id: SendId,
-        dialogue: Box<dyn StreamProtocol>,
+        protocol: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Self::Delivery {
         let mailer = self.mailer.clone();
         let clock = self.clock;
-        self.start_delivery(id, move || mailer.deliver(dialogue, clock.until(deadline)))
+        self.start_delivery(id, move || mailer.deliver(protocol, clock.until(deadline)))
     }
 
     fn cancel(cancelled: Self::Delivery) {

@@ -8,7 +8,7 @@ mod check;
 mod generate;
 mod play;
 mod sender;
-mod trial;
+mod test_case;
 
 use std::time::Duration;
 
@@ -45,14 +45,14 @@ pub enum Detail {
 /// # Errors
 /// A member does not start or rejects a request.
 pub fn run(seed: u64, duration: Duration, detail: Detail) -> Result<Outcome, String> {
-    let trial = generate::generate(seed, duration.as_secs_f64());
-    let played = play::play(&trial, seed, detail == Detail::Trace)?;
-    let comparison = Comparison::new(&trial.schedule, &played.attempts, seed);
+    let test_case = generate::generate(seed, duration.as_secs_f64());
+    let played = play::play(&test_case, seed, detail == Detail::Trace)?;
+    let comparison = Comparison::new(&test_case.schedule, &played.attempts, seed);
     let mut report = comparison.check();
-    check::check(&trial, &comparison, &played.fallback, &mut report);
+    check::check(&test_case, &comparison, &played.fallback, &mut report);
     let mut lines: Vec<(f64, String)> = Vec::new();
     if detail != Detail::None {
-        let schedule = &trial.schedule;
+        let schedule = &test_case.schedule;
         lines.extend(schedule.events().iter().map(|(at, it)| (*at, format!("{at:9.3} {it:?}"))));
         let attempts = played.attempts.iter().chain(&played.fallback);
         lines.extend(attempts.map(|it| (it.at, describe_attempts(schedule, &[it]))));

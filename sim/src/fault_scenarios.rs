@@ -7,8 +7,8 @@
 mod checker;
 mod command;
 mod draw;
-mod facts;
 mod grid;
+mod ground_truth;
 mod play;
 mod scenario;
 

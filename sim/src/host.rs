@@ -322,10 +322,11 @@ impl Host {
                 Step::Remove(name) => self.disk.remove(&name),
             }
         }
-        let look = |(name, bytes): (&String, &Vec<u8>)| {
+        let identify = |(name, bytes): (&String, &Vec<u8>)| {
             history::identify_file(name, bytes.len() as u64, bytes)
         };
-        let history = self.history.as_ref().map(|files| files.iter().filter_map(look).collect());
+        let history =
+            self.history.as_ref().map(|files| files.iter().filter_map(identify).collect());
         Ok(Saved { history, ..recovery.saved })
     }
 

@@ -140,8 +140,8 @@ impl Receivers {
         let holds = |text: &str| body.windows(text.len()).any(|part| part == text.as_bytes());
         let topic =
             self.body_overrides.iter().find(|(known, text, _)| known == name && holds(text));
-        let way = self.host_overrides.get(&(from, name.to_owned()));
-        let behaviour = topic.map(|(_, _, behaviour)| behaviour).or(way);
+        let host_override = self.host_overrides.get(&(from, name.to_owned()));
+        let behaviour = topic.map(|(_, _, behaviour)| behaviour).or(host_override);
         let behaviour = behaviour.or_else(|| self.behaviours.get(name));
         behaviour.cloned().unwrap_or(Behaviour::responds(usual))
     }

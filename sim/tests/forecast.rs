@@ -24,7 +24,7 @@ struct Server {
     fleet: Fleet,
     rng: SimRng,
     alerts: Vec<Value>,
-    asked_at: Instant,
+    queried_at: Instant,
 }
 
 /// A notification, predicted or received.
@@ -104,8 +104,8 @@ impl Server {
                 "severity": rng.pick(&["high", "low", "low", "other"]),
             })
         });
-        let (alerts, asked_at) = (alerts.collect(), fleet.world.now());
-        let mut server = Self { fleet, rng, alerts, asked_at };
+        let (alerts, queried_at) = (alerts.collect(), fleet.world.now());
+        let mut server = Self { fleet, rng, alerts, queried_at };
         server.fleet.run(20.0);
         let steps = 3 + server.rng.below(15);
         let outage = server.rng.below(2 * steps);
@@ -117,7 +117,7 @@ impl Server {
             server.step();
         }
         server.fleet.world.receivers_mut().set_behaviour(UNRELIABLE, responds(200));
-        server.asked_at = server.fleet.world.now();
+        server.queried_at = server.fleet.world.now();
         server
     }
 
@@ -164,8 +164,8 @@ impl Server {
 
     fn seconds(&self, time: &Value) -> f64 {
         let world = &self.fleet.world;
-        let asked_at = world.wall(self.fleet.host(0)) - world.now().since(self.asked_at);
-        rfc3339::parse_api(text(time)).expect("a time").at.since(asked_at).as_secs_f64()
+        let queried_at = world.wall(self.fleet.host(0)) - world.now().since(self.queried_at);
+        rfc3339::parse_api(text(time)).expect("a time").at.since(queried_at).as_secs_f64()
     }
 
     fn predicted(&self, list: &Value) -> Vec<Sent> {
@@ -187,14 +187,15 @@ impl Server {
     fn watch(mut self) -> Vec<Sent> {
         self.fleet.run(WATCHED);
         let read = |hook, it: Notification| Sent {
-            at: it.at.since(self.asked_at).as_secs_f64(),
+            at: it.at.since(self.queried_at).as_secs_f64(),
             hook,
             counts: (it.firing.len() as u64, it.resolved.len() as u64),
             alerts: [it.firing, it.resolved].concat(),
             group: it.group,
         };
         let of = |(_, _, hook)| {
-            let new = self.fleet.notifications(hook).into_iter().filter(|it| it.at > self.asked_at);
+            let new =
+                self.fleet.notifications(hook).into_iter().filter(|it| it.at > self.queried_at);
             new.map(move |it| read(hook, it))
         };
         HOOKS.into_iter().flat_map(of).collect()
@@ -322,7 +323,7 @@ fn a_notification_that_is_being_retried_is_not_shown_as_delivered() {
     server.fleet.world.receivers_mut().set_behaviour("pager", responds(503));
     server.post(&json!({"alertname": "A"}), 300.0);
     server.fleet.run(30.0);
-    server.asked_at = server.fleet.world.now();
+    server.queried_at = server.fleet.world.now();
     let fingerprint =
         server.request("GET", "/api/v2/alerts", &Value::Null)[0]["fingerprint"].take();
     let path = format!("/alerts/{}", text(&fingerprint));

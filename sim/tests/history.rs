@@ -41,29 +41,36 @@ struct Recorded {
 }
 
 impl Recorded {
-    fn all(past: &RecordedHistory) -> Vec<Self> {
-        let events = past
+    fn all(history: &RecordedHistory) -> Vec<Self> {
+        let events = history
             .select(&HistoryFilter { limit: usize::MAX, ..HistoryFilter::default() })
             .into_iter();
-        let told = events.filter_map(|event| match event.what {
-            EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
+        let notified = events.filter_map(|event| match event.what {
+            EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
             _ => None,
         });
-        let read = told.filter(|(_, told)| told.error.is_empty()).map(|(at, told)| {
-            let names = |resolved: bool| {
-                let alerts = past.notified_alerts(told).iter().filter(|it| it.1 == resolved);
-                let names = alerts.map(|(alert, _)| {
-                    let label = |name| past.alerts[*alert as usize].0.get(name).expect("a label");
-                    format!("{}/{}", label("alertname"), label("instance"))
-                });
-                Vec::from_iter(names.collect::<BTreeSet<String>>())
-            };
-            let slot = (past.text(told.receiver), past.text(told.integration));
-            let hook =
-                HOOKS.iter().find(|it| (it.0, it.1) == (&*slot.0, &*slot.1)).expect("a webhook").2;
-            let (group, is_by_peer) = (past.text(told.group_key).into_owned(), told.is_by_peer());
-            Self { at, hook, group, firing: names(false), resolved: names(true), is_by_peer }
-        });
+        let read =
+            notified.filter(|(_, notified)| notified.error.is_empty()).map(|(at, notified)| {
+                let names = |resolved: bool| {
+                    let alerts =
+                        history.notified_alerts(notified).iter().filter(|it| it.1 == resolved);
+                    let names = alerts.map(|(alert, _)| {
+                        let label =
+                            |name| history.alerts[*alert as usize].0.get(name).expect("a label");
+                        format!("{}/{}", label("alertname"), label("instance"))
+                    });
+                    Vec::from_iter(names.collect::<BTreeSet<String>>())
+                };
+                let slot = (history.text(notified.receiver), history.text(notified.integration));
+                let hook = HOOKS
+                    .iter()
+                    .find(|it| (it.0, it.1) == (&*slot.0, &*slot.1))
+                    .expect("a webhook")
+                    .2;
+                let (group, is_by_peer) =
+                    (history.text(notified.group_key).into_owned(), notified.is_by_peer());
+                Self { at, hook, group, firing: names(false), resolved: names(true), is_by_peer }
+            });
         read.collect()
     }
 
@@ -111,21 +118,21 @@ fn is_in_gap(gaps: &[Gap], at: i64) -> bool {
 }
 
 /// Returns the history of a server, and the period from before its start until now.
-fn past_of(fleet: &mut Fleet, number: usize) -> (RecordedHistory, (Timestamp, Timestamp)) {
-    let past = RecordedHistory::read(history(fleet, number).expect("it runs"));
-    assert_eq!(past.problems, [""; 0]);
-    (past, (Timestamp::EPOCH, fleet.world.wall(fleet.host(number))))
+fn history_of(fleet: &mut Fleet, number: usize) -> (RecordedHistory, (Timestamp, Timestamp)) {
+    let history = RecordedHistory::read(history(fleet, number).expect("it runs"));
+    assert_eq!(history.problems, [""; 0]);
+    (history, (Timestamp::EPOCH, fleet.world.wall(fleet.host(number))))
 }
 
 fn check_replay(
     what: &str,
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     period: (Timestamp, Timestamp),
     real: &[Accepted],
 ) -> usize {
     let Repeated { past: replayed, span, caveats, .. } =
-        repeat(past, period, |_| {}).expect("valid");
-    let gaps = past.gaps(period.0, period.1);
+        repeat(history, period, |_| {}).expect("valid");
+    let gaps = history.gaps(period.0, period.1);
     let has_retries = caveats.iter().any(|it| it.starts_with("a webhook[1] failed"));
     let is_announced = |hook: &str, at: i64| {
         at < span.0.as_micros() + LATENCY
@@ -133,7 +140,7 @@ fn check_replay(
             || has_retries && hook.starts_with('a')
     };
     let same = compare(what, &Recorded::all(&replayed), real, is_announced);
-    let differences = verify(past, &replayed, span, REPLAY_TOLERANCE).differences;
+    let differences = verify(history, &replayed, span, REPLAY_TOLERANCE).differences;
     let is_retry = |line: &String| has_retries && line.contains(" a/webhook");
     assert!(differences.iter().all(is_retry), "{what}: {differences:#?}");
     same
@@ -145,15 +152,15 @@ fn history_and_its_replay_have_what_the_receivers_got() {
         let mut fleet = Workload::new(seed, Faults { outages: seed % 2 == 0, ..ALL })
             .play(None)
             .expect("it runs");
-        let ((past, period), real) = (past_of(&mut fleet, 0), accepted(&fleet));
-        let gaps = past.gaps(period.0, period.1);
+        let ((history, period), real) = (history_of(&mut fleet, 0), accepted(&fleet));
+        let gaps = history.gaps(period.0, period.1);
         let is_announced = |_: &str, at| is_in_gap(&gaps, at);
-        compare(&format!("history of seed {seed}"), &Recorded::all(&past), &real, is_announced);
-        let same = check_replay(&format!("replay of seed {seed}"), &past, period, &real);
+        compare(&format!("history of seed {seed}"), &Recorded::all(&history), &real, is_announced);
+        let same = check_replay(&format!("replay of seed {seed}"), &history, period, &real);
 
         let since =
-            past.events[0].time() + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
-        let bundle = RecordedHistory::read(excerpt(&past, since).expect("valid"));
+            history.events[0].time() + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
+        let bundle = RecordedHistory::read(excerpt(&history, since).expect("valid"));
         let what = format!("bundle of seed {seed} since {}", since.as_micros());
         assert_eq!(
             bundle.gaps(since, period.1).iter().filter(|it| it.cause == GapCause::Damaged).count(),
@@ -177,7 +184,7 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
         let (real, mut count) = (accepted(&fleet), 0);
         for number in 0..2 {
             let mut left: Vec<&Accepted> = real.iter().collect();
-            for it in Recorded::all(&past_of(&mut fleet, number).0) {
+            for it in Recorded::all(&history_of(&mut fleet, number).0) {
                 let is_part =
                     |part: &[String], all: &[String]| part.iter().all(|it| all.contains(it));
                 let is_it = |real: &&Accepted| match real.notification.from == fleet.host(number) {
@@ -215,10 +222,11 @@ fn what_if_is_what_a_second_run_sends() {
         let other = workload.setup.other(&mut SimRng::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
         let runs = [accepted(&fleet), accepted(&workload.play(Some(&other)).expect("it runs"))];
-        let (past, (since, until)) = past_of(&mut fleet, 0);
+        let (history, (since, until)) = history_of(&mut fleet, 0);
         let config = read_config(other.text().as_bytes(), &Options::default()).expect("valid");
         let candidate = Candidate { config, lacks_templates: false };
-        let mut job = Job::new(&past, candidate, Period { since, until }).expect("it has history");
+        let mut job =
+            Job::new(&history, candidate, Period { since, until }).expect("it has history");
         let mut steps = std::iter::repeat_with(|| job.step().expect("valid")).take(10_000);
         let comparison = steps.find_map(|report| report).expect("it ends").comparison;
 
@@ -258,14 +266,14 @@ fn what_if_is_what_a_second_run_sends() {
 #[test]
 fn a_stored_sample_is_read_and_replayed() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/history-sample.campana");
-    let past = RecordedHistory::read(
+    let history = RecordedHistory::read(
         bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"),
     );
-    let period = (past.events[0].time(), Timestamp::MAX);
+    let period = (history.events[0].time(), Timestamp::MAX);
     let causes: BTreeSet<&str> =
-        past.gaps(period.0, period.1).iter().map(|gap| gap.cause.name()).collect();
+        history.gaps(period.0, period.1).iter().map(|gap| gap.cause.name()).collect();
     assert!(causes.contains("crashed") && causes.contains("paused"), "{causes:?}");
-    let replayed = repeat(&past, period, |_| {}).expect("valid");
-    let verdict = verify(&past, &replayed.past, replayed.span, REPLAY_TOLERANCE);
+    let replayed = repeat(&history, period, |_| {}).expect("valid");
+    let verdict = verify(&history, &replayed.past, replayed.span, REPLAY_TOLERANCE);
     assert!(verdict.same > 10 && verdict.differences.is_empty(), "{verdict:?}");
 }

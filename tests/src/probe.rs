@@ -52,33 +52,33 @@ impl Failure {
     }
 }
 
-type Answer = Result<Fields, Failure>;
+type ProbeResult = Result<Fields, Failure>;
 
 /// Evaluates one request and returns the response. Both are JSON objects.
-pub fn answer(request: &[u8]) -> String {
-    let mut answer = Fields::new();
+pub fn respond(request: &[u8]) -> String {
+    let mut response = Fields::new();
     let result = match parse(request) {
         Err(error) => Err(Failure::new(format!("the question is no JSON object: {error}"))),
         Ok(request) => {
             if let Some(id) = request.0.get("id") {
-                answer.insert("id".into(), id.clone());
+                response.insert("id".into(), id.clone());
             }
-            let run = panic::catch_unwind(AssertUnwindSafe(|| request.answer()));
+            let run = panic::catch_unwind(AssertUnwindSafe(|| request.run()));
             run.unwrap_or_else(|_| Err(Failure::new("internal error: the question broke core")))
         }
     };
-    answer.insert("ok".into(), result.is_ok().into());
+    response.insert("ok".into(), result.is_ok().into());
     match result {
-        Ok(fields) => answer.extend(fields),
+        Ok(fields) => response.extend(fields),
         Err(failure) => {
-            answer.extend(failure.fields);
-            answer.insert("error".into(), failure.error.into());
+            response.extend(failure.fields);
+            response.insert("error".into(), failure.error.into());
             if !failure.stage.is_empty() {
-                answer.insert("stage".into(), failure.stage.into());
+                response.insert("stage".into(), failure.stage.into());
             }
         }
     }
-    one_line(&Json::Object(answer).to_string())
+    one_line(&Json::Object(response).to_string())
 }
 
 /// Escapes characters that some readers treat as line breaks. They occur only inside strings.
@@ -104,7 +104,7 @@ fn parse(line: &[u8]) -> Result<ProbeRequest, String> {
 struct ProbeRequest(Map<String, Json>);
 
 impl ProbeRequest {
-    fn answer(&self) -> Answer {
+    fn run(&self) -> ProbeResult {
         match &*self.text("op")? {
             "template" => text::template(self),
             "deepcopy" => text::deepcopy(self),
@@ -219,13 +219,13 @@ mod tests {
 
     #[test]
     fn every_line_gets_a_response() {
-        assert!(answer(b"nonsense").contains("no JSON object"));
-        assert!(answer(b"[]").contains("\"ok\":false"));
+        assert!(respond(b"nonsense").contains("no JSON object"));
+        assert!(respond(b"[]").contains("\"ok\":false"));
         assert_eq!(
-            answer(br#"{"id":[1],"op":"none"}"#),
+            respond(br#"{"id":[1],"op":"none"}"#),
             r#"{"error":"there is no op \"none\"","id":[1],"ok":false}"#
         );
-        assert!(answer(b"{\"op\":\"template\",\"text_b64\":\"*\"}").contains("text_b64"));
+        assert!(respond(b"{\"op\":\"template\",\"text_b64\":\"*\"}").contains("text_b64"));
         assert_eq!(lossy(b"a\xe6\x97b\xff\xe6\x97\xa5"), "a\u{fffd}\u{fffd}b\u{fffd}\u{65e5}");
     }
 }

@@ -86,8 +86,8 @@ fn library() -> Option<&'static Path> {
                 None
             }
             Ok(output) => {
-                let said = String::from_utf8_lossy(&output.stderr);
-                assert!(output.status.success(), "the shim does not build: {said}");
+                let stderr = String::from_utf8_lossy(&output.stderr);
+                assert!(output.status.success(), "the shim does not build: {stderr}");
                 Some((directory, to))
             }
         }

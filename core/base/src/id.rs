@@ -81,8 +81,8 @@ impl Requester {
 impl ReadId {
     /// Creates the id of a component's `n`th file read.
     #[inline]
-    pub const fn of(asker: Requester, n: u64) -> Self {
-        Self(asker.mark(n))
+    pub const fn of(requester: Requester, n: u64) -> Self {
+        Self(requester.mark(n))
     }
 
     /// Returns the component that requested the read.
@@ -95,8 +95,8 @@ impl ReadId {
 impl SendId {
     /// Creates the id of a component's `n`th request.
     #[inline]
-    pub const fn of(asker: Requester, n: u64) -> Self {
-        Self(asker.mark(n))
+    pub const fn of(requester: Requester, n: u64) -> Self {
+        Self(requester.mark(n))
     }
 
     /// Returns the component that issued the request.

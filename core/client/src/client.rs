@@ -3,7 +3,8 @@
 //!
 //! This module is independent of message content and recipients: the integrations in
 //! `campana-integrations`, the event recorder and the tracer all use it. Runtimes perform the
-//! I/O for an [`Exchange`], or for a [`Dialogue`](stream_protocol::Dialogue) on a dedicated connection.
+//! I/O for an [`Exchange`], or for a [`StreamProtocol`](stream_protocol::StreamProtocol) on a
+//! dedicated connection.
 
 pub mod connection_plan;
 pub mod egress;

@@ -38,26 +38,26 @@ impl<K: Copy + Ord> EvictionQueue<K> {
     /// one that has been sending a request head longest, beyond a grace period. Returns `None` if
     /// all are busy: a request is never aborted for another client.
     ///
-    /// `all` lists the connections. `look` returns the state of one, or `None` if it is closed.
+    /// `all` lists the connections. `state_of` returns the state of one, or `None` if it is closed.
     pub fn choose(
         &mut self,
         now: Instant,
         all: impl Iterator<Item = K> + Clone,
-        look: impl Fn(K) -> Option<ConnectionState>,
+        state_of: impl Fn(K) -> Option<ConnectionState>,
     ) -> Option<K> {
-        if let Some(longest) = self.next(&look) {
+        if let Some(longest) = self.next(&state_of) {
             return Some(longest);
         }
-        let idle = all.clone().filter_map(|key| match look(key) {
+        let idle = all.clone().filter_map(|key| match state_of(key) {
             Some(ConnectionState::Idle(since)) => Some((since, key)),
             _ => None,
         });
         self.idle.extend(idle);
         self.idle.sort_unstable_by_key(|&entry| Reverse(entry));
-        if let Some(longest) = self.next(&look) {
+        if let Some(longest) = self.next(&state_of) {
             return Some(longest);
         }
-        let slow = all.filter_map(|key| match look(key) {
+        let slow = all.filter_map(|key| match state_of(key) {
             Some(ConnectionState::Head(since)) if now.since(since) > HEAD_GRACE => {
                 Some((since, key))
             }
@@ -67,9 +67,9 @@ impl<K: Copy + Ord> EvictionQueue<K> {
     }
 
     /// Pops the next listed connection that has stayed idle since it was listed.
-    fn next(&mut self, look: impl Fn(K) -> Option<ConnectionState>) -> Option<K> {
+    fn next(&mut self, state_of: impl Fn(K) -> Option<ConnectionState>) -> Option<K> {
         while let Some((since, key)) = self.idle.pop() {
-            if look(key) == Some(ConnectionState::Idle(since)) {
+            if state_of(key) == Some(ConnectionState::Idle(since)) {
                 return Some(key);
             }
         }
@@ -89,7 +89,7 @@ mod tests {
 
     /// Evicts up to `times` connections and returns their keys.
     fn evict(
-        places: &mut EvictionQueue<u64>,
+        eviction_queue: &mut EvictionQueue<u64>,
         now: Instant,
         open: &mut BTreeMap<u64, ConnectionState>,
         times: usize,
@@ -97,7 +97,9 @@ mod tests {
         let mut left = Vec::new();
         for _ in 0..times {
             let all = open.keys().copied();
-            let Some(key) = places.choose(now, all, |key| open.get(&key).copied()) else { break };
+            let Some(key) = eviction_queue.choose(now, all, |key| open.get(&key).copied()) else {
+                break;
+            };
             open.remove(&key);
             left.push(key);
         }
@@ -106,7 +108,7 @@ mod tests {
 
     #[test]
     fn the_longest_idle_is_evicted_first_and_busy_ones_stay() {
-        let mut places = EvictionQueue::default();
+        let mut eviction_queue = EvictionQueue::default();
         let mut open = BTreeMap::from([
             (1, ConnectionState::Idle(at(30))),
             (2, ConnectionState::Busy),
@@ -117,11 +119,11 @@ mod tests {
             (7, ConnectionState::Idle(at(20))),
         ]);
         let now = at(5000);
-        assert_eq!(evict(&mut places, now, &mut open, 1), [3]);
+        assert_eq!(evict(&mut eviction_queue, now, &mut open, 1), [3]);
         // One connection has handled a request in the meantime, and one is new.
         open.insert(5, ConnectionState::Idle(at(40)));
         open.insert(8, ConnectionState::Idle(at(35)));
-        assert_eq!(evict(&mut places, now, &mut open, 9), [7, 1, 8, 5, 4]);
+        assert_eq!(evict(&mut eviction_queue, now, &mut open, 9), [7, 1, 8, 5, 4]);
         assert_eq!(open.into_keys().collect::<Vec<_>>(), [2, 6]);
     }
 }

@@ -44,7 +44,7 @@ pub enum Body {
 
 impl Frame {
     /// Calls a function with this request as a [`Head`].
-    pub fn with_head<T>(&self, look: impl FnOnce(&Head<'_>) -> T) -> T {
+    pub fn with_head<T>(&self, inspect: impl FnOnce(&Head<'_>) -> T) -> T {
         let text = str::from_utf8(&self.head).expect("it was made of ASCII");
         let mut lines = text.lines();
         let mut line = lines.next().unwrap_or_default().split(' ');
@@ -60,7 +60,7 @@ impl Frame {
                 headers.push(("Content-Length", &length));
             }
         }
-        look(&Head { method, target, headers: &headers })
+        inspect(&Head { method, target, headers: &headers })
     }
 }
 

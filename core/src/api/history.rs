@@ -42,7 +42,7 @@ pub(super) struct HistoryQuery {
     resource: Resource,
     since: TimeSpec,
     until: Option<TimeSpec>,
-    asked: HistoryFilter,
+    history_filter: HistoryFilter,
     /// The time zone that defines night hours in a report.
     zone: LocalZone,
     is_csv: bool,
@@ -73,24 +73,29 @@ impl TimeSpec {
 
 /// Writes the newest matching events and the errors of unreadable files. Reads the files one at a
 /// time, newest first, since most queries need only the last few.
-fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: HistoryFilter, until: Timestamp) {
+fn events(
+    json: &mut Json,
+    files: Vec<(String, Vec<u8>)>,
+    history_filter: HistoryFilter,
+    until: Timestamp,
+) {
     let (mut spans, total) = (Vec::new(), files.len());
-    let skip = asked.skip;
-    let wanted = skip.saturating_add(asked.limit);
+    let skip = history_filter.skip;
+    let wanted = skip.saturating_add(history_filter.limit);
     let mut unread = Vec::new();
     let mut found: Vec<(RecordedHistory, Vec<Event>)> = Vec::new();
     let mut count = 0;
     let mut read = 0;
     for file in files.into_iter().rev() {
         read += 1;
-        let mut past = RecordedHistory::read_about(Vec::from([file]), &asked);
-        unread.append(&mut past.problems);
-        spans.append(&mut past.spans);
-        let left = HistoryFilter { skip: 0, limit: wanted - count, ..asked.clone() };
-        let events: Vec<Event> = past.select(&left).into_iter().copied().collect();
+        let mut history = RecordedHistory::read_about(Vec::from([file]), &history_filter);
+        unread.append(&mut history.problems);
+        spans.append(&mut history.spans);
+        let left = HistoryFilter { skip: 0, limit: wanted - count, ..history_filter.clone() };
+        let events: Vec<Event> = history.select(&left).into_iter().copied().collect();
         count += events.len();
         if !events.is_empty() {
-            found.push((past, events));
+            found.push((history, events));
         }
         if count == wanted {
             break;
@@ -99,12 +104,13 @@ fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: HistoryFilter, 
     spans.reverse();
     // The newest ones, which are skipped, come last.
     let shown = count.saturating_sub(skip);
-    let all = found.iter().rev().flat_map(|(past, events)| events.iter().map(move |it| (past, it)));
+    let all =
+        found.iter().rev().flat_map(|(history, events)| events.iter().map(move |it| (history, it)));
     json.object(|json| {
         json.key("events");
-        json.list(all.take(shown), |json, (past, it)| event_json(json, past, it));
+        json.list(all.take(shown), |json, (history, it)| event_json(json, history, it));
         json.texts("unread", unread.iter().map(|problem| &**problem));
-        write_gaps(json, &spans, read == total, (asked.since, until));
+        write_gaps(json, &spans, read == total, (history_filter.since, until));
     });
 }
 
@@ -119,11 +125,11 @@ fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timest
 /// begins within the last files is complete in them, so most queries need only those.
 fn problems(
     mut files: Vec<(String, Vec<u8>)>,
-    asked: &HistoryFilter,
+    history_filter: &HistoryFilter,
 ) -> (RecordedHistory, Vec<Episode>, bool) {
-    let wanted = asked.skip.saturating_add(asked.limit);
+    let wanted = history_filter.skip.saturating_add(history_filter.limit);
     // A query about a few alerts is fastest in a single pass.
-    let mut count = if asked.is_about_some() { files.len() } else { 1 };
+    let mut count = if history_filter.is_about_some() { files.len() } else { 1 };
     loop {
         let is_all = count >= files.len();
         let last = if is_all {
@@ -131,17 +137,17 @@ fn problems(
         } else {
             files[files.len() - count..].to_vec()
         };
-        let past = RecordedHistory::read_about(last, asked);
-        let began = past.events.first().map_or(i64::MAX, |event| event.at);
+        let history = RecordedHistory::read_about(last, history_filter);
+        let began = history.events.first().map_or(i64::MAX, |event| event.at);
         if is_all {
-            let problems = past.problems(asked);
-            return (past, problems, true);
+            let problems = history.problems(history_filter);
+            return (history, problems, true);
         }
-        let all = HistoryFilter { skip: 0, limit: wanted, ..asked.clone() };
-        let mut problems = past.problems(&all);
+        let all = HistoryFilter { skip: 0, limit: wanted, ..history_filter.clone() };
+        let mut problems = history.problems(&all);
         if problems.len() == wanted && problems.last().is_none_or(|it| it.starts_at > began) {
-            problems.drain(..asked.skip);
-            return (past, problems, false);
+            problems.drain(..history_filter.skip);
+            return (history, problems, false);
         }
         count *= 4;
     }
@@ -205,7 +211,7 @@ impl HistoryQuery {
             is_csv,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
-            asked: HistoryFilter {
+            history_filter: HistoryFilter {
                 receiver: receiver.transpose()?,
                 words: words.split_whitespace().map(String::from).collect(),
                 kinds,
@@ -238,12 +244,12 @@ impl HistoryQuery {
                 "since in query must be before until, and in the past",
             );
         }
-        let past = RecordedHistory::read_about(
+        let history = RecordedHistory::read_about(
             files,
             &HistoryFilter { until: Some(period.1), ..HistoryFilter::default() },
         );
         let report =
-            Report::new(&past, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
+            Report::new(&history, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
         let response = if self.is_csv {
             let response = Response::empty(200).header("Content-Type", "text/csv; charset=utf-8");
             Response { body: report.csv().into_bytes(), ..response }
@@ -269,18 +275,18 @@ impl HistoryQuery {
         }
         let since = self.since.resolve(now);
         let until = self.until.map(|until| until.resolve(now));
-        let asked = HistoryFilter { since, until, ..self.asked.clone() };
+        let history_filter = HistoryFilter { since, until, ..self.history_filter.clone() };
         let mut json = Json::new(Escape::Separators);
         if self.resource == Resource::Problems {
-            let (past, problems, is_all) = problems(files, &asked);
+            let (history, problems, is_all) = problems(files, &history_filter);
             json.object(|json| {
                 json.key("problems");
-                json.list(problems, |json, it| episode_json(json, &past, &it));
-                json.texts("unread", past.problems.iter().map(|problem| &**problem));
-                write_gaps(json, &past.spans, is_all, (since, self.end(now)));
+                json.list(problems, |json, it| episode_json(json, &history, &it));
+                json.texts("unread", history.problems.iter().map(|problem| &**problem));
+                write_gaps(json, &history.spans, is_all, (since, self.end(now)));
             });
         } else {
-            events(&mut json, files, asked, self.end(now));
+            events(&mut json, files, history_filter, self.end(now));
         }
         Response { compressible: true, ..Response::json(200, json.text) }
     }

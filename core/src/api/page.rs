@@ -43,13 +43,13 @@ pub(super) fn render(
     foresee: ForecastFn,
 ) -> Response {
     let about = About { prefix, mode: site.mode, build: &site.build };
-    let beside = RenderInputs {
+    let inputs = RenderInputs {
         offset,
         remembers: !site.storage.is_empty(),
         files: query.history_files(view, now),
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
-    let rendered = page.render_with(about, view, now, beside);
+    let rendered = page.render_with(about, view, now, inputs);
     let response = Response::empty(rendered.status)
         .header("Content-Type", rendered.content_type)
         .header("Content-Security-Policy", CONTENT_POLICY)

@@ -69,15 +69,15 @@ pub(super) fn to_response(
     }
 }
 
-fn write_result(json: &mut Json, tried: &TestNotificationResult) {
+fn write_result(json: &mut Json, result: &TestNotificationResult) {
     json.object(|json| {
-        json.truth("delivered", tried.error.is_none());
-        json.number("attempts", i64::from(tried.attempts));
-        json.number("milliseconds", i64::try_from(tried.took.as_millis()).unwrap_or(i64::MAX));
-        if let Some(answer) = &tried.answer {
-            json.text("answer", answer);
+        json.truth("delivered", result.error.is_none());
+        json.number("attempts", i64::from(result.attempts));
+        json.number("milliseconds", i64::try_from(result.took.as_millis()).unwrap_or(i64::MAX));
+        if let Some(response) = &result.answer {
+            json.text("answer", response);
         }
-        if let Some(error) = &tried.error {
+        if let Some(error) = &result.error {
             json.text("error", error);
         }
     });

@@ -33,24 +33,25 @@ impl Query {
         site: &Site,
         view: &Arc<View>,
         now: Timestamp,
-        side: &QueryContext<'_>,
+        query_context: &QueryContext<'_>,
     ) -> Response {
-        self.begin(site, view, now, side, usize::MAX).0
+        self.begin(site, view, now, query_context, usize::MAX).0
     }
 
-    /// Builds the response, or only the first chunk of a long list. Once the body reaches `piece`
-    /// bytes, the remainder is returned as a [`ResponseStream`], and the total length is unknown.
+    /// Builds the response, or only the first chunk of a long list. Once the body reaches
+    /// `chunk_bytes` bytes, the remainder is returned as a [`ResponseStream`], and the total length
+    /// is unknown.
     pub fn begin(
         &self,
         site: &Site,
         view: &Arc<View>,
         now: Timestamp,
-        side: &QueryContext<'_>,
-        piece: usize,
+        query_context: &QueryContext<'_>,
+        chunk_bytes: usize,
     ) -> (Response, Option<ResponseStream>) {
         let response = match &self.kind {
             QueryKind::Metrics(names) => {
-                return (metrics(view, now, side, names).handler(self.handler), None);
+                return (metrics(view, now, query_context, names).handler(self.handler), None);
             }
             QueryKind::Ready { has_body } => {
                 return (ready(view, *has_body).handler(self.handler), None);
@@ -60,20 +61,23 @@ impl Query {
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
             QueryKind::Alerts(filter) => {
-                let list = ResponseStream::alerts(view.clone(), filter, now, side.give_way);
-                return self.list(site, list, piece);
+                let list =
+                    ResponseStream::alerts(view.clone(), filter, now, query_context.give_way);
+                return self.list(site, list, chunk_bytes);
             }
             QueryKind::Groups(filter) => {
-                let list = ResponseStream::groups(view.clone(), filter, now, side.give_way);
-                return self.list(site, list, piece);
+                let list =
+                    ResponseStream::groups(view.clone(), filter, now, query_context.give_way);
+                return self.list(site, list, chunk_bytes);
             }
             QueryKind::Silences(states, filter) => {
                 let silences = view.silences.list(now, *states, filter);
-                return self.list(site, ResponseStream::silences(silences, now), piece);
+                return self.list(site, ResponseStream::silences(silences, now), chunk_bytes);
             }
             QueryKind::Page(page, offset, prefix) => {
                 let page = (&**page, *offset, &**prefix);
-                let response = super::page::render(site, self, page, view, now, side.foresee);
+                let response =
+                    super::page::render(site, self, page, view, now, query_context.foresee);
                 return (response.handler(self.handler), None);
             }
             QueryKind::Asset(asset) => {
@@ -81,8 +85,8 @@ impl Query {
             }
             QueryKind::Explain(fingerprint) => {
                 let alert = view.alert_by_print(fingerprint);
-                let forecast =
-                    alert.map(|(id, _)| (side.foresee)(view, now, ForecastSubject::Alert(id)));
+                let forecast = alert
+                    .map(|(id, _)| (query_context.foresee)(view, now, ForecastSubject::Alert(id)));
                 let text = explain(view, now, fingerprint, forecast.as_ref(), |json, forecast| {
                     json.key("forecast");
                     forecast::of_alert(json, view, now, forecast);
@@ -94,7 +98,7 @@ impl Query {
                     return (self.finish(site, Response::message(400, &error.to_string())), None);
                 }
                 let mut json = Json::default();
-                let forecast = (side.foresee)(view, now, ForecastSubject::Silence(draft));
+                let forecast = (query_context.foresee)(view, now, ForecastSubject::Silence(draft));
                 forecast::of_silence(&mut json, view, draft, &forecast);
                 Response::json(200, json.text)
             }
@@ -111,10 +115,11 @@ impl Query {
         &self,
         site: &Site,
         mut rest: ResponseStream,
-        piece: usize,
+        chunk_bytes: usize,
     ) -> (Response, Option<ResponseStream>) {
-        let mut body = Vec::with_capacity(rest.likely_len().min(piece.saturating_add(ITEM_BYTES)));
-        let is_long = rest.write(&mut body, piece);
+        let mut body =
+            Vec::with_capacity(rest.likely_len().min(chunk_bytes.saturating_add(ITEM_BYTES)));
+        let is_long = rest.write(&mut body, chunk_bytes);
         (self.finish(site, Response::json_bytes(200, body)), is_long.then_some(rest))
     }
 
@@ -135,16 +140,21 @@ fn ready(view: &View, has_body: bool) -> Response {
     response.body(if has_body { text.into() } else { String::new() })
 }
 
-fn metrics(view: &View, now: Timestamp, side: &QueryContext<'_>, names: &[String]) -> Response {
+fn metrics(
+    view: &View,
+    now: Timestamp,
+    query_context: &QueryContext<'_>,
+    names: &[String],
+) -> Response {
     let metrics = view.metrics_at(now);
-    let text = scrape(&metrics, side.traffic, &side.process, names, |page| {
+    let text = scrape(&metrics, query_context.traffic, &query_context.process, names, |page| {
         health::collect(view, now, page);
         if let Some(cluster) = &view.cluster {
             cluster.collect(&metrics.gossip, page);
             page.counter(
                 "campana_cluster_packets_dropped_total",
                 "Gossip packets dropped unread because this instance was overloaded.",
-                Counter(side.packets_dropped),
+                Counter(query_context.packets_dropped),
             );
         }
     });

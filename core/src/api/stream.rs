@@ -48,9 +48,9 @@ impl ResponseStream {
         view: Arc<View>,
         filter: &AlertFilter,
         now: Timestamp,
-        give_way: fn(),
+        yield_now: fn(),
     ) -> Self {
-        let rows = view.list_alerts(filter, now, give_way);
+        let rows = view.list_alerts(filter, now, yield_now);
         Self::new(List::Alerts(view, rows))
     }
 
@@ -58,9 +58,9 @@ impl ResponseStream {
         view: Arc<View>,
         filter: &AlertFilter,
         now: Timestamp,
-        give_way: fn(),
+        yield_now: fn(),
     ) -> Self {
-        let groups = view.list_groups(filter, now, give_way);
+        let groups = view.list_groups(filter, now, yield_now);
         Self::new(List::Groups(view, groups))
     }
 

@@ -90,9 +90,9 @@ pub(super) fn to_response(result: &Result<Option<WhatIfJob>, String>) -> Respons
         json.raw(&format!("{:.3}", state.progress));
         match &state.answer {
             None => {}
-            Some(Ok(answer)) => {
+            Some(Ok(outcome)) => {
                 json.key("answer");
-                json.raw(&answer.json(WHAT_IF_ITEMS_MAX));
+                json.raw(&outcome.json(WHAT_IF_ITEMS_MAX));
             }
             Some(Err(error)) => json.text("error", error),
         }

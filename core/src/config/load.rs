@@ -39,8 +39,8 @@ fn read(bytes: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config
 fn parse(text: &str, origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, Vec<Problem>> {
     let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
     let root = root.filter(|root| !root.is_null()).ok_or_else(|| {
-        let advice = "add at least `route: {receiver: NAME}` and that receiver";
-        Vec::from([file_problem(alloc::format!("no route provided in config; {advice}"))])
+        let hint = "add at least `route: {receiver: NAME}` and that receiver";
+        Vec::from([file_problem(alloc::format!("no route provided in config; {hint}"))])
     })?;
     let log = Log::default();
     let context = Context::new(rules.mode, origin.directory);

@@ -185,7 +185,7 @@ impl Checks {
     /// Checks the names that a route and its descendants refer to.
     fn route(&mut self, route: &Route, receivers: &BTreeSet<&str>, intervals: &Intervals) {
         if !route.receiver.is_empty() && !receivers.contains(&*route.receiver) {
-            let advice = match receivers.len() {
+            let hint = match receivers.len() {
                 0 => String::from("define it under receivers"),
                 1..=10 => {
                     let known: Vec<&str> = receivers.iter().copied().collect();
@@ -194,15 +194,15 @@ impl Checks {
                 _ => String::from("define it under receivers, or check the spelling"),
             };
             let name = &route.receiver;
-            let text = format!("undefined receiver {name:?} used in route; {advice}");
+            let text = format!("undefined receiver {name:?} used in route; {hint}");
             self.problems.push(route.receiver_spot.problem("receiver", text));
         }
-        for (name, spot) in route.active.iter().chain(&route.mute) {
+        for (name, location) in route.active.iter().chain(&route.mute) {
             if intervals.get(name).is_none() {
                 let text = format!(
                     "undefined time interval {name:?} used in route; define it under time_intervals"
                 );
-                self.problems.push(spot.problem("", text));
+                self.problems.push(location.problem("", text));
             }
         }
         route.routes.iter().for_each(|child| self.route(child, receivers, intervals));
@@ -260,8 +260,8 @@ impl Checks {
         route.routes.iter().for_each(|child| self.timing(child, (interval, repeat), retention));
     }
 
-    fn warn(&mut self, spot: &SourceLocation, text: &str) {
-        self.warnings.push(Warning(spot.problem("", text)));
+    fn warn(&mut self, location: &SourceLocation, text: &str) {
+        self.warnings.push(Warning(location.problem("", text)));
     }
 }
 

@@ -92,19 +92,19 @@ impl Config {
     fn check_templates(&mut self, set: &Set, files: &[TemplateFile]) {
         let document = self.document.take();
         let unmatched_hint = self.unmatched_hint(files);
-        let mut trials = SampleRenderer::new(set);
+        let mut renderer = SampleRenderer::new(set);
         let others = self.untold.len();
         for (i, receiver) in self.receivers.iter().enumerate().filter(|(_, it)| it.used) {
             for integration in &receiver.integrations {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
-                for flaw in trials.flaws(&receiver.name, integration) {
+                for defect in renderer.flaws(&receiver.name, integration) {
                     let text =
-                        describe_failure(&receiver.name, integration, &flaw, &unmatched_hint);
-                    for (path, node) in locations(document.as_deref(), &path, &flaw) {
+                        describe_failure(&receiver.name, integration, &defect, &unmatched_hint);
+                    for (path, node) in locations(document.as_deref(), &path, &defect) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
-                        if flaw.is_certain {
+                        if defect.is_certain {
                             self.untold.push(warning.clone());
                         }
                         self.warnings.push(warning);
@@ -196,11 +196,11 @@ pub fn is_undefined_template(error: &str) -> bool {
 fn describe_failure(
     receiver: &str,
     integration: &Integration,
-    flaw: &TemplateDefect,
+    defect: &TemplateDefect,
     unmatched_hint: &str,
 ) -> String {
-    let TemplateFailure { field, error } = &flaw.broken;
-    if !flaw.is_certain {
+    let TemplateFailure { field, error } = &defect.broken;
+    if !defect.is_certain {
         let kind = integration.name;
         let index = integration.index;
         let location = if field.is_empty() { String::new() } else { format!(" in {field}") };
@@ -209,7 +209,7 @@ fn describe_failure(
              fails{location}: {error}"
         );
     }
-    let end = match flaw.role {
+    let end = match defect.role {
         Role::Told => "so the fallback message is sent",
         Role::Beside => "so the notification is sent without it",
         Role::Needed => "so no notification can be sent",
@@ -223,16 +223,16 @@ fn describe_failure(
 fn locations<'a>(
     document: Option<&'a Node>,
     path: &str,
-    flaw: &TemplateDefect,
+    defect: &TemplateDefect,
 ) -> Vec<(String, Option<&'a Node>)> {
     let integration = document.and_then(|document| find(document, path));
-    if let Some(integration) = integration.filter(|_| !flaw.template.is_empty()) {
-        let found = find_texts(integration, path, &flaw.template);
+    if let Some(integration) = integration.filter(|_| !defect.template.is_empty()) {
+        let found = find_texts(integration, path, &defect.template);
         if !found.is_empty() {
             return found.into_iter().map(|(path, node)| (path, Some(node))).collect();
         }
     }
-    let path = match &*flaw.broken.field {
+    let path = match &*defect.broken.field {
         "" => path.to_string(),
         field => format!("{path}.{field}"),
     };

@@ -106,8 +106,8 @@ fn read_http(at: &Cursor<'_>, context: &Context<'_>, web: &mut Web) -> Result<()
                 || text.is_empty()
                 || values.iter().any(|allowed| allowed.eq_ignore_ascii_case(text));
             if !is_allowed || text.bytes().any(|b| b < b' ' || b == 0x7f) {
-                let advice = if values.is_empty() { "one line".into() } else { values.join(", ") };
-                let text = format!("invalid value for {name}: {text:?}; write {advice}");
+                let hint = if values.is_empty() { "one line".into() } else { values.join(", ") };
+                let text = format!("invalid value for {name}: {text:?}; write {hint}");
                 return Err(value.fail(text));
             }
             if !text.is_empty() {
@@ -122,8 +122,8 @@ fn read_users(at: &Cursor<'_>, users: &mut BTreeMap<String, Secret>) -> Result<(
     at.entries(|name, value| {
         let hash = value.text().unwrap_or_default();
         if !is_bcrypt(hash) {
-            let advice = "generate one with `htpasswd -nBC 10 USER` or another bcrypt tool";
-            return Err(value.fail(format!("not a bcrypt hash; {advice}")));
+            let hint = "generate one with `htpasswd -nBC 10 USER` or another bcrypt tool";
+            return Err(value.fail(format!("not a bcrypt hash; {hint}")));
         }
         if users.len() >= WEB_USERS_MAX {
             return Err(value.fail(format!("too many users; the maximum is {WEB_USERS_MAX}")));

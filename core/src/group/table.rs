@@ -93,10 +93,10 @@ impl Groups {
         core::mem::swap(&mut self.by_key, &mut next.by_key);
         self.warming.append(&mut next.warming);
         let before = &next.table;
-        self.in_progress.retain(|_, flight| ended.binary_search(&flight.group).is_err());
-        for (&id, flight) in &self.in_progress {
-            let next_flush = before.get(flight.group.0).map(|group| group.next_flush);
-            if let Some(group) = self.table.get_mut(flight.group.0) {
+        self.in_progress.retain(|_, flush| ended.binary_search(&flush.group).is_err());
+        for (&id, flush) in &self.in_progress {
+            let next_flush = before.get(flush.group.0).map(|group| group.next_flush);
+            if let Some(group) = self.table.get_mut(flush.group.0) {
                 group.flight = Some(id);
                 group.next_flush = next_flush.unwrap_or(group.next_flush);
             }
@@ -159,8 +159,8 @@ impl Groups {
     /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
     /// to a peer.
     pub fn hold(&mut self, id: FlushId) {
-        if let Some(flight) = self.in_progress.get_mut(&id) {
-            flight.held = true;
+        if let Some(flush) = self.in_progress.get_mut(&id) {
+            flush.held = true;
         }
     }
 
@@ -227,8 +227,9 @@ impl Groups {
         }
         while let Some((tick, id)) = self.timers.pop_due(now) {
             let group = self.table.get_mut(id.0).expect("timers are cleared with their group");
-            if let Some(flight) = group.flight.filter(|_| skips_busy) {
-                self.in_progress.get_mut(&flight).expect("the group's flush exists").overdue = true;
+            if let Some(flush_id) = group.flight.filter(|_| skips_busy) {
+                self.in_progress.get_mut(&flush_id).expect("the group's flush exists").overdue =
+                    true;
                 continue;
             }
             // The interval counts from the tick itself, so that delays do not accumulate and a
@@ -287,8 +288,8 @@ impl Groups {
 
     /// Adds one delivery to a flush in progress.
     pub fn add_delivery(&mut self, id: FlushId) {
-        if let Some(flight) = self.in_progress.get_mut(&id) {
-            flight.pending += 1;
+        if let Some(flush) = self.in_progress.get_mut(&id) {
+            flush.pending += 1;
         }
     }
 
@@ -334,12 +335,12 @@ impl Groups {
     }
 
     /// Registers a flush, which is in progress until all of its deliveries have ended.
-    pub fn take_off(&mut self, flight: FlushInProgress) -> FlushId {
+    pub fn take_off(&mut self, flush: FlushInProgress) -> FlushId {
         let id = FlushId(self.flush_ids.next());
-        let group = self.table.get_mut(flight.group.0).expect("the caller flushes this group");
+        let group = self.table.get_mut(flush.group.0).expect("the caller flushes this group");
         assert!(group.flight.is_none(), "a group has at most one flush in progress");
         group.flight = Some(id);
-        self.in_progress.insert(id, flight);
+        self.in_progress.insert(id, flush);
         id
     }
 
@@ -352,41 +353,41 @@ impl Groups {
         error: Option<String>,
         alerts: &Store,
     ) -> Option<FlushResult> {
-        let flight = self.in_progress.get_mut(&id)?;
-        flight.errors.extend(error);
-        flight.pending -= 1;
-        if flight.pending > 0 {
+        let flush = self.in_progress.get_mut(&id)?;
+        flush.errors.extend(error);
+        flush.pending -= 1;
+        if flush.pending > 0 {
             return None;
         }
-        let flight = self.in_progress.remove(&id)?;
-        if let Some(group) = self.table.get_mut(flight.group.0) {
+        let flush = self.in_progress.remove(&id)?;
+        if let Some(group) = self.table.get_mut(flush.group.0) {
             group.flight = None;
         }
-        Some(self.settle(now, flight, alerts))
+        Some(self.settle(now, flush, alerts))
     }
 
     /// Ends a flush. After a success, the resolved alerts that were not posted again leave the
     /// group, and an empty group is removed. A tick that fell due meanwhile is due now.
-    pub fn settle(&mut self, now: Instant, flight: FlushInProgress, alerts: &Store) -> FlushResult {
+    pub fn settle(&mut self, now: Instant, flush: FlushInProgress, alerts: &Store) -> FlushResult {
         let mut left = Vec::new();
-        if flight.errors.is_empty() && !flight.held {
+        if flush.errors.is_empty() && !flush.held {
             let unchanged = |&&(alert, updated_at): &&(AlertId, Timestamp)| {
                 alerts.get(alert).is_some_and(|entry| entry.alert.updated_at == updated_at)
             };
-            left = flight.resolved.iter().filter(unchanged).map(|&(alert, _)| alert).collect();
+            left = flush.resolved.iter().filter(unchanged).map(|&(alert, _)| alert).collect();
         }
-        let group = self.table.get_mut(flight.group.0).expect("a flushing group exists");
+        let group = self.table.get_mut(flush.group.0).expect("a flushing group exists");
         if !left.is_empty() {
             // A reload may have removed an alert meanwhile.
             left.retain(|id| group.members.binary_search(id).is_ok());
             Arc::make_mut(&mut group.members).retain(|id| left.binary_search(id).is_err());
         }
         let gone = group.members.is_empty();
-        if flight.overdue && !gone {
-            self.timers.set(flight.group, now);
+        if flush.overdue && !gone {
+            self.timers.set(flush.group, now);
         }
-        let gone = if gone { Some(self.remove(flight.group)) } else { None };
-        FlushResult { flight, left, gone }
+        let gone = if gone { Some(self.remove(flush.group)) } else { None };
+        FlushResult { flight: flush, left, gone }
     }
 
     /// Limits the time until a group's next tick to the longer of `group_interval` and
@@ -413,8 +414,8 @@ impl Groups {
         self.timers.set(id, if flushes > 0 { now } else { group.next_flush });
     }
 
-    /// Returns the flushes that are [scheduled](Self::schedule_flush) before their groups' next ticks,
-    /// by ascending id.
+    /// Returns the flushes that are [scheduled](Self::schedule_flush) before their groups' next
+    /// ticks, by ascending id.
     pub(crate) fn extra_flushes(&self) -> Vec<(GroupId, Instant)> {
         let extra = |(id, group): (GroupId, &Group)| {
             self.timers.get(id).filter(|at| *at < group.next_flush).map(|at| (id, at))
@@ -520,8 +521,8 @@ impl Groups {
     pub(super) fn remove(&mut self, id: GroupId) -> Group {
         let group = self.table.remove(id.0).expect("the caller saw it");
         self.timers.clear(id);
-        if let Some(flight) = group.flight {
-            self.in_progress.remove(&flight);
+        if let Some(flush_id) = group.flight {
+            self.in_progress.remove(&flush_id);
         }
         let key = xxh64(group.key.as_bytes());
         match self.by_key.get_mut(&key) {

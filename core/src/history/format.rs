@@ -23,7 +23,7 @@ pub(super) mod tag {
     pub(in crate::history) const TIME: u8 = 5;
     pub(in crate::history) const FIRES: u8 = 6;
     pub(in crate::history) const ENDS: u8 = 7;
-    pub(in crate::history) const TOLD: u8 = 8;
+    pub(in crate::history) const NOTIFICATION: u8 = 8;
     pub(in crate::history) const SILENCE: u8 = 9;
     pub(in crate::history) const CONFIG: u8 = 10;
     pub(in crate::history) const MEMBER: u8 = 11;

@@ -34,57 +34,57 @@ pub(crate) fn gaps_json(json: &mut Json, gaps: &[Gap]) {
     });
 }
 
-fn alert(json: &mut Json, past: &RecordedHistory, alert: u32) {
-    let (labels, _) = &past.alerts[alert as usize];
+fn alert(json: &mut Json, history: &RecordedHistory, alert: u32) {
+    let (labels, _) = &history.alerts[alert as usize];
     json.text("fingerprint", &format!("{}", labels.fingerprint()));
     json.map("labels", labels.iter());
 }
 
 /// Writes an event as an object.
-pub fn event_json(json: &mut Json, past: &RecordedHistory, event: &Event) {
+pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
     json.object(|json| {
         time(json, "at", event.at);
         json.text("kind", event.what.kind());
         match event.what {
             EventKind::Fires { alert: id, words, starts_at, .. } => {
-                alert(json, past, id);
-                json.map("annotations", past.annotation_set(words).iter());
+                alert(json, history, id);
+                json.map("annotations", history.annotation_set(words).iter());
                 time(json, "startsAt", starts_at);
-                if past.is_update(event) {
+                if history.is_update(event) {
                     json.truth("update", true);
                 }
             }
             EventKind::Ends { alert: id, ended_at, how } => {
-                alert(json, past, id);
+                alert(json, history, id);
                 time(json, "endsAt", ended_at);
                 json.truth("said", how != Resolution::Silent);
             }
             EventKind::Told(index) => {
-                let notification = &past.told[index as usize];
-                json.text("receiver", &past.text(notification.receiver));
-                json.text("integration", &past.text(notification.integration));
-                json.text("groupKey", &past.text(notification.group_key));
+                let notification = &history.told[index as usize];
+                json.text("receiver", &history.text(notification.receiver));
+                json.text("integration", &history.text(notification.integration));
+                json.text("groupKey", &history.text(notification.group_key));
                 json.truth("delivered", notification.error.is_empty());
                 if notification.is_by_peer() {
                     json.truth("peer", true);
                 }
                 if notification.error.is_empty() {
-                    json.text("reason", &past.text(notification.reason));
+                    json.text("reason", &history.text(notification.reason));
                 } else {
-                    json.text("error", &past.text(notification.error));
+                    json.text("error", &history.text(notification.error));
                 }
                 json.number("attempts", notification.attempts);
                 json.number("milliseconds", notification.took_us / 1000);
                 json.key("alerts");
-                json.list(past.notified_alerts(notification), |json, (id, resolved)| {
+                json.list(history.notified_alerts(notification), |json, (id, resolved)| {
                     json.object(|json| {
-                        alert(json, past, *id);
+                        alert(json, history, *id);
                         json.text("status", if *resolved { "resolved" } else { "firing" });
                     });
                 });
             }
             EventKind::Silence(index, _) => {
-                let silence = &past.silences[index as usize];
+                let silence = &history.silences[index as usize];
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);
                 json.text("comment", &silence.comment);
@@ -96,12 +96,12 @@ pub fn event_json(json: &mut Json, past: &RecordedHistory, event: &Event) {
             }
             EventKind::Config(hash, _) => json.text("hash", &format!("{hash:016x}")),
             EventKind::Member(name, is_there) => {
-                json.text("name", &past.text(name));
+                json.text("name", &history.text(name));
                 json.truth("joined", is_there);
             }
             EventKind::Run(version, flags, _) => {
-                json.text("version", &past.text(version));
-                json.text("flags", &past.text(flags));
+                json.text("version", &history.text(version));
+                json.text("flags", &history.text(flags));
             }
             EventKind::Clock(_) | EventKind::Whole(_) => {}
         }
@@ -109,10 +109,10 @@ pub fn event_json(json: &mut Json, past: &RecordedHistory, event: &Event) {
 }
 
 /// Writes one firing episode of an alert as an object.
-pub fn episode_json(json: &mut Json, past: &RecordedHistory, episode: &Episode) {
+pub fn episode_json(json: &mut Json, history: &RecordedHistory, episode: &Episode) {
     json.object(|json| {
-        alert(json, past, episode.alert);
-        json.map("annotations", past.annotation_set(episode.words).iter());
+        alert(json, history, episode.alert);
+        json.map("annotations", history.annotation_set(episode.words).iter());
         time(json, "startsAt", episode.starts_at);
         if let Some(ended_at) = episode.ended_at {
             time(json, "endsAt", ended_at);
@@ -122,14 +122,14 @@ pub fn episode_json(json: &mut Json, past: &RecordedHistory, episode: &Episode) 
         let mut receivers: alloc::vec::Vec<_> = episode
             .told
             .iter()
-            .map(|notification| past.text(past.told[*notification as usize].receiver))
+            .map(|notification| history.text(history.told[*notification as usize].receiver))
             .collect();
         receivers.sort();
         receivers.dedup();
         json.texts("receivers", receivers.iter().map(|name| &**name));
         json.key("silences");
         json.list(&episode.silences, |json, index| {
-            let silence = &past.silences[*index as usize];
+            let silence = &history.silences[*index as usize];
             json.object(|json| {
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);

@@ -104,7 +104,8 @@ pub enum EventKind {
     },
     /// A notification, by its index in [`RecordedHistory::told`].
     Told(u32),
-    /// A silence, by its index in [`RecordedHistory::silences`], and whether it existed when the file began.
+    /// A silence, by its index in [`RecordedHistory::silences`], and whether it existed when the
+    /// file began.
     Silence(u32, bool),
     /// A configuration: its hash and its text.
     Config(u64, Text),
@@ -202,7 +203,7 @@ pub struct RecordedHistory {
     pub(crate) spans: Vec<FileSpan>,
     /// The events that only change annotations: time, alert and annotations.
     updates: BTreeSet<(i64, u32, u32)>,
-    told_alerts: Vec<(u32, bool)>,
+    notified_alerts: Vec<(u32, bool)>,
     by_labels: Map<u64, u32>,
     /// Whether the initial state of each file is kept; only a replay needs it.
     keeps_begun: bool,
@@ -263,7 +264,7 @@ impl RecordedHistory {
 
     /// Returns the alerts of a notification, each with whether it was resolved.
     pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
-        &self.told_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
+        &self.notified_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
     }
 
     #[deprecated(note = "renamed to `notified_alerts`")]
@@ -488,22 +489,22 @@ impl RecordedHistory {
                 tables.set_fires(number, false);
                 EventKind::Ends { alert, ended_at: *time - age, how: Resolution::of(how) }
             }
-            tag::TOLD => {
+            tag::NOTIFICATION => {
                 let [receiver, integration, group_key, reason, error] =
                     core::array::from_fn(|_| text(reader.index()));
                 let (attempts, took_us) = (reader.index(), reader.number());
                 let outcome = core::mem::take(&mut tables.outcome);
-                let from = self.told_alerts.len() as u32;
+                let from = self.notified_alerts.len() as u32;
                 for _ in 0..reader.number() {
                     let alert = reader.number();
                     let number = u32::try_from(alert >> 1).unwrap_or(0);
                     let found = known(&tables.alerts, number);
-                    self.told_alerts.extend(found.map(|found| (found, alert & 1 != 0)));
+                    self.notified_alerts.extend(found.map(|found| (found, alert & 1 != 0)));
                     if reader.is_done() {
                         break;
                     }
                 }
-                let alerts = (from, self.told_alerts.len() as u32);
+                let alerts = (from, self.notified_alerts.len() as u32);
                 if filter.is_some() && alerts.0 == alerts.1 {
                     return;
                 }

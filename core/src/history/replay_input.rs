@@ -1,4 +1,4 @@
-//! The input of a replay, derived from recorded history; see [`foresee`](crate::foresee).
+//! The input of a replay, derived from recorded history; see [`simulation`](crate::simulation).
 
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;

@@ -42,7 +42,7 @@ pub(crate) enum Purpose {
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
     /// Everything but the steps.
-    pub(crate) course: ReplayInput,
+    pub(crate) replay_input: ReplayInput,
     pub(crate) purpose: Purpose,
     pub(crate) first: Restart,
     /// The steps, in chronological order.
@@ -104,31 +104,31 @@ impl Script {
     /// Makes a script from the last complete state before `since`, or the first one after it, to
     /// `until`. Returns `None` if there is no such state.
     pub(crate) fn new(
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         (since, until): (Timestamp, Timestamp),
         purpose: Purpose,
     ) -> Option<Self> {
-        let whole = past.events.iter().filter_map(|event| match event.what {
+        let whole = history.events.iter().filter_map(|event| match event.what {
             EventKind::Whole(file) => Some((file as usize, event.at)),
             _ => None,
         });
         let before = whole.clone().rfind(|(_, at)| *at <= since.as_micros());
         let (file, _) = before.or_else(|| whole.clone().next())?;
-        let mut builder = Builder::new(past, purpose);
+        let mut builder = Builder::new(history, purpose);
         let (first, known) = builder.open(file);
         builder.not_before = first.wall;
         let mut ends = first.wall;
-        for file in file..past.begun.len() {
-            if past.spans[file].began > until {
+        for file in file..history.begun.len() {
+            if history.spans[file].began > until {
                 break;
             }
             builder.file(file, until);
-            ends = past.spans[file].last.min(until);
+            ends = history.spans[file].last.min(until);
         }
         let Builder { mut steps, responses, clock_offset, had_peers, .. } = builder;
         let (failures, outages, deliveries) = responses.finish(until);
         steps.sort_by_key(|step| step.at);
-        let course = ReplayInput {
+        let replay_input = ReplayInput {
             begins: first.wall,
             ends,
             lasts: shifted(ends, clock_offset).since(first.wall) + TICK,
@@ -141,7 +141,7 @@ impl Script {
             warms_up: first.is_start,
             had_peers,
         };
-        Some(Self { course, purpose, first, steps, failures })
+        Some(Self { replay_input, purpose, first, steps, failures })
     }
 
     /// Returns the alerts that a replay begins with or gets as firing.
@@ -150,11 +150,11 @@ impl Script {
             Action::Step(Step::Alert(alert)) if !alert.is_resolved(step.at) => Some(alert),
             _ => None,
         });
-        self.course.saved.alerts.iter().chain(posted)
+        self.replay_input.saved.alerts.iter().chain(posted)
     }
 
     /// Returns the part of the script that a [`ReplayInput`] can hold.
-    pub(crate) fn into_course(self) -> ReplayInput {
+    pub(crate) fn into_replay_input(self) -> ReplayInput {
         let mut config = self.first.config;
         let mut steps = Vec::new();
         for Scripted { at, late, action } in self.steps {
@@ -178,27 +178,27 @@ impl Script {
                 _ => {}
             }
         }
-        ReplayInput { steps, ..self.course }
+        ReplayInput { steps, ..self.replay_input }
     }
 }
 
 impl From<ReplayInput> for Script {
-    fn from(mut course: ReplayInput) -> Self {
+    fn from(mut replay_input: ReplayInput) -> Self {
         let first = Restart {
-            wall: course.begins,
-            is_start: course.warms_up,
-            config: course.config.clone(),
-            flags: course.flags.clone(),
-            saved: course.saved.clone(),
+            wall: replay_input.begins,
+            is_start: replay_input.warms_up,
+            config: replay_input.config.clone(),
+            flags: replay_input.flags.clone(),
+            saved: replay_input.saved.clone(),
             is_complete: false,
             awaits_cluster: false,
             running: None,
         };
         let scripted =
             |TimedStep { at, late, step }| Scripted { at, late, action: Action::Step(step) };
-        let steps = core::mem::take(&mut course.steps).into_iter().map(scripted).collect();
-        let failures = course.outages.iter().map(Failure::from).collect();
-        Self { course, purpose: Purpose::Compare, first, steps, failures }
+        let steps = core::mem::take(&mut replay_input.steps).into_iter().map(scripted).collect();
+        let failures = replay_input.outages.iter().map(Failure::from).collect();
+        Self { replay_input, purpose: Purpose::Compare, first, steps, failures }
     }
 }
 
@@ -213,9 +213,9 @@ fn ended(alert: Alert, at: Timestamp) -> Alert {
 }
 
 struct Builder<'a> {
-    past: &'a RecordedHistory,
+    history: &'a RecordedHistory,
     purpose: Purpose,
-    /// The index of each alert of `past`, by its hash in the notification log.
+    /// The index of each alert of `history`, by its hash in the notification log.
     by_hash: BTreeMap<u64, u32>,
     steps: Vec<Scripted>,
     responses: Responses,
@@ -237,14 +237,14 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(past: &'a RecordedHistory, purpose: Purpose) -> Self {
-        let hashes = past.alerts.iter().map(|(labels, _)| labels.nflog_hash());
+    fn new(history: &'a RecordedHistory, purpose: Purpose) -> Self {
+        let hashes = history.alerts.iter().map(|(labels, _)| labels.nflog_hash());
         Self {
-            past,
+            history,
             purpose,
             by_hash: hashes.zip(0..).collect(),
             steps: Vec::new(),
-            responses: Responses::new(past),
+            responses: Responses::new(history),
             firing: BTreeMap::new(),
             config: Text::default(),
             opened: 0,
@@ -258,11 +258,11 @@ impl<'a> Builder<'a> {
     }
 
     fn alert(&self, index: u32, annotations: Text, starts_at: Timestamp) -> Alert {
-        let (labels, generator_url) = &self.past.alerts[index as usize];
+        let (labels, generator_url) = &self.history.alerts[index as usize];
         Alert {
             labels: labels.clone(),
-            annotations: self.past.annotation_set(annotations),
-            generator_url: self.past.text(*generator_url).into(),
+            annotations: self.history.annotation_set(annotations),
+            generator_url: self.history.text(*generator_url).into(),
             starts_at: Stamp::utc(starts_at),
             ends_at: Stamp::utc(starts_at + LONG),
             updated_at: starts_at,
@@ -282,9 +282,9 @@ impl<'a> Builder<'a> {
 
     /// Reads the opening of a file. Returns it, and the part that every version has recorded.
     fn open(&mut self, file: usize) -> (Restart, Saved) {
-        let past = self.past;
-        let (opening, state) = past.opening(file);
-        let (begun, span) = (&past.begun[file], &past.spans[file]);
+        let history = self.history;
+        let (opening, state) = history.opening(file);
+        let (begun, span) = (&history.begun[file], &history.spans[file]);
         let mut known =
             Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
         let mut flags = Text::default();
@@ -299,7 +299,7 @@ impl<'a> Builder<'a> {
                     self.firing.insert(alert, self.alert(alert, words, starts_at));
                 }
                 EventKind::Silence(index, _) => {
-                    known.silences.push(past.silences[index as usize].clone());
+                    known.silences.push(history.silences[index as usize].clone());
                 }
                 EventKind::Config(_, text) => self.config = text,
                 EventKind::Run(_, text, _) => flags = text,
@@ -311,8 +311,8 @@ impl<'a> Builder<'a> {
         let mut restart = Restart {
             wall: span.began,
             is_start: span.life == Lifecycle::Starts,
-            config: past.text(self.config).into_owned(),
-            flags: past.text(flags).into_owned(),
+            config: history.text(self.config).into_owned(),
+            flags: history.text(flags).into_owned(),
             saved: known.clone(),
             is_complete: state.is_some(),
             awaits_cluster: state.is_some_and(|state| state.awaits_cluster),
@@ -350,17 +350,17 @@ impl<'a> Builder<'a> {
 
     fn file(&mut self, file: usize, until: Timestamp) {
         if file != self.opened
-            && let Some((last, cause)) = self.past.break_before(file)
+            && let Some((last, cause)) = self.history.break_before(file)
         {
             self.restart(file, last, cause);
         }
-        let (opening, state) = self.past.opening(file);
+        let (opening, state) = self.history.opening(file);
         self.responses.set_per_group(self.purpose == Purpose::Repeat && state.is_some());
         let mut members = Vec::new();
-        for (index, record) in self.past.records(file) {
+        for (index, record) in self.history.records(file) {
             match record {
                 Record::Event(Event { what: EventKind::Member(name, true), .. }) => {
-                    members.push(self.past.text(*name));
+                    members.push(self.history.text(*name));
                     members.dedup();
                 }
                 Record::Event(event) if index >= opening.len() && event.time() <= until => {
@@ -405,12 +405,12 @@ impl<'a> Builder<'a> {
     }
 
     fn event(&mut self, event: &Event) {
-        let (past, now) = (self.past, event.time());
+        let (history, now) = (self.history, event.time());
         let action = match event.what {
             EventKind::Fires { alert: index, words, starts_at, .. } => {
                 let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
                 self.firing.insert(index, alert.clone());
-                if past.is_update(event) {
+                if history.is_update(event) {
                     Action::Annotate(alert)
                 } else {
                     Action::Step(Step::Alert(alert))
@@ -434,15 +434,15 @@ impl<'a> Builder<'a> {
                 }
             }
             EventKind::Silence(index, _) => {
-                Action::Step(Step::Silence(past.silences[index as usize].clone()))
+                Action::Step(Step::Silence(history.silences[index as usize].clone()))
             }
             EventKind::Config(_, text) => {
                 let old = core::mem::replace(&mut self.config, text);
-                self.is_same_config = past.text(old) == past.text(text);
+                self.is_same_config = history.text(old) == history.text(text);
                 if self.is_same_config {
                     return;
                 }
-                Action::Step(Step::Config(past.text(text).into_owned()))
+                Action::Step(Step::Config(history.text(text).into_owned()))
             }
             EventKind::Run(_, _, Lifecycle::Stops) => Action::Step(Step::Stop),
             EventKind::Clock(by) => {
@@ -451,9 +451,9 @@ impl<'a> Builder<'a> {
                 Action::Step(Step::Clock(by))
             }
             EventKind::Told(index) => {
-                let notification = &past.told[index as usize];
+                let notification = &history.told[index as usize];
                 self.had_peers |= notification.is_by_peer();
-                if let Some(failure) = self.responses.notification(past, now, notification) {
+                if let Some(failure) = self.responses.notification(history, now, notification) {
                     self.push_now(failure.until, Action::Recover(Box::new(failure)));
                 }
                 return;
@@ -497,9 +497,9 @@ impl<'a> Builder<'a> {
 /// Builds the replay input from history. It begins at the last complete state before `since`, or
 /// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
 pub fn replay_input(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     since: Timestamp,
     until: Timestamp,
 ) -> Option<ReplayInput> {
-    Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
+    Script::new(history, (since, until), Purpose::Compare).map(Script::into_replay_input)
 }

@@ -164,12 +164,13 @@ impl Writer {
         self.records.push(u8::from(is_known));
     }
 
-    /// Records that an alert resolved; `is_said` if its sender resolved it, as opposed to expiry.
-    pub fn ends(&mut self, now: Timestamp, hash: u64, ended_at: Timestamp, is_said: bool) {
+    /// Records that an alert resolved; `is_explicit` if its sender resolved it, as opposed to
+    /// expiry.
+    pub fn ends(&mut self, now: Timestamp, hash: u64, ended_at: Timestamp, is_explicit: bool) {
         if let Some(&number) = self.by_hash.get(&hash)
             && self.alerts[number as usize - 1].fires.is_some()
         {
-            let how = if is_said { Resolution::Said } else { Resolution::Silent };
+            let how = if is_explicit { Resolution::Said } else { Resolution::Silent };
             self.end(now, number, ended_at, how);
         }
     }
@@ -220,7 +221,7 @@ impl Writer {
                 Some(u64::from(*self.by_hash.get(&hash)?) << 1 | u64::from(resolved))
             })
             .collect();
-        self.begin(tag::TOLD, now);
+        self.begin(tag::NOTIFICATION, now);
         for text in texts {
             put(&mut self.records, u64::from(text));
         }

@@ -45,7 +45,7 @@ struct Counts {
     requests: Counter,
     requests_failed: Counter,
     replaced: Counter,
-    remarks: Counter,
+    warnings: Counter,
     abandoned: Counter,
     latency: Histogram<5>,
 }
@@ -56,7 +56,7 @@ const ZERO: Counts = Counts {
     requests: Counter(0),
     requests_failed: Counter(0),
     replaced: Counter(0),
-    remarks: Counter(0),
+    warnings: Counter(0),
     abandoned: Counter(0),
     latency: Histogram::new(&LATENCY),
 };
@@ -124,7 +124,7 @@ impl Notifications {
 
     /// Records warnings about an integration's settings.
     pub fn record_remarks(&mut self, integration: &str, receiver: &str, count: u64) {
-        self.with(integration, receiver, |counts| counts.remarks.add(count));
+        self.with(integration, receiver, |counts| counts.warnings.add(count));
     }
 
     /// Records alerts whose notification was abandoned.
@@ -171,7 +171,7 @@ impl Notifications {
                 "campana_notification_remarks_total",
                 "Warnings about settings that a service ignores and recipients that it rejects, \
                  by integration.",
-                |counts| counts.remarks,
+                |counts| counts.warnings,
             ),
             (
                 "campana_notification_alerts_abandoned_total",

@@ -3,8 +3,8 @@
 //! An entry describes the last notification to a receiver. For some alerts that is incomplete: a
 //! notification about them was interrupted, they are muted and were omitted from the last one, or
 //! their resolution was not delivered. The receiver may consider them firing. Such alerts are
-//! *unconfirmed* (`unconfirmed_alerts`): if one fires it is notified again, and if it has resolved, its
-//! resolution is sent.
+//! *unconfirmed* (`unconfirmed_alerts`): if one fires it is notified again, and if it has resolved,
+//! its resolution is sent.
 //!
 //! Their hashes are stored in the entry's receiver data, so that peers and later runs know them,
 //! and implementations that do not know the key pass them on.
@@ -205,8 +205,8 @@ pub fn ignores(later: &Entry, earlier: &Entry) -> bool {
 }
 
 /// Returns whether the receiver may consider an alert firing.
-pub fn may_show_firing(entry: &Entry, unsure: &[u64], hash: u64) -> bool {
-    entry.firing.binary_search(&hash).is_ok() || unsure.binary_search(&hash).is_ok()
+pub fn may_show_firing(entry: &Entry, unconfirmed: &[u64], hash: u64) -> bool {
+    entry.firing.binary_search(&hash).is_ok() || unconfirmed.binary_search(&hash).is_ok()
 }
 
 /// Like [`decide`], but takes unconfirmed alerts into account. A resolution counts only if the
@@ -223,8 +223,8 @@ pub fn decide_with_unconfirmed(
     let Some(known) = entry.filter(|_| !resolved.is_empty() || firing.is_empty()) else {
         return decide(entry, firing, resolved, send_resolved, tick, repeat_interval);
     };
-    let unsure = unconfirmed_alerts(known);
-    let is_awaited = |hash: &u64| may_show_firing(known, &unsure, *hash);
+    let unconfirmed = unconfirmed_alerts(known);
+    let is_awaited = |hash: &u64| may_show_firing(known, &unconfirmed, *hash);
     let awaited: Vec<u64> = resolved.iter().copied().filter(is_awaited).collect();
     match (firing.is_empty(), awaited.is_empty()) {
         (false, _) => decide(entry, firing, &awaited, send_resolved, tick, repeat_interval),
@@ -242,12 +242,12 @@ enum AlertState {
     Absent,
 }
 
-fn alert_state(entry: &Entry, unsure: &[u64], hash: u64) -> AlertState {
+fn alert_state(entry: &Entry, unconfirmed: &[u64], hash: u64) -> AlertState {
     if entry.firing.binary_search(&hash).is_ok() {
         AlertState::Firing
     } else if entry.resolved.binary_search(&hash).is_ok() {
         AlertState::Resolved
-    } else if unsure.binary_search(&hash).is_ok() {
+    } else if unconfirmed.binary_search(&hash).is_ok() {
         AlertState::Unconfirmed
     } else {
         AlertState::Absent
@@ -443,26 +443,26 @@ mod tests {
 
     #[test]
     fn unconfirmed_alerts_round_trip() {
-        let mut sure = entry(&[1, 2], &[3]);
-        sure.receiver_data.insert("ts".into(), Value::Int(1));
-        assert_eq!(unconfirmed_alerts(&sure), [0; 0]);
-        let doubted_once = with_unconfirmed(&sure, at(1), &[2, u64::MAX]);
-        assert_eq!(unconfirmed_alerts(&doubted_once), [2, u64::MAX]);
-        assert_eq!((*doubted_once.firing).to_vec(), [1]);
-        let twice = with_unconfirmed(&doubted_once, at(2), &[3, 2]);
+        let mut confirmed = entry(&[1, 2], &[3]);
+        confirmed.receiver_data.insert("ts".into(), Value::Int(1));
+        assert_eq!(unconfirmed_alerts(&confirmed), [0; 0]);
+        let unconfirmed_once = with_unconfirmed(&confirmed, at(1), &[2, u64::MAX]);
+        assert_eq!(unconfirmed_alerts(&unconfirmed_once), [2, u64::MAX]);
+        assert_eq!((*unconfirmed_once.firing).to_vec(), [1]);
+        let twice = with_unconfirmed(&unconfirmed_once, at(2), &[3, 2]);
         assert_eq!(unconfirmed_alerts(&twice), [2, 3, u64::MAX]);
         assert_eq!((twice.resolved.len(), twice.timestamp), (0, at(2)));
         assert_eq!(twice.receiver_data["ts"], Value::Int(1));
         let mut data = twice.receiver_data;
         set_unconfirmed(&mut data, &[]);
-        assert_eq!(data, sure.receiver_data);
+        assert_eq!(data, confirmed.receiver_data);
     }
 
     #[test]
     fn unconfirmed_alerts_are_notified_again() {
-        let unsure = with_unconfirmed(&entry(&[1, 2], &[]), at(0), &[2]);
-        assert_eq!(decided(&unsure, &[1, 2], &[]), Decision::Notify(Reason::NewAlertsAdded));
-        assert_eq!(decided(&unsure, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
+        let unconfirmed = with_unconfirmed(&entry(&[1, 2], &[]), at(0), &[2]);
+        assert_eq!(decided(&unconfirmed, &[1, 2], &[]), Decision::Notify(Reason::NewAlertsAdded));
+        assert_eq!(decided(&unconfirmed, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
         let only = with_unconfirmed(&entry(&[2], &[]), at(0), &[2]);
         assert_eq!(decided(&only, &[2], &[]), Decision::Notify(Reason::FirstNotification));
         assert_eq!(decided(&only, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
@@ -489,9 +489,9 @@ mod tests {
         let both = reconciled(&later(300), &earlier, max_delay).expect("the alert may be resolved");
         assert_eq!((both.firing.len(), unconfirmed_alerts(&both)), (0, vec![1]));
         assert_eq!(reconciled(&later(3600), &earlier, max_delay), None);
-        let doubted = with_unconfirmed(&earlier, at(1), &[1]);
+        let unconfirmed = with_unconfirmed(&earlier, at(1), &[1]);
         assert_eq!(
-            reconciled(&later(300), &doubted, max_delay).map(|it| unconfirmed_alerts(&it)),
+            reconciled(&later(300), &unconfirmed, max_delay).map(|it| unconfirmed_alerts(&it)),
             Some(vec![1])
         );
     }

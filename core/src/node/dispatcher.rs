@@ -174,7 +174,7 @@ impl Dispatcher {
         notification.route_labels = labels;
         Submission {
             group: Some(id),
-            flight: NO_FLUSH,
+            flush_id: NO_FLUSH,
             hashes: hashes(&notification.alerts),
             notification: Arc::new(notification),
             group_interval: route.group_interval,

@@ -261,7 +261,7 @@ impl Node {
         let tick = now.wall - now.instant.since(tick);
         let state = &mut cx.state;
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
-        let flight = Dispatcher::flush_record(state, cx.log, id, &flush);
+        let in_progress = Dispatcher::flush_record(state, cx.log, id, &flush);
         // An alert that expired during the downtime stops inhibiting when the warm-up ends.
         if now.instant < notifier.warm_up_ends()
             && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
@@ -278,8 +278,8 @@ impl Node {
         // A flush that is still in progress stays in charge of removing resolved alerts.
         let (group_key, alerts, is_busy) =
             (group.key.clone(), group.members.len(), group.flight.is_some());
-        if !flight.resolved.is_empty() {
-            self.record(now, |history, cx| history.record_resolutions(cx, &flight.resolved));
+        if !in_progress.resolved.is_empty() {
+            self.record(now, |history, cx| history.record_resolutions(cx, &in_progress.resolved));
             self.note_running(now);
         }
         self.report(now, &Observation::Muted { flush: &flush });
@@ -296,21 +296,21 @@ impl Node {
             }
             if !is_busy {
                 let state = self.state.lend(now);
-                let landed = state.groups.settle(now.instant, flight, state.alerts);
-                self.on_flush_ended(now, None, &landed);
+                let flush_result = state.groups.settle(now.instant, in_progress, state.alerts);
+                self.on_flush_ended(now, None, &flush_result);
             }
             return;
         };
         if !is_busy {
-            let (flight, notification) =
-                (self.state.lend(now).groups.take_off(flight), &submission.notification);
-            self.report(now, &Observation::FlushStarted { flight, flush: &flush, notification });
-            submission.flight = flight;
+            let (flush_id, notification) =
+                (self.state.lend(now).groups.take_off(in_progress), &submission.notification);
+            self.report(now, &Observation::FlushStarted { flush_id, flush: &flush, notification });
+            submission.flush_id = flush_id;
         }
         for integration in integrations {
             let Parts { mut cx, notifier, .. } = self.parts(now);
             if !notifier.submit(&mut cx, &submission, integration) {
-                self.end_delivery(now, submission.flight, None);
+                self.end_delivery(now, submission.flush_id, None);
             }
         }
     }
@@ -452,18 +452,20 @@ impl Node {
     }
 
     /// Records that one integration is done with a flush, which ends after the last one.
-    fn end_delivery(&mut self, now: Now, flight: FlushId, error: Option<String>) {
+    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
         let state = self.state.lend(now);
-        if let Some(landed) = state.groups.delivered(now.instant, flight, error, state.alerts) {
-            self.on_flush_ended(now, Some(flight), &landed);
+        if let Some(flush_result) =
+            state.groups.delivered(now.instant, flush_id, error, state.alerts)
+        {
+            self.on_flush_ended(now, Some(flush_id), &flush_result);
         }
     }
 
-    fn on_flush_ended(&mut self, now: Now, flight: Option<FlushId>, landed: &FlushResult) {
-        self.report(now, &Observation::FlushEnded(flight, landed));
-        self.state.release(&landed.left);
-        if landed.gone.is_none() {
-            self.note_group(now, landed.flight.group);
+    fn on_flush_ended(&mut self, now: Now, flush_id: Option<FlushId>, flush_result: &FlushResult) {
+        self.report(now, &Observation::FlushEnded(flush_id, flush_result));
+        self.state.release(&flush_result.left);
+        if flush_result.gone.is_none() {
+            self.note_group(now, flush_result.flight.group);
         }
     }
 }

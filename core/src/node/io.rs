@@ -92,8 +92,8 @@ pub enum Output {
     Grpc(SendId, Box<Call>, Instant),
     /// Write an event to the log.
     Log(Event),
-    /// Send an email: run the [`Dialogue`](crate::client::stream_protocol::Dialogue), with the instant as
-    /// its deadline. [`Input::Sent`] returns the result.
+    /// Send an email: run the [`StreamProtocol`](crate::client::stream_protocol::StreamProtocol),
+    /// with the instant as its deadline. [`Input::Sent`] returns the result.
     Mail(SendId, Box<Session>, Instant),
     /// Read a whole file.
     Read(ReadId, Arc<str>),

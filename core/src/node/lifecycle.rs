@@ -408,7 +408,7 @@ impl Node {
         // The alerts that had resolved by the tick leave the group when the flush succeeds.
         let members = cx.state.members(id).iter().map(|&id| (id, &cx.state.alert(id).alert));
         let resolved = members.filter(|(_, it)| it.is_resolved(tick) && it.updated_at <= tick);
-        let flight = FlushInProgress {
+        let in_progress = FlushInProgress {
             group: id,
             pending: due.len() as u32,
             errors: Vec::new(),
@@ -417,7 +417,7 @@ impl Node {
             held: false,
             overdue: false,
         };
-        submission.flight = cx.state.groups.take_off(flight);
+        submission.flush_id = cx.state.groups.take_off(in_progress);
         for integration in due {
             notifier.resubmit(&mut cx, &submission, integration);
         }

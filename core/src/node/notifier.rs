@@ -236,7 +236,7 @@ impl Notifier {
         let since = failed.map_or(now.instant.before(owed_for), |failed| failed.since);
         #[expect(deprecated, reason = "a plan must set `patience`")]
         let plan = Plan {
-            flight: flush.flight,
+            flight: flush.flush_id,
             notification: notification.clone(),
             integration: integration.clone(),
             as_of: now.wall,

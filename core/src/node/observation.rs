@@ -77,7 +77,7 @@ pub(super) enum Observation<'a> {
     },
     /// A flush started its deliveries.
     FlushStarted {
-        flight: FlushId,
+        flush_id: FlushId,
         flush: &'a Flush<'a>,
         notification: &'a Notification,
     },

@@ -280,7 +280,7 @@ impl Observers {
                     duration: it.took,
                 });
             }
-            Observation::FlushEnded(_, landed) => log_flush_end(cx, landed, log),
+            Observation::FlushEnded(_, flush_result) => log_flush_end(cx, flush_result, log),
             Observation::Configured(config) => log_config(cx, config, log),
             observation => event(cx, observation).into_iter().for_each(&mut log),
         }
@@ -620,14 +620,15 @@ fn silence_changed(silence: &Silence, change: SilenceChange) -> Event {
     }
 }
 
-fn log_flush_end(cx: &ObserverContext<'_>, landed: &FlushResult, mut log: impl FnMut(Event)) {
-    let group = landed.gone.as_ref().or_else(|| cx.groups.get(landed.flight.group));
+fn log_flush_end(cx: &ObserverContext<'_>, flush_result: &FlushResult, mut log: impl FnMut(Event)) {
+    let group = flush_result.gone.as_ref().or_else(|| cx.groups.get(flush_result.flight.group));
     let Some(group) = group else { return };
-    if landed.gone.is_some() {
+    if flush_result.gone.is_some() {
         log(Event::GroupRemoved { group_key: group.key.clone() });
     }
-    if !landed.flight.errors.is_empty() {
-        let (num_alerts, err) = (landed.flight.alerts as u64, landed.flight.errors.join("\n"));
+    if !flush_result.flight.errors.is_empty() {
+        let (num_alerts, err) =
+            (flush_result.flight.alerts as u64, flush_result.flight.errors.join("\n"));
         log(Event::NotifyFailed { group_key: group.key.clone(), num_alerts, err });
     }
 }

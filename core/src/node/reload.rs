@@ -28,15 +28,15 @@ use crate::{
 pub(super) struct Reloads {
     phase: Phase,
     /// Whether the reload in progress is a dry run.
-    is_rehearsal: bool,
+    is_dry_run: bool,
     callers: Vec<CallId>,
     /// Requests that arrived during a reload. One more reload serves them all, since the file may
     /// have changed after it was read.
     again: Option<Vec<CallId>>,
     /// The same for dry runs, which have a lower priority.
-    rehearse_again: Vec<CallId>,
+    next_dry_run: Vec<CallId>,
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
-    foreseen: BTreeMap<WorkId, Vec<CallId>>,
+    dry_runs: BTreeMap<WorkId, Vec<CallId>>,
 }
 
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ impl Reloads {
         fx: &mut Effects,
     ) {
         if is_dry_run {
-            self.rehearse_again.extend(caller);
+            self.next_dry_run.extend(caller);
         } else {
             let by = if caller.is_some() { "api" } else { "signal" };
             fx.log(Event::ReloadRequested { by: by.into() });
@@ -81,7 +81,7 @@ impl Reloads {
     }
 
     pub(super) const fn is_dry_run(&self) -> bool {
-        self.is_rehearsal
+        self.is_dry_run
     }
 
     /// Starts the queued requests if idle: reloads first, then dry runs. Returns whether it started
@@ -92,11 +92,11 @@ impl Reloads {
         }
         if let Some(callers) = self.again.take() {
             self.callers = callers;
-            self.is_rehearsal = false;
+            self.is_dry_run = false;
             return true;
         }
-        self.callers = core::mem::take(&mut self.rehearse_again);
-        self.is_rehearsal = true;
+        self.callers = core::mem::take(&mut self.next_dry_run);
+        self.is_dry_run = true;
         !self.callers.is_empty()
     }
 
@@ -132,7 +132,7 @@ impl Reloads {
         result: &Result<String, String>,
         fx: &mut Effects,
     ) -> bool {
-        let Some(callers) = self.foreseen.remove(&id) else { return false };
+        let Some(callers) = self.dry_runs.remove(&id) else { return false };
         let reply = |call| Output::Reply(call, Reply::Rehearsed(result.clone()));
         fx.extend(callers.into_iter().map(reply));
         true
@@ -140,9 +140,9 @@ impl Reloads {
 
     /// Cancels all reloads and dry runs, and returns their callers.
     pub(super) fn give_up(&mut self) -> Vec<CallId> {
-        let Self { callers, again, rehearse_again, foreseen, .. } = core::mem::take(self);
+        let Self { callers, again, next_dry_run, dry_runs, .. } = core::mem::take(self);
         let waiting = callers.into_iter().chain(again.unwrap_or_default());
-        waiting.chain(rehearse_again).chain(foreseen.into_values().flatten()).collect()
+        waiting.chain(next_dry_run).chain(dry_runs.into_values().flatten()).collect()
     }
 
     /// Starts a queued reload, unless one is in progress.
@@ -158,7 +158,7 @@ impl Reloads {
             );
         };
         let path: Arc<str> = Arc::from(file.as_str());
-        if !self.is_rehearsal {
+        if !self.is_dry_run {
             fx.log(Event::ConfigurationLoading { file: path.to_string() });
         }
         let id = ReadId::of(Requester::Reload, fx.ids().read.next());
@@ -246,7 +246,7 @@ impl Reloads {
     ) {
         let job = ReloadDryRun { view, options: options.clone(), config };
         let callers = self.end();
-        self.foreseen.insert(fx.work(Work::Rehearse(Box::new(job))), callers);
+        self.dry_runs.insert(fx.work(Work::Rehearse(Box::new(job))), callers);
         self.begin_reload(options, fx);
     }
 
@@ -260,7 +260,7 @@ impl Reloads {
         fx: &mut Effects,
     ) {
         let reply = match result {
-            Err(err) if self.is_rehearsal => Reply::Rehearsed(Err(err)),
+            Err(err) if self.is_dry_run => Reply::Rehearsed(Err(err)),
             Err(err) => Reply::Reloaded(Err(err)),
             Ok(()) if !config.untold.is_empty() => {
                 let file = options.config_file.as_deref().unwrap_or_default();

@@ -16,7 +16,7 @@ pub(super) const NO_FLUSH: FlushId = FlushId(u64::MAX);
 pub(super) struct Submission {
     /// The group; `None` for a fallback digest.
     pub(super) group: Option<GroupId>,
-    pub(super) flight: FlushId,
+    pub(super) flush_id: FlushId,
     pub(super) notification: Arc<Notification>,
     pub(super) hashes: Hashes,
     pub(super) group_interval: Duration,

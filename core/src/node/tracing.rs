@@ -149,13 +149,13 @@ impl Tracer {
         now: Now,
         id: SendId,
         exchange: &mut Exchange,
-        (delivery, notification, flight, integration): (DeliveryId, &str, FlushId, &str),
+        (delivery, notification, flush_id, integration): (DeliveryId, &str, FlushId, &str),
     ) {
         if self.target.is_none() {
             return;
         }
         if !self.notifications.contains_key(&delivery) {
-            let flush = self.flushes.get(&flight).map(|span| span.own);
+            let flush = self.flushes.get(&flush_id).map(|span| span.own);
             let name = "notify.Integration.Notify";
             if let Some(mut span) = self.begin(now.wall, Kind::Internal, name, flush) {
                 let integration = Attribute::text(integration);
@@ -239,13 +239,13 @@ impl Tracer {
     /// Starts or ends the spans for an observation.
     pub(super) fn observe(&mut self, now: Now, observation: &Observation<'_>) {
         match observation {
-            Observation::FlushStarted { flight, notification, .. } => {
-                self.begin_flush(now, *flight, notification);
+            Observation::FlushStarted { flush_id, notification, .. } => {
+                self.begin_flush(now, *flush_id, notification);
             }
             Observation::Canceled(id) => self.end_request(now, *id, None),
             Observation::Finished(finished) => self.end_notification(now, finished),
-            Observation::FlushEnded(Some(flight), _) => {
-                if let Some(span) = self.flushes.remove(flight) {
+            Observation::FlushEnded(Some(flush_id), _) => {
+                if let Some(span) = self.flushes.remove(flush_id) {
                     self.end(now, span);
                 }
             }

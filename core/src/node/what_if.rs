@@ -74,12 +74,12 @@ impl WhatIfs {
         if number != self.number {
             return None;
         }
-        let state = |progress, answer| WhatIfJob { number, progress, answer };
+        let state = |progress, outcome| WhatIfJob { number, progress, answer: outcome };
         match &self.phase {
             Phase::None => None,
             Phase::Reading(..) => Some(state(0.0, None)),
             Phase::Working(_, progress) => Some(state(*progress, None)),
-            Phase::Ended(answer) => Some(state(1.0, Some(answer.clone()))),
+            Phase::Ended(outcome) => Some(state(1.0, Some(outcome.clone()))),
         }
     }
 
@@ -202,7 +202,7 @@ impl WhatIfs {
             PartResult::GoesOn(done, rest) => {
                 self.phase = Phase::Working(fx.work(Work::Part(rest)), done)
             }
-            PartResult::Ended(answer) => self.end(answer),
+            PartResult::Ended(outcome) => self.end(outcome),
         }
         self.reply_to_caller(fx);
     }
@@ -219,8 +219,8 @@ impl WhatIfs {
         }
     }
 
-    fn end(&mut self, answer: Result<Comparison, String>) {
-        self.phase = Phase::Ended(answer.map(Arc::new));
+    fn end(&mut self, outcome: Result<Comparison, String>) {
+        self.phase = Phase::Ended(outcome.map(Arc::new));
     }
 
     /// Handles a panic on a worker. Returns whether it was in the what-if job.

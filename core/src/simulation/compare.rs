@@ -28,8 +28,8 @@ fn is_delivered(notification: &NotificationRecord) -> bool {
 }
 
 /// Adds a note if other cluster members sent some notifications; their positions are not known.
-pub fn note_peers(comparison: &mut Comparison, course: &ReplayInput) {
-    if course.had_peers {
+pub fn note_peers(comparison: &mut Comparison, replay_input: &ReplayInput) {
+    if replay_input.had_peers {
         let text =
             "other cluster members sent some notifications; in both runs one member sends all";
         comparison.notes.push(text.into());
@@ -43,9 +43,9 @@ pub fn compare(
     new: &Config,
     since: Timestamp,
 ) -> Comparison {
-    let [before, after] = [before, after].map(|past| {
+    let [before, after] = [before, after].map(|history| {
         let mut tally = Tally::new(since, Timestamp::MAX);
-        tally.add(past);
+        tally.add(history);
         tally
     });
     compare_tallies([&before, &after], new, &BTreeMap::new())
@@ -190,10 +190,10 @@ struct Notification {
     is_found: bool,
 }
 
-fn notifications(past: &RecordedHistory, since: i64, until: i64) -> Vec<Notification> {
-    let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
+fn notifications(history: &RecordedHistory, since: i64, until: i64) -> Vec<Notification> {
+    let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
     let sent = events.filter_map(|event| match event.what {
-        EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
+        EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
         _ => None,
     });
     sent.filter(|(_, notification)| is_delivered(notification))
@@ -201,15 +201,15 @@ fn notifications(past: &RecordedHistory, since: i64, until: i64) -> Vec<Notifica
             at,
             who: format!(
                 "{}/{}",
-                past.text(notification.receiver),
-                past.text(notification.integration)
+                history.text(notification.receiver),
+                history.text(notification.integration)
             ),
-            alerts: past
+            alerts: history
                 .notified_alerts(notification)
                 .iter()
                 .map(|(alert, resolved)| {
                     let state = if *resolved { "resolved " } else { "" };
-                    format!("{state}{}", past.alerts[*alert as usize].0)
+                    format!("{state}{}", history.alerts[*alert as usize].0)
                 })
                 .collect(),
             is_found: false,

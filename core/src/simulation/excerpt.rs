@@ -35,28 +35,31 @@ use crate::{
 ///
 /// # Errors
 /// A recorded configuration cannot be read.
-pub fn excerpt(past: &RecordedHistory, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, String> {
+pub fn excerpt(
+    history: &RecordedHistory,
+    since: Timestamp,
+) -> Result<Vec<(String, Vec<u8>)>, String> {
     let since = Timestamp::from_micros(since.as_micros());
     // Nothing runs during a pause, and the work that became due in it must be included.
-    let mut pauses = past.spans.iter().flat_map(|file| &file.pauses);
+    let mut pauses = history.spans.iter().flat_map(|file| &file.pauses);
     let pause = pauses.find(|(from, to)| (*from..=*to).contains(&since));
     let since = pause.map_or(since, |(from, _)| *from - 4 * TICK);
-    let mut copy = Copier::new(past, since);
-    let first = past.spans.iter().rposition(|file| file.began < since);
+    let mut copy = Copier::new(history, since);
+    let first = history.spans.iter().rposition(|file| file.began < since);
     // A period that begins in a gap needs nothing from before it.
     let is_covered = |file: &usize| {
-        past.spans[*file].last >= since
-            || past.break_before(file + 1).is_none()
-                && (file + 1 < past.spans.len() || past.is_live())
+        history.spans[*file].last >= since
+            || history.break_before(file + 1).is_none()
+                && (file + 1 < history.spans.len() || history.is_live())
     };
     if let Some(file) = first.filter(is_covered) {
-        let earlier = past.events.iter().skip(past.begun[file].first);
+        let earlier = history.events.iter().skip(history.begun[file].first);
         let earlier: Vec<Event> = earlier.take_while(|it| it.time() < since).copied().collect();
-        copy.open(since, &earlier, state_at(past, since)?)?;
+        copy.open(since, &earlier, state_at(history, since)?)?;
         copy.file(file, earlier.len())?;
     }
-    for file in first.map_or(0, |file| file + 1)..past.spans.len() {
-        copy.files.push((past.spans[file].began.as_micros(), Writer::default()));
+    for file in first.map_or(0, |file| file + 1)..history.spans.len() {
+        copy.files.push((history.spans[file].began.as_micros(), Writer::default()));
         copy.file(file, 0)?;
     }
     let files = copy.files.into_iter().zip(1..).map(|((began, mut writer), number)| {
@@ -67,20 +70,22 @@ pub fn excerpt(past: &RecordedHistory, since: Timestamp) -> Result<Vec<(String, 
 
 /// Replays history up to a time. Returns `None` if no complete state was recorded before it.
 fn state_at(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     time: Timestamp,
 ) -> Result<Option<(View, detail::State)>, String> {
-    let script = Script::new(past, (time, Timestamp::MAX), Purpose::Repeat);
-    let Some(mut script) = script.filter(|it| it.course.begins < time) else { return Ok(None) };
+    let script = Script::new(history, (time, Timestamp::MAX), Purpose::Repeat);
+    let Some(mut script) = script.filter(|it| it.replay_input.begins < time) else {
+        return Ok(None);
+    };
     script.steps.retain(|step| step.at < time);
-    script.course.lasts = time.since(script.course.begins);
+    script.replay_input.lasts = time.since(script.replay_input.begins);
     let mut replay = Replay::of(Arc::new(script), None)?;
     replay.play(Duration::ZERO, usize::MAX)?;
     Ok(replay.state().map(|state| (replay.view(), state)))
 }
 
 struct Copier<'a> {
-    past: &'a RecordedHistory,
+    history: &'a RecordedHistory,
     /// The new files, each with the time at which it begins.
     files: Vec<(i64, Writer)>,
     /// The shareable form of each recorded configuration.
@@ -91,21 +96,27 @@ struct Copier<'a> {
 }
 
 impl<'a> Copier<'a> {
-    fn new(past: &'a RecordedHistory, since: Timestamp) -> Self {
-        let events = past.events.iter().filter(|event| event.time() >= since);
+    fn new(history: &'a RecordedHistory, since: Timestamp) -> Self {
+        let events = history.events.iter().filter(|event| event.time() >= since);
         let hashes = events.filter_map(|event| match event.what {
             EventKind::Fires { alert, .. } | EventKind::Ends { alert, .. } => {
-                Some(past.alerts[alert as usize].0.nflog_hash())
+                Some(history.alerts[alert as usize].0.nflog_hash())
             }
             _ => None,
         });
-        Self { past, files: Vec::new(), configs: BTreeMap::new(), since, hashes: hashes.collect() }
+        Self {
+            history,
+            files: Vec::new(),
+            configs: BTreeMap::new(),
+            since,
+            hashes: hashes.collect(),
+        }
     }
 
     /// Copies the records of a file, except for its `skipped` first events and earlier details.
     fn file(&mut self, file: usize, skipped: usize) -> Result<(), String> {
-        let (past, span) = (self.past, &self.past.spans[file]);
-        for (index, record) in past.records(file) {
+        let (history, span) = (self.history, &self.history.spans[file]);
+        for (index, record) in history.records(file) {
             match record {
                 Record::Event(event) if index >= skipped && event.time() >= self.since => {
                     self.event(event)?;
@@ -115,7 +126,7 @@ impl<'a> Copier<'a> {
             }
         }
         // The new files have neither damage nor missing numbers, so the gap must be marked.
-        let cause = past.break_before(file).map(|(_, cause)| cause);
+        let cause = history.break_before(file).map(|(_, cause)| cause);
         if skipped == 0 && matches!(cause, Some(GapCause::Damaged | GapCause::Unwritten)) {
             self.writer().detail(span.began, &Detail::AfterGap);
         }
@@ -132,9 +143,9 @@ impl<'a> Copier<'a> {
             self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
             state.reduce_log(&self.hashes, false);
             let stored: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
-            for (index, (labels, _)) in (0..).zip(&self.past.alerts) {
+            for (index, (labels, _)) in (0..).zip(&self.history.alerts) {
                 if stored.contains(&labels.nflog_hash()) {
-                    let (alert, hash) = recorded_alert(self.past, index, Text::default(), now);
+                    let (alert, hash) = recorded_alert(self.history, index, Text::default(), now);
                     self.writer().alert(&alert, hash);
                 }
             }
@@ -153,20 +164,20 @@ impl<'a> Copier<'a> {
         earlier: &[Event],
         state: Option<(View, detail::State)>,
     ) -> Result<(), String> {
-        let past = self.past;
+        let history = self.history;
         let (mut run, mut config) = (Default::default(), None);
         let mut members = BTreeSet::new();
         for event in earlier {
             match event.what {
                 EventKind::Run(version, flags, _) => run = [version, flags],
                 EventKind::Config(hash, text) => config = Some((hash, text)),
-                EventKind::Member(name, true) => _ = members.insert(past.text(name)),
-                EventKind::Member(name, false) => _ = members.remove(&past.text(name)),
+                EventKind::Member(name, true) => _ = members.insert(history.text(name)),
+                EventKind::Member(name, false) => _ = members.remove(&history.text(name)),
                 _ => {}
             }
         }
         self.files.push((now.as_micros(), Writer::default()));
-        let [version, flags] = run.map(|text| past.text(text));
+        let [version, flags] = run.map(|text| history.text(text));
         self.writer().run(now, &version, &flags, Lifecycle::GoesOn);
         if let Some((hash, text)) = config {
             self.config(now, hash, text)?;
@@ -182,19 +193,19 @@ impl<'a> Copier<'a> {
     }
 
     fn event(&mut self, event: &Event) -> Result<(), String> {
-        let (past, now) = (self.past, event.time());
+        let (history, now) = (self.history, event.time());
         let at = Timestamp::from_micros;
         let writer = self.writer();
         writer.late(Duration::from_micros(event.late));
         match event.what {
             EventKind::Fires { alert, words, starts_at, is_known } => {
-                let (alert, hash) = recorded_alert(past, alert, words, at(starts_at));
+                let (alert, hash) = recorded_alert(history, alert, words, at(starts_at));
                 writer.fires(now, &alert, hash, is_known);
                 writer.reworded(now, hash, &alert.annotations);
             }
             EventKind::Ends { alert, ended_at, how } => {
                 // Its start, if it matters, is in a detail before it.
-                let (alert, hash) = recorded_alert(past, alert, Text::default(), at(ended_at));
+                let (alert, hash) = recorded_alert(history, alert, Text::default(), at(ended_at));
                 match how {
                     Resolution::Again => writer.ends_again(now, &alert, hash),
                     Resolution::Said | Resolution::Silent => {
@@ -203,20 +214,20 @@ impl<'a> Copier<'a> {
                 }
             }
             EventKind::Told(index) => {
-                write_notification(writer, now, past, &past.told[index as usize])
+                write_notification(writer, now, history, &history.told[index as usize])
             }
             EventKind::Silence(index, is_known) => {
                 let change = if is_known { Change::Known } else { Change::Set };
-                writer.silence(now, &clean_silence(&past.silences[index as usize]), change);
+                writer.silence(now, &clean_silence(&history.silences[index as usize]), change);
             }
             EventKind::Config(hash, text) => self.config(now, hash, text)?,
-            EventKind::Member(name, is_there) => writer.member(now, &past.text(name), is_there),
+            EventKind::Member(name, is_there) => writer.member(now, &history.text(name), is_there),
             EventKind::Run(version, flags, life) => {
-                writer.run(now, &past.text(version), &past.text(flags), life);
+                writer.run(now, &history.text(version), &history.text(flags), life);
             }
             EventKind::Clock(by) => writer.clock_set(now, by),
             EventKind::Whole(file) => {
-                let begun = &past.begun[file as usize];
+                let begun = &history.begun[file as usize];
                 begun.nflog.iter().for_each(|(key, entry)| writer.log(now, key, entry));
                 begun.groups.iter().for_each(|(mark, state)| writer.group(now, *mark, state));
                 writer.whole(now);
@@ -226,7 +237,7 @@ impl<'a> Copier<'a> {
     }
 
     fn config(&mut self, now: Timestamp, hash: u64, text: Text) -> Result<(), String> {
-        let original = self.past.text(text).into_owned();
+        let original = self.history.text(text).into_owned();
         let shared = match self.configs.get(&original) {
             Some(shared) => shared.clone(),
             // A replay recognizes a reload by a text that differs.
@@ -268,21 +279,21 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
 fn write_notification(
     writer: &mut Writer,
     now: Timestamp,
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     notification: &NotificationRecord,
 ) {
     let mut alerts = Vec::new();
-    for (alert, is_resolved) in past.notified_alerts(notification) {
-        let (alert, hash) = recorded_alert(past, *alert, Text::default(), now);
+    for (alert, is_resolved) in history.notified_alerts(notification) {
+        let (alert, hash) = recorded_alert(history, *alert, Text::default(), now);
         writer.alert(&alert, hash);
         alerts.push((hash, *is_resolved));
     }
     let words = NotificationFields {
-        receiver: &past.text(notification.receiver),
-        integration: &past.text(notification.integration),
-        group_key: &past.text(notification.group_key),
-        reason: &past.text(notification.reason),
-        error: &clean_error(&past.text(notification.error)),
+        receiver: &history.text(notification.receiver),
+        integration: &history.text(notification.integration),
+        group_key: &history.text(notification.group_key),
+        reason: &history.text(notification.reason),
+        error: &clean_error(&history.text(notification.error)),
         attempts: notification.attempts,
         took_us: notification.took_us,
     };
@@ -294,16 +305,16 @@ fn write_notification(
 
 /// Returns an alert that starts and ends at `time`, with its hash in the notification log.
 fn recorded_alert(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     index: u32,
     annotations: Text,
     time: Timestamp,
 ) -> (Alert, u64) {
-    let (labels, generator_url) = &past.alerts[index as usize];
+    let (labels, generator_url) = &history.alerts[index as usize];
     let alert = Alert {
         labels: labels.clone(),
-        annotations: past.annotation_set(annotations),
-        generator_url: past.text(*generator_url).into(),
+        annotations: history.annotation_set(annotations),
+        generator_url: history.text(*generator_url).into(),
         starts_at: Stamp::utc(time),
         ends_at: Stamp::utc(time),
         updated_at: time,

@@ -127,11 +127,11 @@ impl Replay {
     /// # Errors
     /// The recorded configuration is invalid.
     pub fn begin(
-        course: ReplayInput,
+        replay_input: ReplayInput,
         config: Option<Config>,
         _options: &Options,
     ) -> Result<Self, String> {
-        Self::of(Arc::new(course.into()), config)
+        Self::of(Arc::new(replay_input.into()), config)
     }
 
     /// Begins a script with a configuration whose notifications fail if they could not be rendered
@@ -186,7 +186,7 @@ impl Replay {
             let rest = &script.steps[self.next..];
             let turn = &rest[..rest.iter().take_while(|it| it.at == first.at).count()];
             let late = turn.iter().map(|it| it.late).max().unwrap_or_default();
-            let at = FIRST + first.at.since(script.course.begins);
+            let at = FIRST + first.at.since(script.replay_input.begins);
             let before = if late.is_zero() { at } else { at.before(late + TICK) };
             if !self.is_down && !self.run.play_for(before, &mut stops) {
                 return Ok(false);
@@ -200,7 +200,7 @@ impl Replay {
             let Some(left) = stops.checked_sub(1) else { return Ok(false) };
             stops = left;
         }
-        let end = FIRST + script.course.lasts;
+        let end = FIRST + script.replay_input.lasts;
         if core::mem::take(&mut self.is_down) {
             self.run.set(end);
             self.is_down = tail.is_zero();
@@ -330,7 +330,7 @@ impl Replay {
 
     /// Returns the progress, from 0 to 1.
     pub fn done(&self) -> f64 {
-        let whole = self.script.course.lasts.as_secs_f64().max(1.0);
+        let whole = self.script.replay_input.lasts.as_secs_f64().max(1.0);
         (self.run.now.instant.since(FIRST).as_secs_f64() / whole).min(1.0)
     }
 
@@ -347,18 +347,18 @@ impl Replay {
     }
 }
 
-/// Replays all of `replay_input`. `watch` receives the progress, from 0 to 1. A [`ReplayInput`] lacks some of
-/// the recorded state; [`repeat`] is exact.
+/// Replays all of `replay_input`. `watch` receives the progress, from 0 to 1. A [`ReplayInput`]
+/// lacks some of the recorded state; [`repeat`] is exact.
 ///
 /// # Errors
 /// A recorded configuration is invalid.
 pub fn replay(
-    course: &ReplayInput,
+    replay_input: &ReplayInput,
     config: Option<Config>,
     options: &Options,
     watch: impl FnMut(f64),
 ) -> Result<RecordedHistory, String> {
-    Replay::begin(course.clone(), config, options)?.finish(watch)
+    Replay::begin(replay_input.clone(), config, options)?.finish(watch)
 }
 
 /// The result of [`repeat`].
@@ -379,16 +379,17 @@ pub struct Repeated {
 /// # Errors
 /// History has no record of the period, or a recorded configuration is invalid.
 pub fn repeat(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     (since, until): (Timestamp, Timestamp),
     watch: impl FnMut(f64),
 ) -> Result<Repeated, String> {
-    let script = Script::new(past, (since, until), Purpose::Repeat);
-    let script = script.filter(|it| it.course.begins <= until && since <= it.course.ends);
+    let script = Script::new(history, (since, until), Purpose::Repeat);
+    let script =
+        script.filter(|it| it.replay_input.begins <= until && since <= it.replay_input.ends);
     let script = script.ok_or("history has no record of this period")?;
-    let span = (script.course.begins.max(since), script.course.ends);
+    let span = (script.replay_input.begins.max(since), script.replay_input.ends);
     let mut caveats = Vec::new();
-    if script.course.had_peers {
+    if script.replay_input.had_peers {
         caveats.push("the server was in a cluster, and the replay runs without its peers".into());
     }
     let failures = script.failures.iter().filter(|it| !it.is_final && it.until >= since);
@@ -400,9 +401,9 @@ pub fn repeat(
         )
     }));
     let invalid = |error| format!("a recorded configuration is invalid: {error}");
-    let past =
+    let history =
         Replay::of(Arc::new(script), None).and_then(|it| it.finish(watch)).map_err(invalid)?;
-    Ok(Repeated { past, span, caveats })
+    Ok(Repeated { past: history, span, caveats })
 }
 
 #[cfg(test)]
@@ -430,9 +431,9 @@ mod tests {
             // From 3 to 400 ms.
             self.1 = self.1.wrapping_mul(0x5851_F42D_4C95_7F2D).wrapping_add(0x1405_7B7E_F767_814F);
             let took = Duration::from_millis([3, 20, 90, 400][(self.1 >> 62) as usize]);
-            let answer =
+            let response =
                 Input::Sent(id, Ok(HttpResponse { status: 200, ..HttpResponse::default() }));
-            self.0.responses.insert((now.instant + took, self.0.requests), answer);
+            self.0.responses.insert((now.instant + took, self.0.requests), response);
             None
         }
 
@@ -488,12 +489,16 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]
         }
         run.play_until(run.now.instant + Duration::from_secs(60));
         run.input(Input::Shutdown);
-        let past = RecordedHistory::read(run.world.0.files.into_iter().collect());
-        let course = replay_input(&past, wall, run.now.wall).expect("it began");
-        assert!(!course.deliveries.is_empty());
-        let replayed = replay(&course, None, &options, |_| {}).expect("it is valid");
-        let verdict =
-            verify(&past, &replayed, (course.begins, course.ends), Duration::from_millis(450));
+        let history = RecordedHistory::read(run.world.0.files.into_iter().collect());
+        let replay_input = replay_input(&history, wall, run.now.wall).expect("it began");
+        assert!(!replay_input.deliveries.is_empty());
+        let replayed = replay(&replay_input, None, &options, |_| {}).expect("it is valid");
+        let verdict = verify(
+            &history,
+            &replayed,
+            (replay_input.begins, replay_input.ends),
+            Duration::from_millis(450),
+        );
         assert!(verdict.told > 1000, "{verdict:?}");
         let first: Vec<&String> = verdict.differences.iter().take(8).collect();
         assert!(first.is_empty(), "{first:#?}");

@@ -64,11 +64,11 @@ impl Tally {
 
     /// Adds the alerts that were delivered before the replay's start, if `config` routes them to
     /// the same integration. A replay does not send them until they repeat.
-    pub(super) fn add_earlier(&mut self, course: &ReplayInput, config: &Config) {
-        let alerts = course.saved.alerts.iter();
+    pub(super) fn add_earlier(&mut self, replay_input: &ReplayInput, config: &Config) {
+        let alerts = replay_input.saved.alerts.iter();
         let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();
         let mut routes = Vec::new();
-        for (key, entry) in &course.saved.nflog {
+        for (key, entry) in &replay_input.saved.nflog {
             let Some(receiver) = config.receiver(&key.receiver) else { continue };
             let mut integrations = receiver.integrations.iter();
             let found =
@@ -81,16 +81,16 @@ impl Tally {
                 config.tree.matches(&alert.labels, &mut routes);
                 if routes.iter().any(|id| config.tree.route(*id).receiver == key.receiver) {
                     let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
-                    episode.receive(slot, course.begins.as_micros());
+                    episode.receive(slot, replay_input.begins.as_micros());
                 }
             }
         }
     }
 
     /// Adds the next part of the run's history.
-    pub(super) fn add(&mut self, past: &RecordedHistory) {
-        let labels = |alert: u32| &past.alerts[alert as usize].0;
-        for event in &past.events {
+    pub(super) fn add(&mut self, history: &RecordedHistory) {
+        let labels = |alert: u32| &history.alerts[alert as usize].0;
+        for event in &history.events {
             match event.what {
                 EventKind::Fires { alert, starts_at, .. } => {
                     self.fires(labels(alert), starts_at).ended_at = None;
@@ -101,7 +101,7 @@ impl Tally {
                     }
                 }
                 EventKind::Told(index) => {
-                    self.add_notification(past, &past.told[index as usize], event.at)
+                    self.add_notification(history, &history.told[index as usize], event.at)
                 }
                 _ => {}
             }
@@ -117,17 +117,17 @@ impl Tally {
 
     fn add_notification(
         &mut self,
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         notification: &NotificationRecord,
         at: i64,
     ) {
-        let is_repeat = past.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
+        let is_repeat = history.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
         if !notification.error.is_empty() || at > self.until && is_repeat {
             return;
         }
         let slot = self.slot((
-            past.text(notification.receiver).into(),
-            past.text(notification.integration).into(),
+            history.text(notification.receiver).into(),
+            history.text(notification.integration).into(),
         ));
         if at >= self.since {
             let counts = &mut self.slots[slot].1;
@@ -139,9 +139,9 @@ impl Tally {
         }
         // An alert that was due is delivered as firing even after it has resolved.
         for (alert, _) in
-            past.notified_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
+            history.notified_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
         {
-            if let Some(episode) = self.latest(&past.alerts[*alert as usize].0) {
+            if let Some(episode) = self.latest(&history.alerts[*alert as usize].0) {
                 episode.receive(slot, at);
             }
         }

@@ -11,7 +11,8 @@ use crate::{
 };
 
 /// Returns why the integration of `real` could not render or address the notification that `work`
-/// begins. `real` is the configuration before its integrations were [replaced](super::doing).
+/// begins. `real` is the configuration before its integrations were
+/// [replaced](super::replace_integrations).
 pub fn error(real: &Config, work: &StepWork) -> Option<String> {
     if !matches!(work.fed, SessionInput::Start) {
         return None;

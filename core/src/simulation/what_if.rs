@@ -67,36 +67,37 @@ impl Job {
     /// # Errors
     /// There is no history, or a recorded configuration is invalid.
     pub fn new(
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         candidate: Candidate,
         period: Period,
     ) -> Result<Self, String> {
-        Self::prepare(past, candidate, period, |_, _| Ok(()))
+        Self::prepare(history, candidate, period, |_, _| Ok(()))
     }
 
     /// As [`new`](Self::new); `check` can reject the candidate before a replay begins.
     fn prepare(
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         candidate: Candidate,
         period: Period,
         check: fn(&Script, &Config) -> Result<(), String>,
     ) -> Result<Self, String> {
-        let mut script = Script::new(past, (period.since, period.until), Purpose::Compare)
+        let mut script = Script::new(history, (period.since, period.until), Purpose::Compare)
             .ok_or_else(|| String::from("there is no history of this period yet"))?;
-        let course = &mut script.course;
-        if past.is_live() {
-            course.lasts += period.until.since(course.ends);
-            course.ends = period.until;
+        let replay_input = &mut script.replay_input;
+        if history.is_live() {
+            replay_input.lasts += period.until.since(replay_input.ends);
+            replay_input.ends = period.until;
         }
         // Nothing is known after the last record, so receivers are assumed to work from then on.
-        script.failures.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
-        let (recorded, mut notes) = recorded::measure(past, course, period);
-        notes.extend(past.problems.iter().cloned());
-        let config = Arc::new(candidate.config.in_zone(&course.local_zone()));
-        let old = read_recorded_config(&course.config, &course.flags).map_err(unreadable)?;
+        script.failures.iter_mut().for_each(|it| it.until = it.until.min(replay_input.ends));
+        let (recorded, mut notes) = recorded::measure(history, replay_input, period);
+        notes.extend(history.problems.iter().cloned());
+        let config = Arc::new(candidate.config.in_zone(&replay_input.local_zone()));
+        let old =
+            read_recorded_config(&replay_input.config, &replay_input.flags).map_err(unreadable)?;
         let tally = |config: &Config| {
-            let mut tally = Tally::new(period.since.max(course.begins), course.ends);
-            tally.add_earlier(course, config);
+            let mut tally = Tally::new(period.since.max(replay_input.begins), replay_input.ends);
+            tally.add_earlier(replay_input, config);
             tally
         };
         let (old_tally, new_tally) = (tally(&old), tally(&config));
@@ -121,8 +122,8 @@ impl Job {
             if is_done && self.tail.is_some() {
                 replay.stop();
             }
-            while let Some(past) = replay.take_file() {
-                tally.add(&past);
+            while let Some(history) = replay.take_file() {
+                tally.add(&history);
             }
             if !is_done {
                 return Ok(None);
@@ -155,13 +156,13 @@ impl Job {
             notes.push(format!("{name} is not checked, as template files were not read: {error}"));
             unchecked.push(name);
         }
-        let outages = self.script.course.outages.iter();
+        let outages = self.script.replay_input.outages.iter();
         let failing: BTreeSet<_> = outages.map(|it| (&it.receiver, &it.integration)).collect();
         for (receiver, integration) in failing {
             notes.push(format!("{receiver} {integration} had outages; both runs include them"));
         }
         notes.extend(untested_routes(&self.config, &self.sides[1].1));
-        note_peers(&mut comparison, &self.script.course);
+        note_peers(&mut comparison, &self.script.replay_input);
         Report { comparison, recorded: self.recorded, unchecked }
     }
 }
@@ -237,8 +238,8 @@ impl ServerJob {
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
         let period = Period { since: request.since, until: request.until };
-        let past = RecordedHistory::read(request.files);
-        let job = Job::prepare(&past, candidate, period, Budget::check_state)?;
+        let history = RecordedHistory::read(request.files);
+        let job = Job::prepare(&history, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }
 

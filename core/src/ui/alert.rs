@@ -67,19 +67,19 @@ impl Step {
 pub(super) fn page(
     cx: Context<'_>,
     fingerprint: &str,
-    past: Option<&RecordedHistory>,
+    history: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Rendered {
     match cx.view.why(cx.now, fingerprint) {
-        Some(why) => Rendered::html(200, current_alert(cx, &why, past, days)),
-        None => from_history(cx, fingerprint, past, days),
+        Some(why) => Rendered::html(200, current_alert(cx, &why, history, days)),
+        None => from_history(cx, fingerprint, history, days),
     }
 }
 
 fn current_alert(
     cx: Context<'_>,
     why: &Explanation<'_>,
-    past: Option<&RecordedHistory>,
+    history: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Markup {
     let alert = &why.entry.alert;
@@ -90,7 +90,7 @@ fn current_alert(
     let ack = notified::find_ack(&acks, alert);
     let id = cx.view.alert_by_print(&print).map_or(AlertId(0), |found| found.0);
     let forecast = cx.forecast.filter(|_| !why.groups.is_empty()).map(|simulate| simulate(id));
-    let steps = steps(cx, why, id, past, forecast.as_ref());
+    let steps = steps(cx, why, id, history, forecast.as_ref());
     let main = html! {
         (crumbs(cx, &alert.labels))
         div.lead {
@@ -120,7 +120,7 @@ fn current_alert(
             div {
                 (labels(cx, &alert.labels))
                 (annotations(&alert.annotations))
-                (last_days(cx, &print, &alert.labels, past, days))
+                (last_days(cx, &print, &alert.labels, history, days))
                 (routing(cx, &alert.labels))
             }
         }
@@ -343,7 +343,7 @@ fn steps(
     cx: Context<'_>,
     why: &Explanation<'_>,
     id: AlertId,
-    past: Option<&RecordedHistory>,
+    history: Option<&RecordedHistory>,
     forecast: Option<&Forecast>,
 ) -> Vec<Step> {
     let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
@@ -378,8 +378,9 @@ fn steps(
         }
     }
     steps.push(Step { class: "now", ..Step::new(cx.now, "dot", String::new(), "Now".to_owned()) });
-    let known =
-        past.map(|past| history_steps(cx, past, &why.entry.alert.labels)).unwrap_or_default();
+    let known = history
+        .map(|history| history_steps(cx, history, &why.entry.alert.labels))
+        .unwrap_or_default();
     let mut seen = BTreeSet::new();
     for (record, word) in cx.view.decisions(why) {
         let integration = record.what.integration();
@@ -414,15 +415,15 @@ fn fired(at: Timestamp, labels: &Labels) -> Step {
 }
 
 /// Builds the timeline steps of an alert from history.
-fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Vec<Step> {
+fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) -> Vec<Step> {
     let at = Timestamp::from_micros;
     let mut steps: Vec<Step> = Vec::new();
-    let is_it = |id: u32| past.alerts[id as usize].0 == *labels;
-    for event in &past.events {
+    let is_it = |id: u32| history.alerts[id as usize].0 == *labels;
+    for event in &history.events {
         let now = at(event.at);
         match event.what {
             EventKind::Fires { alert, starts_at, is_known: false, .. }
-                if is_it(alert) && !past.is_update(event) =>
+                if is_it(alert) && !history.is_update(event) =>
             {
                 steps.push(fired(at(starts_at).min(now), labels));
             }
@@ -436,14 +437,14 @@ fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Ve
                 steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
             }
             EventKind::Told(index) => {
-                let sent = &past.told[index as usize];
+                let sent = &history.told[index as usize];
                 let Some((_, has_ended)) =
-                    past.notified_alerts(sent).iter().find(|(id, _)| is_it(*id))
+                    history.notified_alerts(sent).iter().find(|(id, _)| is_it(*id))
                 else {
                     continue;
                 };
-                let receiver = past.text(sent.receiver);
-                let error = past.text(sent.error);
+                let receiver = history.text(sent.receiver);
+                let error = history.text(sent.error);
                 if !error.is_empty() {
                     let what = format!("Delivery to {receiver} failed");
                     // Consecutive failures are merged into one step.
@@ -461,8 +462,8 @@ fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Ve
                     });
                     continue;
                 }
-                let all = past.notified_alerts(sent).len();
-                let more = match (has_ended, &*past.text(sent.reason), all) {
+                let all = history.notified_alerts(sent).len();
+                let more = match (has_ended, &*history.text(sent.reason), all) {
                     (true, ..) if sent.is_by_peer() => " of the resolution by a peer".to_owned(),
                     (true, ..) => " of the resolution".to_owned(),
                     _ if sent.is_by_peer() => " by a peer".to_owned(),
@@ -474,7 +475,7 @@ fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Ve
                 steps.push(Step::new(now, "ok", format!("{receiver} was notified"), more));
             }
             EventKind::Silence(index, false) => {
-                let silence = &past.silences[index as usize];
+                let silence = &history.silences[index as usize];
                 if silence.matches(labels) && !notified::is_ack(silence) {
                     steps.push(silenced(cx, now, silence));
                 } else if let Some(who) = acknowledged_by(silence, labels) {
@@ -489,7 +490,7 @@ fn history_steps(cx: Context<'_>, past: &RecordedHistory, labels: &Labels) -> Ve
             _ => {}
         }
     }
-    let gaps = steps.first().map(|first| past.gaps(first.at, cx.now)).unwrap_or_default();
+    let gaps = steps.first().map(|first| history.gaps(first.at, cx.now)).unwrap_or_default();
     for gap in gaps {
         let more = format!(" until {}: {}", cx.clock(gap.until), gap.cause.describe());
         let index = steps.iter().position(|step| step.at > gap.from).unwrap_or(steps.len());
@@ -587,7 +588,7 @@ fn last_days(
     cx: Context<'_>,
     print: &str,
     labels: &Labels,
-    past: Option<&RecordedHistory>,
+    history: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Markup {
     let link = cx.link(&format!("/alerts/{print}"), &[("days", "7")]);
@@ -596,9 +597,9 @@ fn last_days(
         @if cx.has_history {
             section.card #days aria-labelledby="before" {
                 h2 #before { (last(days.unwrap_or(7))) }
-                @match past.zip(days) {
+                @match history.zip(days) {
                     None => p { a href=(link) data-days { "Show when it fired" } },
-                    Some((past, days)) => (week(cx, past, days)),
+                    Some((history, days)) => (week(cx, history, days)),
                 }
                 @if filter.len() <= CHIP_LINK_MAX {
                     p {
@@ -615,13 +616,14 @@ fn last_days(
     }
 }
 
-fn week(cx: Context<'_>, past: &RecordedHistory, days: u32) -> Markup {
+fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
     let span = Duration::from_secs(u64::from(days) * 86_400);
     let from = cx.now - span;
-    let asked = HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
+    let history_filter =
+        HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
     let at = Timestamp::from_micros;
-    let fired: Vec<(Timestamp, Timestamp)> = past
-        .problems(&asked)
+    let fired: Vec<(Timestamp, Timestamp)> = history
+        .problems(&history_filter)
         .iter()
         .map(|it| (at(it.starts_at), it.ended_at.map_or(cx.now, at)))
         .collect();
@@ -648,7 +650,7 @@ fn week(cx: Context<'_>, past: &RecordedHistory, days: u32) -> Markup {
             }
         }
         p { small { (text) } }
-        (super::history::gap_list(cx, &past.gaps(from, cx.now)))
+        (super::history::gap_list(cx, &history.gaps(from, cx.now)))
     }
 }
 
@@ -671,8 +673,8 @@ fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
     let mut ids = Vec::new();
     cx.view.config.tree.matches(labels, &mut ids);
     let routes: Vec<&Route> = ids.iter().map(|id| cx.view.config.tree.route(*id)).collect();
-    let tried: Vec<String> = labels.iter().map(|(name, value)| equals(name, value)).collect();
-    let tried = tried.join(", ");
+    let label_text: Vec<String> = labels.iter().map(|(name, value)| equals(name, value)).collect();
+    let label_text = label_text.join(", ");
     html! {
         section.card aria-labelledby="route" {
             h2 #route { "Routing" }
@@ -691,8 +693,8 @@ fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
                     }
                 }
             }
-            @if tried.len() <= CHIP_LINK_MAX {
-                p { small { a href=(cx.link("/status", &[("labels", &tried)]) + "#routing") {
+            @if label_text.len() <= CHIP_LINK_MAX {
+                p { small { a href=(cx.link("/status", &[("labels", &label_text)]) + "#routing") {
                     "Show in the routing tree"
                 } } }
             }
@@ -715,16 +717,16 @@ fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
 fn from_history(
     cx: Context<'_>,
     fingerprint: &str,
-    past: Option<&RecordedHistory>,
+    history: Option<&RecordedHistory>,
     days: Option<u32>,
 ) -> Rendered {
     let wanted = u64::from_str_radix(fingerprint, 16).ok();
-    let found = past.and_then(|past| {
-        let all = past.alerts.iter().zip(0..);
+    let found = history.and_then(|history| {
+        let all = history.alerts.iter().zip(0..);
         let mut same = all.filter(|((labels, _), _)| Some(labels.fingerprint().0) == wanted);
-        same.next().map(|((labels, _), id)| (past, labels, id))
+        same.next().map(|((labels, _), id)| (history, labels, id))
     });
-    let Some((past, known, id)) = found else {
+    let Some((history, known, id)) = found else {
         let main = html! {
             h1 { "Alert not found" }
             p { "There is no alert " code { (fingerprint) } " now"
@@ -744,10 +746,10 @@ fn from_history(
             layout::frame(cx, Head::new(Tab::Alerts, "Alert not found"), &main),
         );
     };
-    let asked = HistoryFilter { limit: 1, ..HistoryFilter::default() };
-    let problem = past.problems(&asked).into_iter().find(|it| it.alert == id);
+    let history_filter = HistoryFilter { limit: 1, ..HistoryFilter::default() };
+    let problem = history.problems(&history_filter).into_iter().find(|it| it.alert == id);
     let at = Timestamp::from_micros;
-    let words = problem.as_ref().map_or_else(Labels::empty, |it| past.annotation_set(it.words));
+    let words = problem.as_ref().map_or_else(Labels::empty, |it| history.annotation_set(it.words));
     let over = Alert {
         labels: known.clone(),
         annotations: words,
@@ -758,7 +760,7 @@ fn from_history(
         timeout: false,
     };
     let title = title_of(&over.labels, &over.annotations);
-    let mut steps = history_steps(cx, past, known);
+    let mut steps = history_steps(cx, history, known);
     steps.sort_by_key(|step| core::cmp::Reverse(step.at));
     let main = html! {
         (crumbs(cx, known))
@@ -780,7 +782,7 @@ fn from_history(
             div {
                 (labels(cx, known))
                 (annotations(&over.annotations))
-                (last_days(cx, fingerprint, known, Some(past), days))
+                (last_days(cx, fingerprint, known, Some(history), days))
                 (routing(cx, known))
             }
         }

@@ -457,16 +457,16 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
     let affected = sets.affected(cx);
     let is_empty = sets.sets.iter().all(Vec::is_empty);
     let first = sets.sets.iter().find(|set| !set.is_empty());
-    let past = first.filter(|_| cx.has_history).map(|set| {
+    let history_link = first.filter(|_| cx.has_history).map(|set| {
         let filters: Vec<String> = set.iter().map(|matcher| matcher.to_string()).collect();
         let mut pairs = Vec::from([("since", "7d"), ("limit", "1000")]);
         pairs.extend(filters.iter().map(|filter| ("filter", &**filter)));
         cx.link("/api/v2/history/problems", &pairs)
     });
-    let past = past.filter(|link| link.len() <= 4 * CHIP_LINK_MAX);
+    let history_link = history_link.filter(|link| link.len() <= 4 * CHIP_LINK_MAX);
     html! {
         (errors(&sets.errors))
-        div data-sets=[sets.json()] data-count=(affected.len()) data-past=[past] {
+        div data-sets=[sets.json()] data-count=(affected.len()) data-history_link=[history_link] {
             @if is_empty {
                 section.card {
                     h2 { "No matchers yet" }

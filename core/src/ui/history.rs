@@ -147,17 +147,17 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         return layout::frame(cx, Head::new(Tab::History, "History"), &main);
     }
     let (since, until) = choice.span(cx.now, cx.offset);
-    let asked = HistoryFilter {
+    let history_filter = HistoryFilter {
         since,
         until: Some(until),
         matchers: filters.matchers.clone(),
         limit: usize::MAX,
         ..HistoryFilter::default()
     };
-    let past = RecordedHistory::read_about(files, &asked);
-    let selection = Selection::new(&past, &asked, &filters, &choice.receiver);
-    let (lanes, sums) = (selection.lanes(cx), selection.sums(cx));
-    let gaps = past.gaps(since, until);
+    let history = RecordedHistory::read_about(files, &history_filter);
+    let selection = Selection::new(&history, &history_filter, &filters, &choice.receiver);
+    let (lanes, totals) = (selection.lanes(cx), selection.totals(cx));
+    let gaps = history.gaps(since, until);
     let title = match &choice.range {
         Range::Night => "Last night",
         Range::Day => "The last 24 hours",
@@ -172,16 +172,18 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         }
         dl.sums {
             div {
-                dt { @if sums.counts_pages { "Pages at night" } @else { "Notifications at night" } }
-                dd { (grouped(sums.at_night)) }
+                dt {
+                    @if totals.counts_pages { "Pages at night" } @else { "Notifications at night" }
+                }
+                dd { (grouped(totals.at_night)) }
             }
-            div { dt { "Notifications" } dd { (grouped(sums.notifications)) } }
-            div { dt { "Alerts" } dd { (grouped(sums.alerts)) } }
-            div { dt { "Delivered late" } dd.crit[sums.late > 0] { (grouped(sums.late)) } }
+            div { dt { "Notifications" } dd { (grouped(totals.notifications)) } }
+            div { dt { "Alerts" } dd { (grouped(totals.alerts)) } }
+            div { dt { "Delivered late" } dd.crit[totals.late > 0] { (grouped(totals.late)) } }
         }
         (search(cx, choice, &filters, &words))
         (errors(&filters.errors))
-        @for problem in &past.problems { p.error role="alert" { (problem) } }
+        @for problem in &history.problems { p.error role="alert" { (problem) } }
         (gap_list(cx, &gaps))
         @if lanes.is_empty() { div.empty { p { b { "No alert is recorded in this period." } } } } @else {
             (chart::chart(cx, &lanes, &receivers, &gaps, (since, until)))

@@ -197,7 +197,7 @@ fn names(view: &View, routes: &[RouteId]) -> Names {
 pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a> {
     let mut out = Gathered::default();
     let mut ranks = Ranks::default();
-    let glance = cx.view.glance(query.filter, cx.now, |labels| ranks.of(labels));
+    let summaries = cx.view.glance(query.filter, cx.now, |labels| ranks.of(labels));
     let muted = Muted::of(cx);
     let mut all: Vec<Problem<'a>> = Vec::new();
     let add =
@@ -231,7 +231,9 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
             }
             let at = all.len();
             for &id in group.members.iter() {
-                let Some(seen) = glance.of(id).filter(|seen| admits(id, *seen)) else { continue };
+                let Some(seen) = summaries.of(id).filter(|seen| admits(id, *seen)) else {
+                    continue;
+                };
                 let Some(entry) = cx.view.alerts.get(id.0) else { continue };
                 if all.len() == at {
                     all.push(Problem::new(group.labels.clone(), Some(group)));
@@ -259,7 +261,7 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
         };
         let mut packed = Vec::new();
         for (id, entry) in cx.view.alerts.iter().map(|(id, entry)| (AlertId(id), entry)) {
-            let Some(seen) = glance.of(id).filter(|seen| admits(id, *seen)) else { continue };
+            let Some(seen) = summaries.of(id).filter(|seen| admits(id, *seen)) else { continue };
             let labels = &entry.alert.labels;
             match query.rows {
                 Rows::Problems => {

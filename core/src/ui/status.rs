@@ -33,8 +33,8 @@ use crate::{
     view::{ClusterView, Scratch},
 };
 
-/// Renders the page. `tried` is the label set to test, as typed.
-pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
+/// Renders the page. `test_labels` is the label set to test, as typed.
+pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
     let warnings = warnings::find(cx, Duration::ZERO);
     let title = match &warnings[..] {
         [] => "Healthy".to_string(),
@@ -57,7 +57,7 @@ pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
         }
         (receivers(cx))
         (members(cx))
-        (routing(cx, tried))
+        (routing(cx, test_labels))
         div.halves { (server(cx)) (storage(cx)) }
         (configuration(cx))
     };
@@ -227,8 +227,8 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
     Ok(Labels::from_pairs(pairs))
 }
 
-fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
-    let labels = tried.map(|text| labels(cx, text));
+fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
+    let labels = test_labels.map(|text| labels(cx, text));
     let mut matched = Vec::new();
     if let Some(Ok(labels)) = &labels {
         cx.view.config.tree.matches(labels, &mut matched);
@@ -239,7 +239,7 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
             form.find method="get" action=(cx.link("/status", &[]) + "#routing") {
                 div.box {
                     (icon("fork"))
-                    input.mono #labels name="labels" value=(tried.unwrap_or_default())
+                    input.mono #labels name="labels" value=(test_labels.unwrap_or_default())
                         aria-label="Labels to test"
                         spellcheck="false" autocomplete="off" data-complete="labels"
                         placeholder="team=db severity=critical";

@@ -51,8 +51,8 @@ impl View {
     /// Returns the latest decisions and waits of an alert's groups, newest first, each with one
     /// word for it.
     pub(crate) fn decisions(&self, why: &Explanation<'_>) -> Vec<(&Record, &'static str)> {
-        let is_asked = |key: &str| why.groups.iter().any(|(group, _)| *group.key == *key);
-        self.trail.with_waits(is_asked).take(EXPLAINED_RECORDS_MAX).collect()
+        let is_selected = |key: &str| why.groups.iter().any(|(group, _)| *group.key == *key);
+        self.trail.with_waits(is_selected).take(EXPLAINED_RECORDS_MAX).collect()
     }
 
     /// Returns the names of the time intervals that mute a route at `now`. Active intervals that do

@@ -30,23 +30,23 @@ pub struct Scratch {
 const ALERTS_PER_YIELD: u32 = 1024;
 const PAIRS_PER_YIELD: u32 = 16 * ALERTS_PER_YIELD;
 
-/// Calls `give_way` at a fixed interval of steps.
+/// Calls `yield_now` at a fixed interval of steps.
 struct Yielder {
     every: u32,
     left: u32,
-    give_way: fn(),
+    yield_now: fn(),
 }
 
 impl Yielder {
-    const fn every(steps: u32, give_way: fn()) -> Self {
-        Self { every: steps, left: steps, give_way }
+    const fn every(steps: u32, yield_now: fn()) -> Self {
+        Self { every: steps, left: steps, yield_now }
     }
 
     fn step(&mut self) {
         self.left -= 1;
         if self.left == 0 {
             self.left = self.every;
-            (self.give_way)();
+            (self.yield_now)();
         }
     }
 }
@@ -274,10 +274,10 @@ impl View {
         move |labels| query.inhibited_by(labels).map(|found| found.source)
     }
 
-    /// Returns the unresolved alerts that pass the filter, sorted by fingerprint. Calls `give_way`
+    /// Returns the unresolved alerts that pass the filter, sorted by fingerprint. Calls `yield_now`
     /// at least every few tenths of a millisecond.
-    pub fn list_alerts(&self, filter: &AlertFilter, now: Timestamp, give_way: fn()) -> Rows {
-        let mut yielder = Yielder::every(ALERTS_PER_YIELD, give_way);
+    pub fn list_alerts(&self, filter: &AlertFilter, now: Timestamp, yield_now: fn()) -> Rows {
+        let mut yielder = Yielder::every(ALERTS_PER_YIELD, yield_now);
         let mut scratch = Scratch::default();
         let mut muting = self.mutings(now, &mut scratch);
         let routes = self.select_routes(filter);
@@ -307,7 +307,7 @@ impl View {
             }
         }
         let labels = |row: &Row| self.alerts.get(row.id.0).map(|entry| &entry.alert.labels);
-        let mut yielder = Yielder::every(PAIRS_PER_YIELD, give_way);
+        let mut yielder = Yielder::every(PAIRS_PER_YIELD, yield_now);
         out.rows.sort_unstable_by(|a, b| {
             yielder.step();
             // Alerts may share a fingerprint only when a client forges one.
@@ -317,14 +317,14 @@ impl View {
     }
 
     /// Returns the groups whose routes pass the filter, each with its alerts that pass it. Groups
-    /// without such alerts are omitted. Calls `give_way` like [`View::list_alerts`].
+    /// without such alerts are omitted. Calls `yield_now` like [`View::list_alerts`].
     pub fn list_groups(
         &self,
         filter: &AlertFilter,
         now: Timestamp,
-        give_way: fn(),
+        yield_now: fn(),
     ) -> ListedGroups {
-        let mut yielder = Yielder::every(ALERTS_PER_YIELD, give_way);
+        let mut yielder = Yielder::every(ALERTS_PER_YIELD, yield_now);
         let mut scratch = Scratch::default();
         let mut muting = self.mutings(now, &mut scratch);
         let routes = self.select_routes(filter);
@@ -367,7 +367,7 @@ impl View {
                 out.groups.push(ListedGroup { id: GroupId(group_id), muted_by, members });
             }
         }
-        self.sort_groups(&mut out, Yielder::every(ALERTS_PER_YIELD, give_way));
+        self.sort_groups(&mut out, Yielder::every(ALERTS_PER_YIELD, yield_now));
         out
     }
 

@@ -110,41 +110,41 @@ impl<'a> Rows<'a> {
     }
 }
 
-fn alertname(past: &RecordedHistory, alert: u32) -> &str {
-    past.alerts[alert as usize].0.get("alertname").unwrap_or_default()
+fn alertname(history: &RecordedHistory, alert: u32) -> &str {
+    history.alerts[alert as usize].0.get("alertname").unwrap_or_default()
 }
 
 impl Report {
-    /// Builds the report of a period. `past` must begin at [`needed_since`]. The routes come from
-    /// `config`.
+    /// Builds the report of a period. `history` must begin at [`needed_since`]. The routes come
+    /// from `config`.
     pub fn new(
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         period: (Timestamp, Timestamp),
         clock: &Clock,
         config: Option<&Config>,
     ) -> Self {
         let (since, until) = period;
-        let asked = HistoryFilter {
+        let history_filter = HistoryFilter {
             since,
             until: Some(until),
             limit: usize::MAX,
             ..HistoryFilter::default()
         };
-        let episodes = past.problems(&asked);
-        Self::of_episodes(past, period, clock, &episodes, &|_| true)
-            .with_unused(past, &episodes, config)
+        let episodes = history.problems(&history_filter);
+        Self::of_episodes(history, period, clock, &episodes, &|_| true)
+            .with_unused(history, &episodes, config)
     }
 
     /// Adds the silences and routes that match no episode. `episodes` must be unfiltered.
     pub(crate) fn with_unused(
         self,
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         episodes: &[Episode],
         config: Option<&Config>,
     ) -> Self {
         Self {
-            unused_silences: unused_silences(past, episodes, self.period),
-            unused_routes: config.map(|config| unused_routes(past, episodes, config)),
+            unused_silences: unused_silences(history, episodes, self.period),
+            unused_routes: config.map(|config| unused_routes(history, episodes, config)),
             ..self
         }
     }
@@ -152,7 +152,7 @@ impl Report {
     /// Counts the given episodes, and the notifications that contain an alert for which `is_chosen`
     /// holds.
     pub(crate) fn of_episodes(
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         (since, until): (Timestamp, Timestamp),
         clock: &Clock,
         episodes: &[Episode],
@@ -161,19 +161,20 @@ impl Report {
         let before = needed_since(since, until);
         let mut rows = Rows::default();
         let mut has_peers = false;
-        for event in past.events.iter().filter(|it| (before..=until).contains(&it.time())) {
+        for event in history.events.iter().filter(|it| (before..=until).contains(&it.time())) {
             let EventKind::Told(index) = event.what else { continue };
-            let notification = &past.told[index as usize];
-            let alerts = past.notified_alerts(notification);
+            let notification = &history.told[index as usize];
+            let alerts = history.notified_alerts(notification);
             let chosen = alerts.iter().filter(|(alert, _)| is_chosen(*alert));
-            let names: BTreeSet<&str> = chosen.map(|(alert, _)| alertname(past, *alert)).collect();
+            let names: BTreeSet<&str> =
+                chosen.map(|(alert, _)| alertname(history, *alert)).collect();
             let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
             if names.is_empty() && !alerts.is_empty() || !is_current && !is_delivered {
                 continue;
             }
             has_peers |= notification.is_by_peer();
             let is_night = is_current && is_delivered && clock.is_night(event.time());
-            rows.add(&past.text(notification.receiver), names.into_iter(), |row| {
+            rows.add(&history.text(notification.receiver), names.into_iter(), |row| {
                 match (is_current, is_delivered) {
                     (true, true) => row.notifications += 1,
                     (true, false) => row.failed += 1,
@@ -183,9 +184,9 @@ impl Report {
             });
         }
         // The first file begins with alerts whose starts and notifications may be unknown.
-        let first = past.events.first().map_or(i64::MIN, |event| event.at);
+        let first = history.events.first().map_or(i64::MIN, |event| event.at);
         let is_new = |it: &&Episode| it.starts_at >= since.as_micros() && it.starts_at != first;
-        count_episodes(&mut rows, past, episodes.iter().filter(is_new));
+        count_episodes(&mut rows, history, episodes.iter().filter(is_new));
         let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
             receiver,
             alertname: name.map(String::from),
@@ -194,15 +195,15 @@ impl Report {
         let mut rows: Vec<Row> = rows.0.into_iter().map(named).collect();
         rows.sort_by_key(|row| core::cmp::Reverse((row.notifications, row.fired)));
         let (rows, receivers) = rows.into_iter().partition(|row| row.alertname.is_some());
-        let gaps = past.gaps(since, until);
-        let covered_before = Gap::covered(&past.gaps(before, since), before, since);
+        let gaps = history.gaps(since, until);
+        let covered_before = Gap::covered(&history.gaps(before, since), before, since);
         Self {
             period: (since, until),
             clock: clock.clone(),
             covered: [Gap::covered(&gaps, since, until), covered_before],
             gaps,
             has_peers,
-            unread: past.problems.clone(),
+            unread: history.problems.clone(),
             receivers,
             rows,
             unused_silences: Vec::new(),
@@ -229,13 +230,13 @@ impl Report {
 
 fn count_episodes<'a>(
     rows: &mut Rows<'a>,
-    past: &'a RecordedHistory,
+    history: &'a RecordedHistory,
     episodes: impl Iterator<Item = &'a Episode>,
 ) {
     let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
     for episode in episodes {
         let notified =
-            episode.told.iter().map(|index| past.text(past.told[*index as usize].receiver));
+            episode.told.iter().map(|index| history.text(history.told[*index as usize].receiver));
         let mut receivers: BTreeSet<_> = notified.collect();
         if receivers.is_empty() {
             receivers.insert("".into());
@@ -243,7 +244,7 @@ fn count_episodes<'a>(
         let lasted = episode.ended_at.map(|end| end.abs_diff(episode.starts_at));
         let is_short = lasted.is_some_and(|us| Duration::from_micros(us) < SHORT_LIVED);
         for receiver in receivers {
-            rows.add(&receiver, [alertname(past, episode.alert)].into_iter(), |row| {
+            rows.add(&receiver, [alertname(history, episode.alert)].into_iter(), |row| {
                 row.fired += 1;
                 row.short_lived += usize::from(is_short);
             });
@@ -256,22 +257,22 @@ fn count_episodes<'a>(
         let is_close =
             |all: &[i64]| Duration::from_micros(all[count - 1].abs_diff(all[0])) <= within;
         if starts.windows(count).any(is_close) {
-            rows.add(&receiver, [alertname(past, alert)].into_iter(), |row| row.flapping += 1);
+            rows.add(&receiver, [alertname(history, alert)].into_iter(), |row| row.flapping += 1);
         }
     }
 }
 
 /// Returns the silences that were active in the period and matched no alert meanwhile.
 fn unused_silences(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     episodes: &[Episode],
     (since, until): (Timestamp, Timestamp),
 ) -> Vec<Silence> {
     // The last version of each silence counts.
     let mut all: BTreeMap<&str, &Silence> =
-        past.silences.iter().map(|it| (&*it.id.0, it)).collect();
+        history.silences.iter().map(|it| (&*it.id.0, it)).collect();
     for index in episodes.iter().flat_map(|episode| &episode.silences) {
-        all.remove(&*past.silences[*index as usize].id.0);
+        all.remove(&*history.silences[*index as usize].id.0);
     }
     let was_active = |it: &&Silence| it.starts_at.max(since) < it.ends_at.min(until);
     let mut unused: Vec<Silence> = all.into_values().filter(was_active).cloned().collect();
@@ -281,14 +282,14 @@ fn unused_silences(
 
 /// Returns the routes that none of the alerts reaches.
 fn unused_routes(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     episodes: &[Episode],
     config: &Config,
 ) -> Vec<(String, String)> {
     let (tree, mut reached) = (&config.tree, BTreeSet::new());
     let mut found = Vec::new();
     for alert in episodes.iter().map(|episode| episode.alert).collect::<BTreeSet<u32>>() {
-        tree.matches(&past.alerts[alert as usize].0, &mut found);
+        tree.matches(&history.alerts[alert as usize].0, &mut found);
         for id in found.drain(..) {
             let path = core::iter::successors(Some(id), |id| tree.route(*id).parent);
             reached.extend(path.map(|id| id.0));

@@ -66,8 +66,8 @@ fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
                             config.missed_notifications_text(file)
                         ));
                     }
-                    let advice = campana_core::config::lint_warnings(&config, &text);
-                    for warning in config.warnings.iter().chain(&advice) {
+                    let lints = campana_core::config::lint_warnings(&config, &text);
+                    for warning in config.warnings.iter().chain(&lints) {
                         if !is_strict || !config.untold.contains(warning) {
                             session.warn(format_args!("{file}:{warning}"));
                         }

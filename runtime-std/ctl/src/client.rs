@@ -81,9 +81,9 @@ impl Client {
             let proxy = ProxyConfig { from_environment: true, ..ProxyConfig::default() };
             HttpConfig { proxy, ..HttpConfig::default() }
         });
-        let way = way(&address, &http)?;
+        let plan = plan(&address, &http)?;
         let mut headers = headers(&http)?;
-        if let Some(value) = way.proxy_authorization() {
+        if let Some(value) = plan.proxy_authorization() {
             headers.push(("Proxy-Authorization".to_owned(), value.expose().to_owned()));
         }
         if let Some((name, password)) = &address.user {
@@ -99,7 +99,7 @@ impl Client {
             .build();
         let tls = http.tls.as_ref().map(|tls| trust::client(tls, &[], &|_| {})).transpose()?;
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
-        let settings = ConnectionSettings { proxy: way.proxy, tls, server_name };
+        let settings = ConnectionSettings { proxy: plan.proxy, tls, server_name };
         let agent = client::agent(config, settings);
         let within = session.duration("timeout").unwrap_or_default();
         let deadline = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
@@ -213,13 +213,13 @@ impl Response {
         self.check(operation)?;
         serde_json::from_str(&self.body).map_err(|e| {
             let is_page = self.body.trim_start().starts_with('<');
-            let advice = if is_page {
+            let hint = if is_page {
                 "; it is an HTML page, so the URL may be wrong or a proxy requires a login"
             } else {
                 ""
             };
             format!(
-                "the response from {} is not a valid Alertmanager API response: {e}{advice}",
+                "the response from {} is not a valid Alertmanager API response: {e}{hint}",
                 self.url
             )
         })
@@ -281,15 +281,15 @@ fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
 }
 
 /// Returns the connection target for the server, with the proxy that the settings select for it.
-fn way(address: &Address, http: &HttpConfig) -> Result<ConnectionPlan, Failure> {
+fn plan(address: &Address, http: &HttpConfig) -> Result<ConnectionPlan, Failure> {
     let known = ENVIRONMENT.iter().filter_map(|name| Some((*name, env::var(name).ok()?)));
     let known = known.filter(|(_, value)| !value.is_empty());
     let environment: Environment =
         known.map(|(name, value)| (name.to_owned(), Secret::new(value))).collect();
     let proxies = Proxies::new(&http.proxy, &environment)?;
-    let mut way = ConnectionPlan::new(&address.url, None).map_err(|e| e.to_string())?;
-    way.proxy = proxies.of(way.https, &way.host, way.port).cloned();
-    Ok(way)
+    let mut plan = ConnectionPlan::new(&address.url, None).map_err(|e| e.to_string())?;
+    plan.proxy = proxies.of(plan.https, &plan.host, plan.port).cloned();
+    Ok(plan)
 }
 
 /// The headers that every request carries.

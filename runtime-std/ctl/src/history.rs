@@ -73,12 +73,12 @@ pub(crate) fn read_history(
     session: &Session,
     since: Timestamp,
 ) -> Result<RecordedHistory, Failure> {
-    let mut past = RecordedHistory::read(files(session, since)?);
+    let mut history = RecordedHistory::read(files(session, since)?);
     if session.optional("history").is_some() {
-        past.end_at_last_record();
+        history.end_at_last_record();
     }
-    past.problems.iter().for_each(|problem| session.warn(problem));
-    Ok(past)
+    history.problems.iter().for_each(|problem| session.warn(problem));
+    Ok(history)
 }
 
 /// Builds the history query from the flags and arguments.
@@ -106,8 +106,8 @@ pub(crate) fn query(session: &Session) -> Result<HistoryFilter, Failure> {
 }
 
 /// Returns the gaps of a period that ends now at the latest.
-fn gaps(past: &RecordedHistory, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
-    past.gaps(since, until.map_or_else(now, |until| until.min(now())))
+fn gaps(history: &RecordedHistory, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
+    history.gaps(since, until.map_or_else(now, |until| until.min(now())))
 }
 
 /// Shows the events as a timeline.
@@ -116,20 +116,20 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         return export(session);
     }
     let query = query(session)?;
-    let past = read_history(session, query.since)?;
-    let gaps = gaps(&past, query.since, query.until);
-    print(&align(&timeline::write(&past, &query, &gaps, session.text("date.format"))))
+    let history = read_history(session, query.since)?;
+    let gaps = gaps(&history, query.since, query.until);
+    print(&align(&timeline::write(&history, &query, &gaps, session.text("date.format"))))
 }
 
 /// Writes the events as lines of JSON, and the gaps as warnings.
 pub(crate) fn export(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
-    let past = read_history(session, query.since)?;
-    gaps(&past, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
+    let history = read_history(session, query.since)?;
+    gaps(&history, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
     let mut out = String::new();
-    for event in past.select(&query) {
+    for event in history.select(&query) {
         let mut json = Json::new(Escape::Separators);
-        event_json(&mut json, &past, event);
+        event_json(&mut json, &history, event);
         out += &json.text;
         out.push('\n');
     }
@@ -148,8 +148,8 @@ pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
             "cannot write {path}: it exists and is not a bundle; use another name"
         ));
     }
-    let past = read_history(session, since)?;
-    let files = excerpt(&past, since)?;
+    let history = read_history(session, since)?;
+    let files = excerpt(&history, since)?;
     if files.is_empty() {
         return Err("history has no record of this period; use an earlier --since".to_owned());
     }
@@ -159,7 +159,7 @@ pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
         "{path}: {} bytes. It contains labels, annotations, silences with their authors and comments, \
          routes and receiver names; read it before you share it.\n{}",
         bytes.len(),
-        notes(gaps(&past, since, None).iter().map(Gap::describe)),
+        notes(gaps(&history, since, None).iter().map(Gap::describe)),
     ))
 }
 
@@ -178,10 +178,10 @@ pub(crate) fn show_progress(session: &Session, done: f64) {
 pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
     let since = time_flag(session, "since")?.unwrap_or_default();
     let until = time_flag(session, "until")?;
-    let past = read_history(session, since)?;
+    let history = read_history(session, since)?;
     let period = (since, until.unwrap_or(Timestamp::MAX));
-    let replayed = repeat(&past, period, |done| show_progress(session, done))?;
-    let verdict = verify(&past, &replayed.past, replayed.span, REPLAY_TOLERANCE);
+    let replayed = repeat(&history, period, |done| show_progress(session, done))?;
+    let verdict = verify(&history, &replayed.past, replayed.span, REPLAY_TOLERANCE);
     let noun = if verdict.told == 1 { "notification" } else { "notifications" };
     let mut out =
         format!("{} {noun} in history, {} identical in the replay\n", verdict.told, verdict.same);
@@ -192,8 +192,9 @@ pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
         out += &notes(replayed.caveats.into_iter());
     }
     print(&out)?;
-    gaps(&past, since, until).iter().for_each(|gap| session.warn(gap.describe()));
-    let skipped = verify(&past, &replayed.past, replayed.span, Duration::ZERO).told - verdict.told;
+    gaps(&history, since, until).iter().for_each(|gap| session.warn(gap.describe()));
+    let skipped =
+        verify(&history, &replayed.past, replayed.span, Duration::ZERO).told - verdict.told;
     if skipped > 0 {
         session.warn(format!(
             "notifications in the first and last {}s were not compared: {skipped}",

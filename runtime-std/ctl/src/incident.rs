@@ -39,25 +39,25 @@ const EVENTS_MAX: usize = 2_000;
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
     let until = query.until.unwrap_or_else(now);
-    let past = read_history(session, query.since)?;
-    let course =
-        replay_input(&past, query.since, until).ok_or("history has no record of this period")?;
-    let mut reloads = course.steps.iter().filter_map(|timed| match &timed.step {
+    let history = read_history(session, query.since)?;
+    let replay_input =
+        replay_input(&history, query.since, until).ok_or("history has no record of this period")?;
+    let mut reloads = replay_input.steps.iter().filter_map(|timed| match &timed.step {
         Step::Config(text) if timed.at <= query.since => Some(text),
         _ => None,
     });
-    let recorded = reloads.next_back().unwrap_or(&course.config);
-    let config = read_recorded_config(recorded, &course.flags)?;
+    let recorded = reloads.next_back().unwrap_or(&replay_input.config);
+    let config = read_recorded_config(recorded, &replay_input.flags)?;
     let path = session.optional("config.file");
     let text = match path {
         Some(path) => String::from_utf8_lossy(&source::read(path)?).into_owned(),
         None => shareable(recorded)?,
     };
-    let mut crashes = past.gaps(course.begins, course.ends);
+    let mut crashes = history.gaps(replay_input.begins, replay_input.ends);
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
-    let mut incident = Incident::new(&course, &query, &config, &crashes)?;
+    let mut incident = Incident::new(&replay_input, &query, &config, &crashes)?;
     // A receiver may exist only after a reload. An invalid file is reported when the test is run.
-    if let Ok(tested) = read_recorded_config(&text, &course.flags) {
+    if let Ok(tested) = read_recorded_config(&text, &replay_input.flags) {
         incident.events.retain(|(_, event)| match event {
             IncidentEvent::Fails(name) | IncidentEvent::Works(name) => {
                 tested.receiver(name).is_some()
@@ -65,17 +65,17 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             _ => true,
         });
     }
-    let gaps = past.gaps(incident.begins.max(course.begins), incident.ends);
+    let gaps = history.gaps(incident.begins.max(replay_input.begins), incident.ends);
     incident.notes.extend(gaps.iter().map(|gap| gap.describe()));
-    if course.flags.split_whitespace().any(|word| word.starts_with("--")) {
-        let flags = for_terminal(&course.flags);
+    if replay_input.flags.split_whitespace().any(|word| word.starts_with("--")) {
+        let flags = for_terminal(&replay_input.flags);
         incident.notes.push(format!("the test runs with default flags; the server had {flags}"));
     }
     incident.shorten(&config, if path.is_some() { &text } else { "" });
     if session.switch("anonymise") {
         incident.anonymise(&config);
     }
-    let delivered = Delivered::of(&past, &query);
+    let delivered = Delivered::of(&history, &query);
     let mut test = incident.write(path, &text, &delivered)?;
     if test.uncovered > 0 {
         incident.is_exact = true;
@@ -103,17 +103,17 @@ struct Delivered {
 }
 
 impl Delivered {
-    fn of(past: &RecordedHistory, query: &HistoryFilter) -> Self {
+    fn of(history: &RecordedHistory, query: &HistoryFilter) -> Self {
         let mut all = Self::default();
-        for event in past.select(query) {
+        for event in history.select(query) {
             let EventKind::Told(index) = event.what else { continue };
-            let notification = &past.told[index as usize];
+            let notification = &history.told[index as usize];
             if notification.error.is_empty() {
                 all.count += 1;
-                let firing = past.notified_alerts(notification).iter().filter(|it| !it.1);
+                let firing = history.notified_alerts(notification).iter().filter(|it| !it.1);
                 let firing = firing.map(|it| it.0);
-                let selected = firing.filter(|it| query.matches(&past.alerts[*it as usize].0));
-                let receiver = past.text(notification.receiver).into_owned();
+                let selected = firing.filter(|it| query.matches(&history.alerts[*it as usize].0));
+                let receiver = history.text(notification.receiver).into_owned();
                 all.firing.entry(receiver).or_default().extend(selected);
             }
         }
@@ -148,13 +148,13 @@ struct Incident {
 
 impl Incident {
     fn new(
-        course: &ReplayInput,
+        replay_input: &ReplayInput,
         query: &HistoryFilter,
         config: &Config,
         crashes: &[Gap],
     ) -> Result<Self, Failure> {
         let is_selected = |labels: &Labels| query.matches(labels);
-        let targets = targets(course, query.since, is_selected);
+        let targets = targets(replay_input, query.since, is_selected);
         let is_relevant = |labels: &Labels| {
             let mut rules = config.inhibit_rules.iter().filter(|rule| rule.source.matches(labels));
             is_selected(labels)
@@ -163,7 +163,7 @@ impl Incident {
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
         let mut events = Vec::new();
         let mut notes = Vec::new();
-        let since = query.since.max(course.begins);
+        let since = query.since.max(replay_input.begins);
         let mut alert = |at: Timestamp, alert: &Alert, ends: bool| {
             let labels = &alert.labels;
             if !is_relevant(labels) {
@@ -179,13 +179,13 @@ impl Incident {
             }
         };
         let mut others = Vec::new();
-        for known in &course.saved.alerts {
-            alert(course.begins, known, false);
+        for known in &replay_input.saved.alerts {
+            alert(replay_input.begins, known, false);
         }
-        for silence in &course.saved.silences {
-            others.push((course.begins, IncidentEvent::Silenced(Box::new(silence.clone()))));
+        for silence in &replay_input.saved.silences {
+            others.push((replay_input.begins, IncidentEvent::Silenced(Box::new(silence.clone()))));
         }
-        for timed in &course.steps {
+        for timed in &replay_input.steps {
             match &timed.step {
                 Step::Alert(it) => alert(timed.at, it, it.ends_at.at <= timed.at),
                 Step::Silence(silence) => {
@@ -203,10 +203,10 @@ impl Incident {
                 Step::Clock(_) | Step::Config(_) | Step::Start | Step::Stop => {}
             }
         }
-        for outage in course.outages.iter().filter(|outage| outage.until > since) {
+        for outage in replay_input.outages.iter().filter(|outage| outage.until > since) {
             others.push((outage.from, IncidentEvent::Fails(outage.receiver.clone())));
             // An outage that lasts until the last record has no known end.
-            if outage.until < course.ends {
+            if outage.until < replay_input.ends {
                 others.push((outage.until, IncidentEvent::Works(outage.receiver.clone())));
             }
         }
@@ -251,8 +251,8 @@ impl Incident {
         let begins = Timestamp::from_parts(first.parts().0, 0);
         Ok(Self {
             begins,
-            ends: course.ends,
-            local_zone: course.local_zone(),
+            ends: replay_input.ends,
+            local_zone: replay_input.local_zone(),
             events,
             notes,
             is_exact: false,
@@ -456,13 +456,13 @@ impl Incident {
 
 /// Returns the distinct labels of the selected alerts that fired from `since` on.
 fn targets(
-    course: &ReplayInput,
+    replay_input: &ReplayInput,
     since: Timestamp,
     is_selected: impl Fn(&Labels) -> bool,
 ) -> Vec<&Labels> {
-    let known = course.saved.alerts.iter().map(|alert| &alert.labels);
+    let known = replay_input.saved.alerts.iter().map(|alert| &alert.labels);
     let mut targets: BTreeMap<&[u8], &Labels> = known.map(|it| (it.as_bytes(), it)).collect();
-    for timed in &course.steps {
+    for timed in &replay_input.steps {
         let Step::Alert(alert) = &timed.step else { continue };
         if timed.at < since && alert.ends_at.at <= timed.at {
             targets.remove(alert.labels.as_bytes());

@@ -178,7 +178,7 @@ impl SilenceMatcher {
 /// A notification in a forecast.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Foreseen {
+pub(crate) struct ForecastNotification {
     pub(crate) at: ApiTime,
     pub(crate) receiver: String,
     pub(crate) integration: String,
@@ -205,8 +205,8 @@ pub(crate) struct SilenceForecast {
     pub(crate) held_back_count: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) at_its_end_count: Option<usize>,
-    pub(crate) held_back: Vec<Foreseen>,
-    pub(crate) at_its_end: Vec<Foreseen>,
+    pub(crate) held_back: Vec<ForecastNotification>,
+    pub(crate) at_its_end: Vec<ForecastNotification>,
 }
 
 /// The response to posting a silence.

@@ -64,15 +64,15 @@ struct Health {
 
 /// The result of testing one integration.
 #[derive(Deserialize, Serialize)]
-struct Drilled {
+struct IntegrationTestReport {
     integration: String,
-    firing: Tried,
-    resolved: Option<Tried>,
+    firing: NotificationTestReport,
+    resolved: Option<NotificationTestReport>,
 }
 
 /// The result of one test notification.
 #[derive(Deserialize, Serialize)]
-struct Tried {
+struct NotificationTestReport {
     delivered: bool,
     attempts: u32,
     milliseconds: u64,
@@ -105,25 +105,25 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
 
 impl Health {
     fn line(&self, now: Timestamp) -> String {
-        let past = |time: &Option<String>| {
+        let elapsed = |time: &Option<String>| {
             let at = parse_api(time.as_deref()?).ok()?.at;
             Some(format_prometheus(core::time::Duration::from_secs(now.since(at).as_secs())))
         };
         let mut more = Vec::new();
-        if let Some(span) = past(&self.failing_since) {
+        if let Some(span) = elapsed(&self.failing_since) {
             more.push(format!("for {span}: {}", self.error.as_deref().unwrap_or_default()));
         }
         if let Some(until) = &self.paused_until {
             more.push(format!("rate limited until {until}"));
         }
-        match (self.waiting, past(&self.waiting_since)) {
+        match (self.waiting, elapsed(&self.waiting_since)) {
             (0, _) | (_, None) => {}
             (1, Some(span)) => more.push(format!("1 group pending for {span}")),
             (count, Some(span)) => {
                 more.push(format!("{count} groups pending, the oldest for {span}"))
             }
         }
-        match past(&self.delivered_at) {
+        match elapsed(&self.delivered_at) {
             Some(span) => {
                 let count = self.delivered_in_last_day;
                 more.push(format!("{count} delivered in 24h, last {span} ago"));
@@ -169,7 +169,7 @@ impl Tester {
         &self,
         session: &Session,
         labels: &[String],
-    ) -> Result<BTreeMap<String, Vec<Drilled>>, Failure> {
+    ) -> Result<BTreeMap<String, Vec<IntegrationTestReport>>, Failure> {
         let names = self.receivers()?;
         let next = AtomicUsize::new(0);
         let work = || {
@@ -182,8 +182,10 @@ impl Tester {
                     }
                     Self::Local(_) => self.test(name, labels),
                 };
-                results
-                    .push((name.clone(), result.unwrap_or_else(|it| vec![Drilled::unknown(it)])));
+                results.push((
+                    name.clone(),
+                    result.unwrap_or_else(|it| vec![IntegrationTestReport::unknown(it)]),
+                ));
             }
             results
         };
@@ -193,7 +195,7 @@ impl Tester {
         }))
     }
 
-    fn test(&self, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
+    fn test(&self, name: &str, labels: &[String]) -> Result<Vec<IntegrationTestReport>, Failure> {
         let config = match self {
             Self::Server(client) => return test_on_server(client, name, labels),
             Self::Local(config) => config,
@@ -206,18 +208,22 @@ impl Tester {
             labels.iter().map(|label| label.split_once('=')).collect();
         let pairs = pairs.ok_or("labels must be written as NAME=VALUE")?;
         let results = offline::test(config, name, Labels::from_pairs(pairs))?;
-        Ok(results.into_iter().map(Drilled::from).collect())
+        Ok(results.into_iter().map(IntegrationTestReport::from).collect())
     }
 }
 
-impl From<api::IntegrationTestResult> for Drilled {
+impl From<api::IntegrationTestResult> for IntegrationTestReport {
     fn from(it: api::IntegrationTestResult) -> Self {
         let integration = it.integration.to_string();
-        Self { integration, firing: it.firing.into(), resolved: it.resolved.map(Tried::from) }
+        Self {
+            integration,
+            firing: it.firing.into(),
+            resolved: it.resolved.map(NotificationTestReport::from),
+        }
     }
 }
 
-impl From<api::TestNotificationResult> for Tried {
+impl From<api::TestNotificationResult> for NotificationTestReport {
     fn from(it: api::TestNotificationResult) -> Self {
         Self {
             delivered: it.error.is_none(),
@@ -266,7 +272,11 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     }
 }
 
-fn test_on_server(client: &Client, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
+fn test_on_server(
+    client: &Client,
+    name: &str,
+    labels: &[String],
+) -> Result<Vec<IntegrationTestReport>, Failure> {
     let mut query = Query::default();
     for label in labels {
         query.push("label", label);
@@ -275,11 +285,17 @@ fn test_on_server(client: &Client, name: &str, labels: &[String]) -> Result<Vec<
     client.post(&format!("/receivers/test{query}"), "")?.json("POST /receivers/test")
 }
 
-impl Drilled {
+impl IntegrationTestReport {
     /// Returns a placeholder for the integrations of a receiver whose test gave no result.
     fn unknown(error: Failure) -> Self {
         let error = Some(format!("no result: {error}"));
-        let firing = Tried { delivered: false, attempts: 0, milliseconds: 0, answer: None, error };
+        let firing = NotificationTestReport {
+            delivered: false,
+            attempts: 0,
+            milliseconds: 0,
+            answer: None,
+            error,
+        };
         Self { integration: UNKNOWN.to_owned(), firing, resolved: None }
     }
 
@@ -288,7 +304,7 @@ impl Drilled {
     }
 }
 
-fn text(results: &BTreeMap<String, Vec<Drilled>>) -> String {
+fn text(results: &BTreeMap<String, Vec<IntegrationTestReport>>) -> String {
     let mut out = String::new();
     for (name, tests) in results {
         if tests.is_empty() {
@@ -305,14 +321,14 @@ fn text(results: &BTreeMap<String, Vec<Drilled>>) -> String {
     align(&out)
 }
 
-fn line(tried: &Tried) -> String {
-    let how = match &tried.error {
-        None => format!("delivered in {} ms", tried.milliseconds),
-        Some(error) if tried.attempts <= 1 => format!("FAILED: {error}"),
-        Some(error) => format!("FAILED after {} attempts: {error}", tried.attempts),
+fn line(report: &NotificationTestReport) -> String {
+    let how = match &report.error {
+        None => format!("delivered in {} ms", report.milliseconds),
+        Some(error) if report.attempts <= 1 => format!("FAILED: {error}"),
+        Some(error) => format!("FAILED after {} attempts: {error}", report.attempts),
     };
-    match &tried.answer {
-        Some(answer) if tried.error.is_none() => format!("{how}: {answer}"),
+    match &report.answer {
+        Some(answer) if report.error.is_none() => format!("{how}: {answer}"),
         _ => how,
     }
 }

@@ -27,9 +27,9 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
         None => zone::local()?,
     };
-    let past = read_history(session, needed_since(since, until))?;
-    let config = config_at(&past, until)?;
-    let report = Report::new(&past, (since, until), &Clock::Zone(zone), config.as_ref());
+    let history = read_history(session, needed_since(since, until))?;
+    let config = config_at(&history, until)?;
+    let report = Report::new(&history, (since, until), &Clock::Zone(zone), config.as_ref());
     if !report.is_covered() {
         return Err("history has no record of this period; use an earlier --since".to_owned());
     }
@@ -42,15 +42,15 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
 }
 
 /// Returns the configuration that was active at a time.
-fn config_at(past: &RecordedHistory, time: Timestamp) -> Result<Option<Config>, Failure> {
+fn config_at(history: &RecordedHistory, time: Timestamp) -> Result<Option<Config>, Failure> {
     let (mut config, mut flags) = (None, Text::default());
-    for event in past.events.iter().filter(|event| event.time() <= time) {
+    for event in history.events.iter().filter(|event| event.time() <= time) {
         match event.what {
             EventKind::Config(_, text) => config = Some((text, flags)),
             EventKind::Run(_, text, _) => flags = text,
             _ => {}
         }
     }
-    let read = |(text, flags)| read_recorded_config(&past.text(text), &past.text(flags));
+    let read = |(text, flags)| read_recorded_config(&history.text(text), &history.text(flags));
     config.map(read).transpose().map_err(|e| format!("the recorded configuration is invalid: {e}"))
 }

@@ -105,11 +105,11 @@ fn draw(root: &TreeLine) -> String {
 }
 
 /// Returns the lines of a route's label in a diagram.
-fn facts(tree: &Tree, route: &Route) -> Vec<String> {
+fn details(tree: &Tree, route: &Route) -> Vec<String> {
     let above = route.parent.map(|id| tree.route(id));
-    let mut facts = vec![name(route), format!("→ {}", route.receiver)];
+    let mut details = vec![name(route), format!("→ {}", route.receiver)];
     if above.is_none_or(|above| above.group_by != route.group_by) {
-        facts.push(match &route.group_by {
+        details.push(match &route.group_by {
             GroupBy::All => "by all labels".to_owned(),
             GroupBy::Names(names) if names.is_empty() => "in one group".to_owned(),
             GroupBy::Names(names) => format!("by {}", names.join(", ")),
@@ -120,16 +120,16 @@ fn facts(tree: &Tree, route: &Route) -> Vec<String> {
     };
     if above.is_none_or(|above| times(above) != times(route)) {
         let [wait, interval, repeat] = times(route);
-        facts.push(format!("wait {wait}, interval {interval}, repeat {repeat}"));
+        details.push(format!("wait {wait}, interval {interval}, repeat {repeat}"));
     }
     for (what, names) in
         [("mute", &route.mute_time_intervals), ("active", &route.active_time_intervals)]
     {
         if !names.is_empty() {
-            facts.push(format!("{what}: {}", names.join(", ")));
+            details.push(format!("{what}: {}", names.join(", ")));
         }
     }
-    facts
+    details
 }
 
 fn mermaid(tree: &Tree) -> String {
@@ -143,8 +143,9 @@ fn mermaid(tree: &Tree) -> String {
     };
     let mut out = String::from("flowchart LR\n");
     for route in tree {
-        let facts: Vec<String> = facts(tree, route).iter().map(|fact| escape(fact)).collect();
-        out.push_str(&format!("    r{}[\"{}\"]\n", route.id.0, facts.join("<br>")));
+        let details: Vec<String> =
+            details(tree, route).iter().map(|detail| escape(detail)).collect();
+        out.push_str(&format!("    r{}[\"{}\"]\n", route.id.0, details.join("<br>")));
     }
     for route in tree {
         for child in route.children.iter().map(|id| tree.route(*id)) {
@@ -163,8 +164,9 @@ fn dot(tree: &Tree) -> String {
          fontname=\"sans-serif\"];\n",
     );
     for route in tree {
-        let facts: Vec<String> = facts(tree, route).iter().map(|fact| escape(fact)).collect();
-        out.push_str(&format!("    r{} [label=\"{}\"];\n", route.id.0, facts.join("\\n")));
+        let details: Vec<String> =
+            details(tree, route).iter().map(|detail| escape(detail)).collect();
+        out.push_str(&format!("    r{} [label=\"{}\"];\n", route.id.0, details.join("\\n")));
     }
     for route in tree {
         for child in route.children.iter().map(|id| tree.route(*id)) {

@@ -30,9 +30,9 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     }
     let candidate = candidate(path)?;
     let since = time_flag(session, "since")?.unwrap_or_default();
-    let past = read_history(session, since)?;
+    let history = read_history(session, since)?;
     let period = Period { since, until: now() };
-    let mut job = Job::new(&past, candidate, period)?;
+    let mut job = Job::new(&history, candidate, period)?;
     let report = loop {
         match job.step()? {
             Some(report) => break report,
@@ -47,7 +47,7 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     })?;
     let mut failures: Vec<String> = conditions.iter().filter_map(|it| it.met(comparison)).collect();
     if !conditions.is_empty() {
-        let obstacle = obstacle(session, &report, &past, period);
+        let obstacle = obstacle(session, &report, &history, period);
         failures.extend(obstacle.map(|why| format!("--fail-if cannot be checked: {why}")));
     }
     if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
@@ -67,21 +67,21 @@ fn candidate(path: &str) -> Result<Candidate, Failure> {
 fn obstacle(
     session: &Session,
     report: &Report,
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     period: Period,
 ) -> Option<String> {
-    const ADVICE: &str = "add --allow-partial-history to accept that";
-    let asked = period.until.since(period.since);
+    const HINT: &str = "add --allow-partial-history to accept that";
+    let requested = period.until.since(period.since);
     if report.comparison.alerts == 0 {
         Some("history has no alert in this period".to_owned())
     } else if !report.unchecked.is_empty() {
         Some(format!("template files for {} are missing", report.unchecked.join(", ")))
     } else if session.switch("allow-partial-history") {
         None
-    } else if session.given("since").is_some() && report.recorded < asked / 2 {
-        Some(format!("history covers less than half of --since; {ADVICE}"))
+    } else if session.given("since").is_some() && report.recorded < requested / 2 {
+        Some(format!("history covers less than half of --since; {HINT}"))
     } else {
-        (!past.problems.is_empty()).then(|| format!("a history file is damaged; {ADVICE}"))
+        (!history.problems.is_empty()).then(|| format!("a history file is damaged; {HINT}"))
     }
 }
 

@@ -35,12 +35,12 @@ use ureq::{
 };
 
 mod dialer;
-mod dialogue;
 mod exchange;
 mod leases;
 mod socket;
+mod stream_protocol;
 
-pub use self::{dialogue::Mailer, exchange::Client};
+pub use self::{exchange::Client, stream_protocol::Mailer};
 use self::{leases::Leases, socket::Socket};
 use crate::{
     send_error::{connection, deadline_exceeded, handshake, invalid, io_message},
@@ -71,7 +71,7 @@ impl PartialEq for ConnectionSettings {
 
 impl ConnectionSettings {
     /// Returns the route to a URL: direct or through the proxy.
-    pub fn way(&self, uri: &Uri) -> Result<ConnectionPlan, Error> {
+    pub fn plan(&self, uri: &Uri) -> Result<ConnectionPlan, Error> {
         ConnectionPlan::new(&uri.to_string(), self.proxy.clone()).map_err(error)
     }
 }
@@ -112,31 +112,32 @@ impl Connector for Connections {
         details: &ConnectionDetails<'_>,
         _chained: Option<()>,
     ) -> Result<Option<Self::Out>, Error> {
-        let way = self.settings.way(details.uri)?;
-        let to_proxy = |e: Error| match way.proxy {
+        let plan = self.settings.plan(details.uri)?;
+        let to_proxy = |e: Error| match plan.proxy {
             None => e,
-            Some(_) => error(way.broken(&to_send_error(e).message)),
+            Some(_) => error(plan.broken(&to_send_error(e).message)),
         };
         let deadline =
             socket::to_duration(details.timeout).and_then(|span| Instant::now().checked_add(span));
-        let (host, port) = way.dial();
+        let (host, port) = plan.dial();
         let stream =
             dialer::connect(host, port, deadline, &self.egress).map_err(|e| match e.kind {
-                SendErrorKind::Connection => error(way.broken(&e.message)),
+                SendErrorKind::Connection => error(plan.broken(&e.message)),
                 _ => error(e),
             })?;
-        let mut stream = Socket::new(stream, self.leases.grant(way.peer()), details.config).boxed();
-        if let Some(host) = way.proxy_tls() {
+        let mut stream =
+            Socket::new(stream, self.leases.grant(plan.peer()), details.config).boxed();
+        if let Some(host) = plan.proxy_tls() {
             stream = self.encrypt(stream, host, details, deadline).map_err(to_proxy)?;
         }
-        if let Some(tunnel) = way.tunnel() {
-            stream = open_tunnel(stream, tunnel, &way, details, deadline)?;
+        if let Some(tunnel) = plan.tunnel() {
+            stream = open_tunnel(stream, tunnel, &plan, details, deadline)?;
         }
-        if way.https {
-            stream = self.encrypt(stream, &way.host, details, deadline)?;
+        if plan.https {
+            stream = self.encrypt(stream, &plan.host, details, deadline)?;
         }
-        if way.is_relayed() {
-            let prefix = format!("http://{}", way.authority);
+        if plan.is_relayed() {
+            let prefix = format!("http://{}", plan.authority);
             stream = Relayed { stream, prefix, is_next: true }.boxed();
         }
         Ok(Some(stream))
@@ -184,11 +185,11 @@ fn step_timeout(request: NextTimeout, deadline: Option<Instant>) -> NextTimeout 
 fn open_tunnel(
     stream: Box<dyn Transport>,
     mut tunnel: Tunnel,
-    way: &ConnectionPlan,
+    plan: &ConnectionPlan,
     details: &ConnectionDetails<'_>,
     deadline: Option<Instant>,
 ) -> Result<Box<dyn Transport>, Error> {
-    let broken = |e: io::Error| error(way.broken(&to_send_error(Error::Io(e)).message));
+    let broken = |e: io::Error| error(plan.broken(&to_send_error(Error::Io(e)).message));
     let mut stream = TransportAdapter::new(stream, details.current_time.clone());
     stream.set_timeout(step_timeout(details.timeout, deadline));
     let mut buffer = [0; 512];
@@ -203,7 +204,7 @@ fn open_tunnel(
             TunnelStep::Read => {
                 received = stream.read(&mut buffer).map_err(broken)?;
                 if received == 0 {
-                    return Err(error(way.broken("EOF")));
+                    return Err(error(plan.broken("EOF")));
                 }
             }
         }

@@ -82,10 +82,10 @@ pub trait Backend {
     ) -> Self::Delivery;
 
     /// Starts an SMTP session or a gRPC call, whose result is an [`Input::Sent`].
-    fn start_dialogue(
+    fn start_stream_protocol(
         &self,
         id: SendId,
-        dialogue: Box<dyn StreamProtocol>,
+        protocol: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Self::Delivery;
 
@@ -250,11 +250,11 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                 });
             }
             Output::Grpc(id, call, at) => {
-                pending.deliveries.insert(id, backend.start_dialogue(id, call, at));
+                pending.deliveries.insert(id, backend.start_stream_protocol(id, call, at));
             }
             Output::Log(event) => log.write(&event),
             Output::Mail(id, session, at) => {
-                pending.deliveries.insert(id, backend.start_dialogue(id, session, at));
+                pending.deliveries.insert(id, backend.start_stream_protocol(id, session, at));
             }
             Output::Read(id, path) => {
                 backend.spawn_disk_io(move || Input::Read(id, files::read(&path)));

@@ -28,7 +28,7 @@ pub fn respond(
     } else {
         (Traffic::new(0), Process::default())
     };
-    let side = QueryContext {
+    let query_context = QueryContext {
         traffic: &traffic,
         process,
         packets_dropped,
@@ -45,7 +45,7 @@ pub fn respond(
             }
         },
     };
-    let (mut response, rest) = query.begin(site, view, now, &side, RESPONSE_CHUNK_BYTES);
+    let (mut response, rest) = query.begin(site, view, now, &query_context, RESPONSE_CHUNK_BYTES);
     if response.compressible && rest.is_none() && accepts_gzip(head) {
         response.body = compress::gzip(&response.body);
         response.headers.push(("Content-Encoding", "gzip".into()));

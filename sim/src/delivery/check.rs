@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::trial::Trial;
+use super::test_case::TestCase;
 use crate::{
     compare::{Comparison, Report, describe_attempts, last_status},
     rules,
@@ -14,7 +14,7 @@ use crate::{
 const IN_FLIGHT: f64 = 1.0;
 
 pub(super) fn check(
-    trial: &Trial,
+    test_case: &TestCase,
     run: &Comparison<'_>,
     fallback: &[Attempt],
     report: &mut Report,
@@ -23,7 +23,7 @@ pub(super) fn check(
         check_content(run, attempt, report);
     }
     check_duplicates(run, report);
-    if let (Some(after), Some(first)) = (trial.fallback_after, fallback.first()) {
+    if let (Some(after), Some(first)) = (test_case.fallback_after, fallback.first()) {
         check_fallback_start(run, after, first, report);
     }
     for alert in 0..run.schedule.alerts.len() {
@@ -35,7 +35,7 @@ pub(super) fn check(
                 check_resolved(run, alert, last, report);
             }
         }
-        if let Some(after) = trial.fallback_after {
+        if let Some(after) = test_case.fallback_after {
             check_fallback(run, alert, after, fallback, report);
         }
     }

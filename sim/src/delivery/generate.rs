@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{
     sender::{Ending, Sender},
-    trial::Trial,
+    test_case::TestCase,
 };
 use crate::{
     rng::SimRng,
@@ -25,7 +25,7 @@ struct Generator {
 }
 
 /// Generates the schedule of a seed. Faults begin within `duration` seconds.
-pub(super) fn generate(seed: u64, duration: f64) -> Trial {
+pub(super) fn generate(seed: u64, duration: f64) -> TestCase {
     let mut random = SimRng::new(seed, 12);
     let members = *random.pick(&[1, 1, 1, 1, 2, 2, 3]);
     let settings = settings(&mut random, members);
@@ -44,7 +44,7 @@ pub(super) fn generate(seed: u64, duration: f64) -> Trial {
     for (sender, alerts) in senders {
         sender.post(&mut schedule, alerts, || 0.001 + 0.2 * random.unit());
     }
-    Trial { schedule, fallback_after }
+    TestCase { schedule, fallback_after }
 }
 
 fn settings(random: &mut SimRng, members: usize) -> Settings {

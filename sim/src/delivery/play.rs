@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::trial::Trial;
+use super::test_case::TestCase;
 use crate::{
     clock::START,
     fleet::{self, Fleet},
@@ -27,9 +27,9 @@ fn url(webhook: usize) -> String {
     format!("http://pager/{webhook}")
 }
 
-pub(super) fn play(trial: &Trial, seed: u64, traces: bool) -> Result<Played, String> {
-    let schedule = &trial.schedule;
-    let mut fleet = start(trial, seed, traces)?;
+pub(super) fn play(test_case: &TestCase, seed: u64, traces: bool) -> Result<Played, String> {
+    let schedule = &test_case.schedule;
+    let mut fleet = start(test_case, seed, traces)?;
     let time = |at: f64| START + Duration::from_secs_f64(at);
     for (at, event) in schedule.events() {
         fleet.world.run_until(time(at));
@@ -55,10 +55,10 @@ pub(super) fn play(trial: &Trial, seed: u64, traces: bool) -> Result<Played, Str
     Ok(Played { world: fleet.world, attempts, fallback })
 }
 
-fn start(trial: &Trial, seed: u64, traces: bool) -> Result<Fleet, String> {
-    let schedule = &trial.schedule;
+fn start(test_case: &TestCase, seed: u64, traces: bool) -> Result<Fleet, String> {
+    let schedule = &test_case.schedule;
     let mut config = schedule.config(url);
-    if let Some(after) = trial.fallback_after {
+    if let Some(after) = test_case.fallback_after {
         config += &format!(
             "  on_failure: {{receiver: fallback, after: {after}s}}\n\
              - {{name: fallback, webhook_configs: [{{url: '{FALLBACK}'}}]}}\n"

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use campana_core::time::Instant;
 
 use super::{
-    facts::{Fact, Facts, NEVER},
+    ground_truth::{Fact, GroundTruth, NEVER},
     scenario::{File, WEBHOOKS},
 };
 use crate::{
@@ -47,16 +47,16 @@ enum Need {
 struct Deliveries<'a> {
     webhook: &'static str,
     notifications: Vec<Notification>,
-    facts: &'a Facts,
+    truth: &'a GroundTruth,
     labels: Vec<String>,
 }
 
 /// Returns all violations, in order of time.
-pub(super) fn check(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
+pub(super) fn check(truth: &GroundTruth, fleet: &Fleet) -> Vec<Problem> {
     let mut problems = Vec::new();
     let end = fleet.world.now();
-    for deliveries in all_deliveries(facts, fleet) {
-        for alert in 0..facts.scenario.alerts.len() {
+    for deliveries in all_deliveries(truth, fleet) {
+        for alert in 0..truth.scenario.alerts.len() {
             deliveries.check_bound(alert, end, &mut problems);
             deliveries.check_content(alert, &mut problems);
         }
@@ -67,11 +67,11 @@ pub(super) fn check(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
 }
 
 /// Returns whether any notification is still owed.
-pub(super) fn has_owed(facts: &Facts, fleet: &Fleet) -> bool {
+pub(super) fn has_owed(truth: &GroundTruth, fleet: &Fleet) -> bool {
     let now = fleet.world.now();
-    let hosts = 0..facts.scenario.setup.members as usize;
-    all_deliveries(facts, fleet).iter().any(|deliveries| {
-        (0..facts.scenario.alerts.len()).any(|alert| {
+    let hosts = 0..truth.scenario.setup.members as usize;
+    all_deliveries(truth, fleet).iter().any(|deliveries| {
+        (0..truth.scenario.alerts.len()).any(|alert| {
             let mut needs = hosts.clone().filter_map(|host| deliveries.need(host, alert, now));
             needs.any(|(need, since)| !deliveries.is_met(alert, need, since, now))
         })
@@ -79,22 +79,22 @@ pub(super) fn has_owed(facts: &Facts, fleet: &Fleet) -> bool {
 }
 
 /// Returns the longest latency bound of any member after the last step.
-pub(super) fn max_wait(facts: &Facts) -> Duration {
-    let last = facts.scenario.setup.members as usize - 1;
-    let slowest = WEBHOOKS.iter().map(|webhook| facts.slowest(webhook)).max().unwrap_or_default();
-    let settings = settings(facts);
+pub(super) fn max_wait(truth: &GroundTruth) -> Duration {
+    let last = truth.scenario.setup.members as usize - 1;
+    let slowest = WEBHOOKS.iter().map(|webhook| truth.slowest(webhook)).max().unwrap_or_default();
+    let settings = settings(truth);
     settings.start_max()
-        + settings.bound(&placement(facts, last, slowest))
+        + settings.bound(&placement(truth, last, slowest))
         + SLACK
-        + skew_delay(facts)
+        + skew_delay(truth)
 }
 
-fn all_deliveries<'a>(facts: &'a Facts, fleet: &Fleet) -> Vec<Deliveries<'a>> {
+fn all_deliveries<'a>(truth: &'a GroundTruth, fleet: &Fleet) -> Vec<Deliveries<'a>> {
     let deliveries = |webhook: &&'static str| Deliveries {
         webhook,
         notifications: fleet.notifications(webhook),
-        facts,
-        labels: facts.scenario.alerts.iter().map(|alert| alert.label()).collect(),
+        truth,
+        labels: truth.scenario.alerts.iter().map(|alert| alert.label()).collect(),
     };
     WEBHOOKS.iter().map(deliveries).collect()
 }
@@ -113,30 +113,30 @@ impl Deliveries<'_> {
 
     /// Returns the notification that a member must send for an alert, and since when.
     fn need(&self, host: usize, alert: usize, at: Instant) -> Option<(Need, Instant)> {
-        let facts = self.facts;
-        let setup = &facts.scenario.setup;
-        let up = facts.up_since(host, at)?;
-        let (file, loaded) = facts.file(at);
-        let (fires, since) = facts.truth(alert, at);
+        let truth = self.truth;
+        let setup = &truth.scenario.setup;
+        let up = truth.up_since(host, at)?;
+        let (file, loaded) = truth.file(at);
+        let (fires, since) = truth.truth(alert, at);
         let reaches = matches!(
-            facts.behaviour(host, self.webhook, at),
+            truth.behaviour(host, self.webhook, at),
             Behaviour::Responds { status: 200..=299, .. }
         );
         let is_wanted = file.webhooks(setup).contains(&self.webhook);
-        if !is_wanted || !reaches || facts.sees_firing(host, alert, at) != Some(fires) {
+        if !is_wanted || !reaches || truth.sees_firing(host, alert, at) != Some(fires) {
             return None;
         }
         let since = since.max(loaded).max(up);
         if fires {
             // A member that only got an earlier episode, whose resolution was delivered since, does
             // not know this one. An alert that is posted once may yield to a peer's resolution.
-            let received_at = facts.last_post(host, alert, at)?.at;
+            let received_at = truth.last_post(host, alert, at)?.at;
             let is_old =
-                received_at < facts.truth(alert, at).1 || !facts.scenario.alerts[alert].repeats;
+                received_at < truth.truth(alert, at).1 || !truth.scenario.alerts[alert].repeats;
             let is_outdated = is_old
                 && self.last(alert, at).is_some_and(|(fires, notified_at)| {
                     // The log entry of a member whose clock is ahead looks newer.
-                    !fires && received_at < notified_at + facts.skew()
+                    !fires && received_at < notified_at + truth.skew()
                 });
             // If the sender of the resolution died before the response, no other member knows of
             // it.
@@ -150,7 +150,7 @@ impl Deliveries<'_> {
                 || self.last(alert, at).is_some_and(|(fires, notified_at)| {
                     !fires && self.is_other_receiver(notified_at, file)
                 });
-            let is_due = !is_outdated && !is_hidden && !facts.may_be_muted(alert, at);
+            let is_due = !is_outdated && !is_hidden && !truth.may_be_muted(alert, at);
             return is_due.then_some((Need::Firing, since));
         }
         let (_, notified_at) = self.last(alert, at).filter(|(fires, _)| *fires)?;
@@ -167,12 +167,12 @@ impl Deliveries<'_> {
         }
         // If the resolution did not reach every member, one of them may still notify it as firing.
         let mut hosts = 0..setup.members as usize;
-        if hosts.any(|other| facts.sees_firing(other, alert, at) == Some(true)) {
+        if hosts.any(|other| truth.sees_firing(other, alert, at) == Some(true)) {
             return None;
         }
         // Without `resolve_muted`, the resolution of a muted alert may never be sent.
-        let was_muted = self.was_muted_between(alert, facts.truth(alert, at).1, at);
-        let is_held = if setup.resolves_muted { facts.is_quiet(at) } else { was_muted };
+        let was_muted = self.was_muted_between(alert, truth.truth(alert, at).1, at);
+        let is_held = if setup.resolves_muted { truth.is_quiet(at) } else { was_muted };
         (!is_held).then_some((Need::Resolved, since))
     }
 
@@ -180,12 +180,12 @@ impl Deliveries<'_> {
     fn is_other_receiver(&self, notified_at: Instant, file: File) -> bool {
         let receiver = |file| matches!(file, File::Renamed | File::Elsewhere);
         let decided = Instant::from_nanos(notified_at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
-        let decided = decided.max(self.facts.began);
-        let loads = self.facts.list.iter().filter_map(|(at, fact)| match fact {
+        let decided = decided.max(self.truth.began);
+        let loads = self.truth.list.iter().filter_map(|(at, fact)| match fact {
             Fact::Load(file) if decided < *at && *at <= notified_at => Some(*file),
             _ => None,
         });
-        let mut files = loads.chain([self.facts.file(decided).0]);
+        let mut files = loads.chain([self.truth.file(decided).0]);
         files.any(|other| receiver(other) != receiver(file))
     }
 
@@ -194,8 +194,8 @@ impl Deliveries<'_> {
         let notifier =
             self.notifications.iter().find(|notification| notification.at == notified_at)?.from;
         let notifier = self.host(notifier);
-        let known_at = notified_at + self.facts.slowest(self.webhook) + IN_FLIGHT;
-        let died = self.facts.list.iter().any(|(at, fact)| {
+        let known_at = notified_at + self.truth.slowest(self.webhook) + IN_FLIGHT;
+        let died = self.truth.list.iter().any(|(at, fact)| {
             let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == notifier);
             is_it && *at + IN_FLIGHT >= notified_at && *at <= known_at
         });
@@ -216,30 +216,30 @@ impl Deliveries<'_> {
     /// Returns whether an alert stayed resolved for so long after its firing notification that the
     /// new episode must be notified.
     fn is_outdated(&self, alert: usize, notified_at: Instant, at: Instant) -> bool {
-        let facts = self.facts;
-        let (_, began) = facts.truth(alert, at);
-        if notified_at >= began || began == facts.began {
+        let truth = self.truth;
+        let (_, began) = truth.truth(alert, at);
+        if notified_at >= began || began == truth.began {
             return false;
         }
-        let ended = facts.truth(alert, before(began)).1.max(notified_at);
-        (0..facts.scenario.setup.members as usize).any(|host| {
-            let placement = placement(facts, host, facts.slowest(self.webhook));
-            let up = facts.up_since(host, began).unwrap_or(NEVER).max(ended);
-            let post = facts.last_post(host, alert, before(began));
+        let ended = truth.truth(alert, before(began)).1.max(notified_at);
+        (0..truth.scenario.setup.members as usize).any(|host| {
+            let placement = placement(truth, host, truth.slowest(self.webhook));
+            let up = truth.up_since(host, began).unwrap_or(NEVER).max(ended);
+            let post = truth.last_post(host, alert, before(began));
             let received_at = post.filter(|post| !post.fires).map_or(NEVER, |post| post.at).max(up);
-            settings(facts).deadline(&placement, up, received_at) < began
+            settings(truth).deadline(&placement, up, received_at) < began
         })
     }
 
     /// Checks that every due notification is delivered within the latency bound.
     fn check_bound(&self, alert: usize, end: Instant, problems: &mut Vec<Problem>) {
-        let facts = self.facts;
-        let mut moments = facts.moments();
+        let truth = self.truth;
+        let mut moments = truth.moments();
         moments.extend(self.notifications.iter().map(|notification| notification.at));
         moments.retain(|&moment| moment <= end);
         moments.sort_unstable();
         moments.dedup();
-        for host in 0..facts.scenario.setup.members as usize {
+        for host in 0..truth.scenario.setup.members as usize {
             // The due notification, since when it is due, and whether it was checked.
             let mut open: Option<(Need, Instant, bool)> = None;
             for (index, &moment) in moments.iter().enumerate() {
@@ -255,9 +255,9 @@ impl Deliveries<'_> {
                 if is_seen {
                     continue;
                 }
-                let up = facts.up_since(host, moment).unwrap_or(from);
+                let up = truth.up_since(host, moment).unwrap_or(from);
                 let placement = self.placement(host, from);
-                let deadline = settings(facts).deadline(&placement, up, from) + skew_delay(facts);
+                let deadline = settings(truth).deadline(&placement, up, from) + skew_delay(truth);
                 if deadline >= next {
                     continue;
                 }
@@ -266,7 +266,7 @@ impl Deliveries<'_> {
                     let text = format!(
                         "UNTOLD: {} is {need:?} since {:.3} as host {host} knows, and {} was told {:?}",
                         self.labels[alert],
-                        from.since(facts.began).as_secs_f64(),
+                        from.since(truth.began).as_secs_f64(),
                         self.webhook,
                         self.last(alert, deadline).map(|(fires, _)| fires)
                     );
@@ -278,33 +278,33 @@ impl Deliveries<'_> {
 
     /// Returns a member's placement among the peers that may count as alive since a time.
     fn placement(&self, host: usize, since: Instant) -> Placement {
-        let facts = self.facts;
+        let truth = self.truth;
         let is_counted = |other: &usize| {
-            facts.up_since(*other, since).is_some()
-                || facts.list.iter().any(|(at, fact)| {
+            truth.up_since(*other, since).is_some()
+                || truth.list.iter().any(|(at, fact)| {
                     let is_it =
                         matches!(fact, Fact::Up(it) | Fact::Down { host: it, .. } if it == other);
                     is_it && *at + MISSED_AFTER > since
                 })
         };
         let position = (0..host).filter(is_counted).count();
-        placement(facts, position, facts.slowest(self.webhook))
+        placement(truth, position, truth.slowest(self.webhook))
     }
 
     /// No notification has a firing alert as resolved, an alert that was muted all the time, or an
     /// alert as firing whose episode is complete.
     fn check_content(&self, alert: usize, problems: &mut Vec<Problem>) {
-        let facts = self.facts;
+        let truth = self.truth;
         let label = &self.labels[alert];
         for notification in &self.notifications {
             let host = self.host(notification.from);
-            let (fires, since) = facts.truth(alert, notification.at);
+            let (fires, since) = truth.truth(alert, notification.at);
             let is_old = notification.at > since + IN_FLIGHT;
             let knows = |fires| {
                 let then =
                     Instant::from_nanos(notification.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
-                facts.sees_firing(host, alert, notification.at) == Some(fires)
-                    && facts.sees_firing(host, alert, then) == Some(fires)
+                truth.sees_firing(host, alert, notification.at) == Some(fires)
+                    && truth.sees_firing(host, alert, then) == Some(fires)
             };
             let text = if notification.resolved.contains(label) && fires && is_old && knows(true) {
                 "FALSE END"
@@ -327,41 +327,41 @@ impl Deliveries<'_> {
 
     /// Returns whether a member must have known an alert as muted since it began to fire.
     fn was_muted(&self, host: usize, alert: usize, at: Instant) -> bool {
-        let facts = self.facts;
-        let began = match facts.truth(alert, at) {
+        let truth = self.truth;
+        let began = match truth.truth(alert, at) {
             (true, began) => began,
-            (false, ended) => facts.truth(alert, before(ended)).1,
+            (false, ended) => truth.truth(alert, before(ended)).1,
         };
         // A flush from the previous episode may still be in progress.
-        let placement = placement(facts, facts.scenario.setup.members as usize - 1, Duration::ZERO);
-        let (_, ended) = facts.truth(alert, before(began));
-        if ended > facts.began && ended + settings(facts).flush_max(&placement) > at {
+        let placement = placement(truth, truth.scenario.setup.members as usize - 1, Duration::ZERO);
+        let (_, ended) = truth.truth(alert, before(began));
+        if ended > truth.began && ended + settings(truth).flush_max(&placement) > at {
             return false;
         }
-        let all = &facts.list;
+        let all = &truth.list;
         if all.iter().any(|(_, fact)| matches!(fact, Fact::Clock(_) | Fact::Cut)) {
             return false;
         }
-        let instance = facts.scenario.alerts[alert].instance;
+        let instance = truth.scenario.alerts[alert].instance;
         let is_silenced = all.iter().any(|(from, fact)| {
             let Fact::Silence(by, what, until) = fact else { return false };
             let received_at = if *by == host { *from } else { *from + SILENCE_PROPAGATION };
-            let is_up = |host| facts.up_since(host, received_at).is_some_and(|up| up <= *from);
+            let is_up = |host| truth.up_since(host, received_at).is_some_and(|up| up <= *from);
             let is_up = *by == host || is_up(host) && is_up(*by);
             *what == instance && received_at < began && at < *until && is_up
         });
-        let (file, loaded) = facts.file(at);
+        let (file, loaded) = truth.file(at);
         let is_loaded = loaded < began;
-        let is_quiet = file == File::Quiet && facts.is_quiet(began) && facts.is_quiet(at);
+        let is_quiet = file == File::Quiet && truth.is_quiet(began) && truth.is_quiet(at);
         let is_inhibited = file == File::Inhibits
-            && facts.cause(alert).is_some_and(|cause| {
-                let (fires, since) = facts.truth(cause, at);
-                let post = facts.last_post(host, cause, began);
+            && truth.cause(alert).is_some_and(|cause| {
+                let (fires, since) = truth.truth(cause, at);
+                let post = truth.last_post(host, cause, began);
                 let is_known = post.is_some_and(|post| post.fires && post.at < began);
                 fires
                     && since < began
                     && is_known
-                    && facts.sees_firing(host, cause, at) == Some(true)
+                    && truth.sees_firing(host, cause, at) == Some(true)
             });
         is_silenced || is_loaded && (is_quiet || is_inhibited)
     }
@@ -369,9 +369,9 @@ impl Deliveries<'_> {
     /// Returns whether a member sends a resolved alert as firing although it was posted the
     /// resolution and has delivered that. Only an owed alert is sent as firing after it resolved.
     fn is_revived(&self, alert: usize, notification: &Notification) -> bool {
-        let facts = self.facts;
-        let (_, ended) = facts.truth(alert, notification.at);
-        let post = facts.last_post(self.host(notification.from), alert, notification.at);
+        let truth = self.truth;
+        let (_, ended) = truth.truth(alert, notification.at);
+        let post = truth.last_post(self.host(notification.from), alert, notification.at);
         let resolves = |earlier: &&Notification| {
             (earlier.from, &earlier.group) == (notification.from, &notification.group)
                 && ended <= earlier.at
@@ -381,21 +381,21 @@ impl Deliveries<'_> {
         // A resolved notification for another alert can list one that was never due.
         let was_delivered = self.notifications.iter().any(|it| {
             it.at < notification.at
-                && it.at >= facts.truth(alert, before(ended)).1
+                && it.at >= truth.truth(alert, before(ended)).1
                 && it.firing.contains(&self.labels[alert])
         });
         let resolution = self.notifications.iter().find(resolves);
         // A clock that was set back before the `endsAt` makes the alert fire again.
         was_delivered
-            && notification.at > ended + facts.skew()
+            && notification.at > ended + truth.skew()
             && post.is_some_and(|post| !post.fires)
             && resolution
-                .is_some_and(|it| !self.is_other_receiver(it.at, facts.file(notification.at).0))
+                .is_some_and(|it| !self.is_other_receiver(it.at, truth.file(notification.at).0))
     }
 
     /// Checks that no notification is duplicated unless a fault explains it.
     fn check_once(&self, problems: &mut Vec<Problem>) {
-        let facts = self.facts;
+        let truth = self.truth;
         // For each alert, whether it was last notified as firing, and that notification.
         let mut known: BTreeMap<&str, (bool, &Notification)> = BTreeMap::new();
         for notification in &self.notifications {
@@ -432,7 +432,7 @@ impl Deliveries<'_> {
                     notification.firing,
                     notification.resolved,
                     before.from,
-                    before.at.since(facts.began).as_secs_f64(),
+                    before.at.since(truth.began).as_secs_f64(),
                     notification.from
                 );
                 problems.push(Problem { at: notification.at, text });
@@ -450,52 +450,52 @@ impl Deliveries<'_> {
 
     /// Returns whether an alert may have been muted at any time in a period.
     fn was_muted_between(&self, alert: usize, from: Instant, until: Instant) -> bool {
-        let from = from.max(self.facts.began);
-        let moments = self.facts.moments().into_iter().chain([from]);
+        let from = from.max(self.truth.began);
+        let moments = self.truth.moments().into_iter().chain([from]);
         let mut moments = moments.filter(|&moment| from <= moment && moment <= until);
-        moments.any(|moment| self.facts.may_be_muted(alert, moment))
+        moments.any(|moment| self.truth.may_be_muted(alert, moment))
     }
 
     /// Returns whether an alert fired or resolved between two notifications.
     fn has_changed(&self, label: &str, from: Instant, until: Instant) -> bool {
         let alert = self.labels.iter().position(|known| known == label);
         let Some(alert) = alert else { return true };
-        let since = self.facts.truth(alert, until).1;
+        let since = self.truth.truth(alert, until).1;
         // The first one may have been decided before the change and have arrived after it.
-        since + IN_FLIGHT > from && since > self.facts.began
+        since + IN_FLIGHT > from && since > self.truth.began
     }
 
     /// Returns whether a fault, a reload or `repeat_interval` explains a repeated notification.
     fn is_explained(&self, before: &Notification, notification: &Notification) -> bool {
-        let facts = self.facts;
-        let setup = &facts.scenario.setup;
-        let slowest = facts.slowest(self.webhook);
-        let steps = facts.list.iter().filter(|(_, fact)| matches!(fact, Fact::Clock(_))).count();
+        let truth = self.truth;
+        let setup = &truth.scenario.setup;
+        let slowest = truth.slowest(self.webhook);
+        let steps = truth.list.iter().filter(|(_, fact)| matches!(fact, Fact::Clock(_))).count();
         let is_slow = setup.members > 1
             && (slowest + GOSSIP_DELAY >= setup.peer_timeout
                 || GOSSIP_DELAY * 2 > setup.peer_timeout);
         // The first notification may have been delayed by the peer wait since its flush.
-        let placement = placement(facts, setup.members as usize - 1, slowest);
-        let flush_max = settings(facts).flush_max(&placement);
+        let placement = placement(truth, setup.members as usize - 1, slowest);
+        let flush_max = settings(truth).flush_max(&placement);
         let is_repeat = steps > 0 && setup.repeat_interval < Duration::from_secs(3600)
             || notification.at.since(before.at) + IN_FLIGHT + flush_max >= setup.repeat_interval;
         let flushed = Instant::from_nanos(before.at.as_nanos() - flush_max.as_nanos() as u64);
-        let is_another = facts.list.iter().any(|(at, fact)| match fact {
+        let is_another = truth.list.iter().any(|(at, fact)| match fact {
             // A new receiver or a new group has no log entry of earlier notifications.
             Fact::Load(file) if flushed < *at && *at <= notification.at => {
-                is_other(*file, facts.file(flushed.max(facts.began)).0)
+                is_other(*file, truth.file(flushed.max(truth.began)).0)
             }
             _ => false,
         });
         // A member that was down when an earlier configuration came back has the old log entries of
         // that configuration, but not those written since.
         let sender = self.host(notification.from);
-        let has_missed = facts.list.iter().any(|(at, fact)| {
+        let has_missed = truth.list.iter().any(|(at, fact)| {
             matches!(fact, Fact::Load(_))
                 && *at <= notification.at
-                && facts.up_since(sender, *at).is_none()
+                && truth.up_since(sender, *at).is_none()
         });
-        let has_moved = facts.list.iter().any(|(_, fact)| matches!(fact, Fact::Load(File::Moved)));
+        let has_moved = truth.list.iter().any(|(_, fact)| matches!(fact, Fact::Load(File::Moved)));
         let is_back = has_missed && has_moved;
         // A member that was killed while sending does not know whether the request arrived.
         let mut own = self
@@ -505,7 +505,7 @@ impl Deliveries<'_> {
         let was_cut_off = own.any(|own| self.notifier_died(own.at) == Some(sender));
         // After such a kill it gossips unconfirmed deliveries: those it sent or was about to send.
         let has_unconfirmed = (0..setup.members as usize).any(|member| {
-            let up = facts.up_since(member, notification.at);
+            let up = truth.up_since(member, notification.at);
             let is_back = up.is_some_and(|up| up + SILENCE_PROPAGATION > before.at);
             is_back && self.was_killed_while_sending(member, notification.at, flush_max)
         });
@@ -516,7 +516,7 @@ impl Deliveries<'_> {
                 let is_opposite =
                     notification.firing.iter().any(|alert| other.resolved.contains(alert))
                         || notification.resolved.iter().any(|alert| other.firing.contains(alert));
-                let up = facts.up_since(notifier, notification.at);
+                let up = truth.up_since(notifier, notification.at);
                 is_opposite
                     && up.is_some_and(|up| up > before.at)
                     && !self.could_learn(self.host(before.from), other, before.at)
@@ -525,7 +525,7 @@ impl Deliveries<'_> {
         let mut is_cut = false;
         let mut is_cut_off = false;
         let ended = before.at + slowest + IN_FLIGHT;
-        for (at, fact) in facts.list.iter().filter(|(at, _)| *at <= notification.at) {
+        for (at, fact) in truth.list.iter().filter(|(at, _)| *at <= notification.at) {
             match fact {
                 Fact::Cut => cut = true,
                 Fact::Heal if cut => {
@@ -562,12 +562,12 @@ impl Deliveries<'_> {
     fn was_killed_while_sending(&self, member: usize, until: Instant, flush_max: Duration) -> bool {
         let sent = self.notifications.iter().filter(|it| it.at < until);
         let mut notifiers = sent.filter_map(|it| self.notifier_died(it.at));
-        let killed = self.facts.list.iter().filter_map(|(at, fact)| {
+        let killed = self.truth.list.iter().filter_map(|(at, fact)| {
             let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == member);
             (is_it && *at < until).then_some(*at)
         });
         let has_change = |killed: Instant| {
-            self.facts.list.iter().any(|(at, fact)| {
+            self.truth.list.iter().any(|(at, fact)| {
                 matches!(fact, Fact::Fires(..)) && *at <= killed && *at + flush_max > killed
             })
         };
@@ -584,11 +584,11 @@ impl Deliveries<'_> {
     /// before `until` and after the response, which is when the log entry is written.
     fn could_learn(&self, host: usize, notification: &Notification, until: Instant) -> bool {
         let notifier = self.host(notification.from);
-        let known_at = notification.at + self.facts.slowest(self.webhook) + GOSSIP_DELAY;
-        let moments = self.facts.moments().into_iter().chain([known_at]);
+        let known_at = notification.at + self.truth.slowest(self.webhook) + GOSSIP_DELAY;
+        let moments = self.truth.moments().into_iter().chain([known_at]);
         let mut moments = moments.filter(|&at| known_at <= at && at <= until);
         moments.any(|at| {
-            self.facts.up_since(notifier, at).is_some() && self.facts.up_since(host, at).is_some()
+            self.truth.up_since(notifier, at).is_some() && self.truth.up_since(host, at).is_some()
         })
     }
 
@@ -598,7 +598,7 @@ impl Deliveries<'_> {
         let mut others = sent.filter(|notification| self.host(notification.from) != host);
         others.any(|notification| {
             // A sender that is still running will gossip it.
-            let is_there = self.facts.up_since(self.host(notification.from), until).is_some();
+            let is_there = self.truth.up_since(self.host(notification.from), until).is_some();
             !is_there && !self.could_learn(host, notification, until)
         })
     }
@@ -625,13 +625,13 @@ fn before(at: Instant) -> Instant {
 
 /// Returns the extra delay of a resolution under clock skew: it takes effect when the sender
 /// repeats it after the member's clock has passed its `endsAt`.
-fn skew_delay(facts: &Facts) -> Duration {
-    if facts.skew().is_zero() { Duration::ZERO } else { facts.skew() + RESEND_INTERVAL }
+fn skew_delay(truth: &GroundTruth) -> Duration {
+    if truth.skew().is_zero() { Duration::ZERO } else { truth.skew() + RESEND_INTERVAL }
 }
 
 /// Returns the settings that determine the latency bound.
-fn settings(facts: &Facts) -> Settings {
-    let setup = &facts.scenario.setup;
+fn settings(truth: &GroundTruth) -> Settings {
+    let setup = &truth.scenario.setup;
     Settings {
         group_wait: setup.group_wait,
         group_interval: setup.group_interval,
@@ -643,25 +643,25 @@ fn settings(facts: &Facts) -> Settings {
 }
 
 /// Returns the placement of a member at a position among the live ones.
-fn placement(facts: &Facts, position: usize, response_time: Duration) -> Placement {
-    let position = (facts.scenario.setup.members > 1).then_some(position as u32);
-    Placement { position, groups: facts.scenario.alerts.len() as u64, response_time }
+fn placement(truth: &GroundTruth, position: usize, response_time: Duration) -> Placement {
+    let position = (truth.scenario.setup.members > 1).then_some(position as u32);
+    Placement { position, groups: truth.scenario.alerts.len() as u64, response_time }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{super::facts::AlertPost, *};
+    use super::{super::ground_truth::AlertPost, *};
     use crate::fault_scenarios::{Alert, FaultScenario, grid};
 
-    /// Returns facts that claim that one alert fires from the start. Nothing is posted, except by
-    /// the test itself.
-    fn firing_facts(fleet: &mut Fleet, scenario: &FaultScenario) -> Facts {
+    /// Returns a ground truth that claims that one alert fires from the start. Nothing is posted,
+    /// except by the test itself.
+    fn firing_truth(fleet: &mut Fleet, scenario: &FaultScenario) -> GroundTruth {
         let began = fleet.world.now();
-        let mut facts = Facts::new(scenario.clone(), began);
+        let mut truth = GroundTruth::new(scenario.clone(), began);
         let post = AlertPost { at: began, fires: true, until: NEVER };
-        facts.note(began, Fact::Fires(0, true));
-        facts.note(began, Fact::AlertPost { host: 0, alert: 0, post });
-        facts
+        truth.note(began, Fact::Fires(0, true));
+        truth.note(began, Fact::AlertPost { host: 0, alert: 0, post });
+        truth
     }
 
     fn alone() -> (Fleet, FaultScenario) {
@@ -670,31 +670,31 @@ mod tests {
         (fleet, scenario)
     }
 
-    fn kinds(facts: &Facts, fleet: &Fleet) -> Vec<String> {
+    fn kinds(truth: &GroundTruth, fleet: &Fleet) -> Vec<String> {
         let kind = |problem: Problem| problem.text.split(':').next().unwrap_or_default().to_owned();
-        check(facts, fleet).into_iter().map(kind).collect()
+        check(truth, fleet).into_iter().map(kind).collect()
     }
 
     #[test]
     fn a_missing_notification_is_detected() {
         let (mut fleet, scenario) = alone();
-        let facts = firing_facts(&mut fleet, &scenario);
-        assert!(has_owed(&facts, &fleet));
-        fleet.world.run_for(max_wait(&facts) + Duration::from_secs(1));
-        assert_eq!(kinds(&facts, &fleet), ["UNTOLD"]);
+        let truth = firing_truth(&mut fleet, &scenario);
+        assert!(has_owed(&truth, &fleet));
+        fleet.world.run_for(max_wait(&truth) + Duration::from_secs(1));
+        assert_eq!(kinds(&truth, &fleet), ["UNTOLD"]);
     }
 
     #[test]
     fn a_false_resolution_is_detected() {
         let (mut fleet, scenario) = alone();
         let Alert { name, instance, .. } = scenario.alerts[0];
-        let facts = firing_facts(&mut fleet, &scenario);
+        let truth = firing_truth(&mut fleet, &scenario);
         fleet.post_all(name, instance, Some(60.0)).expect("posted");
         fleet.run(5.0);
-        assert!(!has_owed(&facts, &fleet));
+        assert!(!has_owed(&truth, &fleet));
         fleet.post_all(name, instance, Some(0.0)).expect("posted");
         fleet.run(5.0);
-        assert_eq!(kinds(&facts, &fleet), ["FALSE END"]);
+        assert_eq!(kinds(&truth, &fleet), ["FALSE END"]);
     }
 
     #[test]
@@ -705,9 +705,9 @@ mod tests {
         fleet.reload(&scenario.setup.write(File::Plain)).expect("a good configuration");
         scenario.setup.repeat_interval = Duration::from_secs(3600);
         let Alert { name, instance, .. } = scenario.alerts[0];
-        let facts = firing_facts(&mut fleet, &scenario);
+        let truth = firing_truth(&mut fleet, &scenario);
         fleet.post_all(name, instance, Some(600.0)).expect("posted");
         fleet.run(30.0);
-        assert_eq!(kinds(&facts, &fleet), ["TWICE"]);
+        assert_eq!(kinds(&truth, &fleet), ["TWICE"]);
     }
 }

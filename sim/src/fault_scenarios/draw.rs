@@ -112,8 +112,8 @@ impl Draw {
             _ => Duration::ZERO,
         };
         if !slow.is_zero() {
-            let way = Behaviour::Responds { status: 200, headers: Vec::new(), after: slow };
-            self.steps.push((Duration::ZERO, Step::SetBehaviour(None, WEBHOOKS[0], way)));
+            let behaviour = Behaviour::Responds { status: 200, headers: Vec::new(), after: slow };
+            self.steps.push((Duration::ZERO, Step::SetBehaviour(None, WEBHOOKS[0], behaviour)));
         }
         for flush in 0..4 {
             let tick = fires_at + self.setup.group_wait + self.setup.group_interval * flush;
@@ -188,14 +188,14 @@ impl Draw {
             6 | 7 => {
                 let webhook = WEBHOOKS[self.rng.below(self.setup.webhooks as u64) as usize];
                 let from = self.rng.happens(0.6).then_some(host);
-                let way = match self.rng.below(4) {
+                let behaviour = match self.rng.below(4) {
                     0 => Behaviour::Refuses,
                     1 => Behaviour::Hangs,
                     2 => Behaviour::responds(400),
                     _ => Behaviour::responds(503),
                 };
                 let at = if self.rng.happens(0.3) { Duration::ZERO } else { at };
-                self.steps.push((at, Step::SetBehaviour(from, webhook, way)));
+                self.steps.push((at, Step::SetBehaviour(from, webhook, behaviour)));
                 if self.rng.happens(0.7) {
                     self.steps
                         .push((later, Step::SetBehaviour(from, webhook, Behaviour::responds(200))));

@@ -23,8 +23,8 @@ pub fn grid() -> Vec<FaultScenario> {
         for event in EVENTS {
             scenarios.push(scenario(&setup, None, event));
             for place in WHERE {
-                for way in FAULTS {
-                    scenarios.push(scenario(&setup, Some((place, way)), event));
+                for kind in FAULTS {
+                    scenarios.push(scenario(&setup, Some((place, kind)), event));
                 }
             }
         }
@@ -70,8 +70,8 @@ fn scenario(
 ) -> FaultScenario {
     let mut setup = setup.clone();
     let mut steps = Vec::new();
-    if let Some((place, way)) = fault {
-        let behaviour = match way {
+    if let Some((place, kind)) = fault {
+        let behaviour = match kind {
             "hangs" => Behaviour::Hangs,
             "refuses" => Behaviour::Refuses,
             "fails" => Behaviour::responds(503),
@@ -108,7 +108,7 @@ fn scenario(
         setup.group_interval.as_secs(),
         setup.sends_resolved,
         setup.resolves_muted,
-        fault.map_or("good".to_owned(), |(place, way)| format!("{place}-{way}")),
+        fault.map_or("good".to_owned(), |(place, kind)| format!("{place}-{kind}")),
     );
     let to = (0..setup.members as usize).collect();
     let alerts = vec![Alert { name: "Down", instance: "a", to, repeats: true }];

@@ -7,7 +7,7 @@ use campana_core::time::Instant;
 
 use super::{
     checker::{self, Problem},
-    facts::{AlertPost, Fact, Facts, NEVER},
+    ground_truth::{AlertPost, Fact, GroundTruth, NEVER},
     scenario::{Alert, FaultScenario, NOBODY, Step},
 };
 use crate::{
@@ -40,7 +40,7 @@ pub struct Outcome {
 /// A scenario in progress.
 struct Player {
     fleet: Fleet,
-    facts: Facts,
+    truth: GroundTruth,
     /// One for each alert.
     senders: Vec<Sender>,
     /// The members that start as soon as their previous process has exited.
@@ -53,7 +53,7 @@ struct Player {
 /// The cluster does not start, or rejects a request.
 pub fn play(scenario: &FaultScenario, traces: bool) -> Result<Outcome, String> {
     let mut player = Player::new(scenario, traces)?;
-    let steps = scenario.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
+    let steps = scenario.steps.iter().map(|(after, step)| (player.truth.began + *after, step));
     for (at, step) in steps.collect::<Vec<_>>() {
         player.run_until(at)?;
         player.take(step)?;
@@ -81,7 +81,7 @@ impl Player {
         }
         fleet.world.receivers_mut().set_behaviour(NOBODY, Behaviour::Refuses);
         fleet.world.run_for(BEGINNING.saturating_sub(fleet.world.age()));
-        let facts = Facts::new(scenario.clone(), fleet.world.now());
+        let truth = GroundTruth::new(scenario.clone(), fleet.world.now());
         let sender = |alert: &Alert| {
             if alert.repeats {
                 Sender::new(&fleet, &alert.to)
@@ -90,7 +90,7 @@ impl Player {
             }
         };
         let senders = scenario.alerts.iter().map(sender).collect();
-        Ok(Self { fleet, facts, senders, starting: Vec::new() })
+        Ok(Self { fleet, truth, senders, starting: Vec::new() })
     }
 
     /// Runs the simulation, including the senders' periodic posts.
@@ -119,8 +119,8 @@ impl Player {
         match step {
             Step::Fire(alert) | Step::End(alert) => {
                 let fires = matches!(step, Step::Fire(_));
-                let Alert { name, instance, .. } = self.facts.scenario.alerts[*alert];
-                self.facts.note(now, Fact::Fires(*alert, fires));
+                let Alert { name, instance, .. } = self.truth.scenario.alerts[*alert];
+                self.truth.note(now, Fact::Fires(*alert, fires));
                 let sender = &mut self.senders[*alert];
                 let took = if fires {
                     sender.fire(&mut self.fleet, name, instance)?
@@ -131,31 +131,31 @@ impl Player {
             }
             Step::Kill(host) => {
                 self.fleet.world.kill(hosts[*host]);
-                self.facts.note(now, Fact::Down { host: *host, is_killed: true });
+                self.truth.note(now, Fact::Down { host: *host, is_killed: true });
             }
             Step::Stop(host) => {
                 self.fleet.world.begin_shutdown(hosts[*host]);
-                self.facts.note(now, Fact::Down { host: *host, is_killed: false });
+                self.truth.note(now, Fact::Down { host: *host, is_killed: false });
             }
-            Step::Start(host) if self.facts.up_since(*host, now).is_some() => {}
+            Step::Start(host) if self.truth.up_since(*host, now).is_some() => {}
             Step::Start(host) => {
                 self.starting.push(*host);
                 self.start_waiting()?;
             }
             Step::Load(file) => {
-                let text = self.facts.scenario.setup.write(*file);
+                let text = self.truth.scenario.setup.write(*file);
                 self.fleet.reload(&text)?;
-                self.facts.note(now, Fact::Load(*file));
+                self.truth.note(now, Fact::Load(*file));
             }
             Step::Silence(host, instance, seconds) => {
-                if self.facts.up_since(*host, now).is_none() {
+                if self.truth.up_since(*host, now).is_none() {
                     return Ok(());
                 }
                 let until = now + Duration::from_secs_f64(*seconds);
                 // The member evaluates the silence by its own clock.
                 let ahead = self.fleet.world.clock_mut(hosts[*host]).offset_ns as f64 / 1e9;
                 self.fleet.silence_label(*host, ("instance", instance), *seconds + ahead)?;
-                self.facts.note(self.fleet.world.now(), Fact::Silence(*host, instance, until));
+                self.truth.note(self.fleet.world.now(), Fact::Silence(*host, instance, until));
             }
             Step::SetBehaviour(host, webhook, behaviour) => {
                 let receivers = self.fleet.world.receivers_mut();
@@ -167,19 +167,19 @@ impl Player {
                     ),
                     None => receivers.set_behaviour(webhook, behaviour.clone()),
                 }
-                self.facts.note(now, Fact::Behaviour(*host, webhook, behaviour.clone()));
+                self.truth.note(now, Fact::Behaviour(*host, webhook, behaviour.clone()));
             }
             Step::Clock(host, seconds) => {
                 self.fleet.world.clock_mut(hosts[*host]).offset_ns += seconds * 1_000_000_000;
-                self.facts.note(now, Fact::Clock(seconds.unsigned_abs()));
+                self.truth.note(now, Fact::Clock(seconds.unsigned_abs()));
             }
             Step::Cut(host) => {
                 self.fleet.cut(&[*host]);
-                self.facts.note(now, Fact::Cut);
+                self.truth.note(now, Fact::Cut);
             }
             Step::Heal => {
                 self.fleet.world.network.heal();
-                self.facts.note(now, Fact::Heal);
+                self.truth.note(now, Fact::Heal);
             }
         }
         Ok(())
@@ -194,7 +194,7 @@ impl Player {
                 continue;
             }
             self.fleet.world.start(id)?;
-            self.facts.note(self.fleet.world.now(), Fact::Up(host));
+            self.truth.note(self.fleet.world.now(), Fact::Up(host));
         }
         Ok(())
     }
@@ -202,12 +202,12 @@ impl Player {
     /// Records which members accepted a post of an alert.
     fn record_posts(&mut self, alert: usize, took: &[HostId]) {
         let at = self.fleet.world.now();
-        let (fires, since) = self.facts.truth(alert, at);
+        let (fires, since) = self.truth.truth(alert, at);
         let until = if fires { at + self.senders[alert].validity() } else { since };
         for id in took {
             let host = self.fleet.hosts().iter().position(|it| it == id);
             let host = host.expect("the fleet has every host");
-            self.facts
+            self.truth
                 .note(at, Fact::AlertPost { host, alert, post: AlertPost { at, fires, until } });
         }
     }
@@ -217,7 +217,7 @@ impl Player {
         self.take(&Step::Heal)?;
         let now = self.fleet.world.now();
         for host in 0..self.fleet.hosts().len() {
-            if self.facts.up_since(host, now).is_none() && !self.starting.contains(&host) {
+            if self.truth.up_since(host, now).is_none() && !self.starting.contains(&host) {
                 self.take(&Step::Start(host))?;
             }
         }
@@ -227,22 +227,22 @@ impl Player {
     /// Runs until no notification is owed or the latency bound has passed, and then for the
     /// scenario's `watch` time.
     fn watch(&mut self) -> Result<(), String> {
-        let last = self.fleet.world.now() + checker::max_wait(&self.facts);
+        let last = self.fleet.world.now() + checker::max_wait(&self.truth);
         while self.fleet.world.now() < last {
             self.run_until(self.fleet.world.now() + POLL_INTERVAL)?;
-            if !checker::has_owed(&self.facts, &self.fleet) {
+            if !checker::has_owed(&self.truth, &self.fleet) {
                 break;
             }
         }
-        self.run_until(self.fleet.world.now() + self.facts.scenario.watch)
+        self.run_until(self.fleet.world.now() + self.truth.scenario.watch)
     }
 
     fn result(self) -> Outcome {
-        let began = self.facts.began;
+        let began = self.truth.began;
         let seconds = |at: Instant| at.as_nanos() as f64 / 1e9 - began.as_nanos() as f64 / 1e9;
-        let problems = checker::check(&self.facts, &self.fleet);
+        let problems = checker::check(&self.truth, &self.fleet);
         let mut timeline: Vec<(Instant, String)> = Vec::new();
-        for (at, fact) in &self.facts.list {
+        for (at, fact) in &self.truth.list {
             timeline.push((*at, format!("{fact:?}")));
         }
         let receivers = self.fleet.world.receivers();

@@ -136,8 +136,8 @@ impl Runner {
                 Some((behaviour, Some(member))) => {
                     receivers.set_behaviour(&integration.server, integration.usual());
                     let server = &integration.server;
-                    let way = behaviour.clone();
-                    receivers.set_behaviour_for_host(HostId(*member), server, Some(way));
+                    let host_behaviour = behaviour.clone();
+                    receivers.set_behaviour_for_host(HostId(*member), server, Some(host_behaviour));
                 }
                 None => receivers.set_behaviour(&integration.server, integration.usual()),
             }
@@ -348,7 +348,7 @@ impl Runner {
     fn silence(&mut self, host: usize, group: u64, seconds: u64) {
         let name = format!("Group{group}");
         let by = self.fleet.host(host);
-        let asked = self.fleet.world.now();
+        let requested_at = self.fleet.world.now();
         let result = self.fleet.silence(host, &name, seconds as f64);
         let acknowledged_at = match &result {
             Err(error) if error == "connection refused" => return,
@@ -356,7 +356,7 @@ impl Runner {
             Err(_) => None,
             Ok(_) => Some(self.fleet.world.now()),
         };
-        let span = Span { from: asked, until: asked + Duration::from_secs(seconds) };
+        let span = Span { from: requested_at, until: requested_at + Duration::from_secs(seconds) };
         self.truth.silences.push(Silence { name, by, acknowledged_at, span });
         self.note(match result {
             Ok(id) => format!("{by:?} has made {id}"),

@@ -267,7 +267,7 @@ impl LargeNode {
             drive::turn(node, *now, || inputs.pop_front(), &mut outputs);
         });
         for output in outputs.0 {
-            let answer = match output {
+            let response = match output {
                 Output::Work(id, work) if !matches!(work, Work::Step(_)) => {
                     self.work.push_back((id, work));
                     None
@@ -283,7 +283,7 @@ impl LargeNode {
                 }
                 output => successful_result(output),
             };
-            self.inputs.extend(answer);
+            self.inputs.extend(response);
         }
     }
 

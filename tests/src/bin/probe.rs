@@ -19,9 +19,9 @@ fn main() -> io::Result<()> {
         if line.iter().all(u8::is_ascii_whitespace) {
             continue;
         }
-        let mut answer = probe::answer(&line);
-        answer.push('\n');
-        output.write_all(answer.as_bytes())?;
+        let mut response = probe::respond(&line);
+        response.push('\n');
+        output.write_all(response.as_bytes())?;
         output.flush()?;
     }
 }

@@ -9,7 +9,7 @@ use campana_core::{
 use campana_host::{files, trust};
 use serde_json::{Map, Value as Json, json};
 
-use super::{Answer, Failure, ProbeRequest, fields, time};
+use super::{Failure, ProbeRequest, ProbeResult, fields, time};
 
 /// Loads the configuration in the request's `yaml` field.
 pub(super) fn load(request: &ProbeRequest) -> Result<Config, Failure> {
@@ -20,10 +20,10 @@ pub(super) fn load(request: &ProbeRequest) -> Result<Config, Failure> {
 }
 
 /// `config`: reads a configuration and prints it again.
-pub(super) fn config(request: &ProbeRequest) -> Answer {
+pub(super) fn config(request: &ProbeRequest) -> ProbeResult {
     let mut config = load(request)?;
     let names: Vec<&str> = config.receivers.iter().map(|receiver| &*receiver.name).collect();
-    let mut answer = fields([("yaml", (&*config.original).into()), ("receivers", names.into())]);
+    let mut response = fields([("yaml", (&*config.original).into()), ("receivers", names.into())]);
     if request.flag("build") {
         let fail = |error: String| Failure::at("templates", error);
         let found = files::glob(&config.template_globs).map_err(fail)?;
@@ -35,17 +35,17 @@ pub(super) fn config(request: &ProbeRequest) -> Answer {
             let names = receiver.integrations.iter().map(|i| format!("{}[{}]", i.name, i.index));
             built.insert(receiver.name.to_string(), names.collect::<Vec<_>>().into());
         }
-        answer.insert("integrations".into(), built.into());
+        response.insert("integrations".into(), built.into());
     }
     if !config.warnings.is_empty() {
         let warnings: Vec<String> = config.warnings.iter().map(ToString::to_string).collect();
-        answer.insert("warnings".into(), warnings.into());
+        response.insert("warnings".into(), warnings.into());
     }
-    Ok(answer)
+    Ok(response)
 }
 
 /// `timeinterval`: parses time intervals and tests which of them contain the given times.
-pub(super) fn intervals(request: &ProbeRequest) -> Answer {
+pub(super) fn intervals(request: &ProbeRequest) -> ProbeResult {
     let specs = parts::intervals(&request.bytes("yaml")?).map_err(Failure::new)?;
     let mut contains = Vec::new();
     let mut which = Vec::new();

@@ -15,7 +15,7 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, Failure, ProbeRequest, fields, time};
+use super::{Failure, ProbeRequest, ProbeResult, fields, time};
 
 /// The external URL, unless the request sets one.
 const EXTERNAL_URL: &str = "http://am.example:9093";
@@ -160,7 +160,7 @@ fn problem(alert: &Alert, mode: Mode) -> Option<String> {
 }
 
 /// `alert`: validates alerts, and returns their names, fingerprints and statuses.
-pub(super) fn alerts_checked(request: &ProbeRequest) -> Answer {
+pub(super) fn alerts_checked(request: &ProbeRequest) -> ProbeResult {
     let mode = request.mode()?;
     let now = request.now()?;
     let results = alerts(request)?.into_iter().map(|alert| {

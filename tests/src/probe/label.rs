@@ -9,10 +9,10 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, Failure, Fields, ProbeRequest, data, fields};
+use super::{Failure, Fields, ProbeRequest, ProbeResult, data, fields};
 
 /// `matchers`: parses matchers, prints them, and tests them against label sets.
-pub(super) fn matchers(request: &ProbeRequest) -> Answer {
+pub(super) fn matchers(request: &ProbeRequest) -> ProbeResult {
     let mode = request.mode()?;
     let bytes = request.bytes("input")?;
     let Ok(input) = std::str::from_utf8(&bytes) else {
@@ -27,19 +27,19 @@ pub(super) fn matchers(request: &ProbeRequest) -> Answer {
     };
     let shown: Vec<Json> = list.iter().map(show).collect();
     let list = Matchers::new(list);
-    let mut answer = fields([("matchers", shown.into()), ("string", format!("{list}").into())]);
+    let mut response = fields([("matchers", shown.into()), ("string", format!("{list}").into())]);
     if let Some(warning) = warning {
-        answer.insert("warnings".into(), json!([show_warning(&warning)]));
+        response.insert("warnings".into(), json!([show_warning(&warning)]));
     }
     if let Some(labels) = request.get("labels") {
-        answer.insert("matches".into(), list.matches(&data::labels(labels)?).into());
+        response.insert("matches".into(), list.matches(&data::labels(labels)?).into());
     }
     if let Some(sets) = request.get("label_sets") {
         let sets = data::label_sets(sets)?;
         let matches: Vec<bool> = sets.iter().map(|labels| list.matches(labels)).collect();
-        answer.insert("matches_sets".into(), matches.into());
+        response.insert("matches_sets".into(), matches.into());
     }
-    Ok(answer)
+    Ok(response)
 }
 
 fn show(matcher: &Matcher) -> Json {
@@ -63,17 +63,17 @@ fn show_warning(warning: &Warning) -> Json {
 }
 
 /// `fingerprint`: the hashes of label sets.
-pub(super) fn fingerprint(request: &ProbeRequest) -> Answer {
-    let mut answer = Fields::new();
+pub(super) fn fingerprint(request: &ProbeRequest) -> ProbeResult {
+    let mut response = Fields::new();
     if let Some(labels) = request.get("labels") {
-        answer = hashes(&data::labels(labels)?);
+        response = hashes(&data::labels(labels)?);
     }
     if let Some(sets) = request.get("label_sets") {
         let sets = data::label_sets(sets)?;
         let results: Vec<Json> = sets.iter().map(|set| hashes(set).into()).collect();
-        answer.insert("results".into(), results.into());
+        response.insert("results".into(), results.into());
     }
-    Ok(answer)
+    Ok(response)
 }
 
 fn hashes(labels: &Labels) -> Fields {

@@ -13,13 +13,13 @@ use campana_core::{
 use campana_host::files;
 use serde_json::{Map, Value as Json, json};
 
-use super::{Answer, Failure, ProbeRequest, config, data, fields, lossy, mail, text};
+use super::{Failure, ProbeRequest, ProbeResult, config, data, fields, lossy, mail, text};
 
 /// The user agent of the recorded Alertmanager.
 const USER_AGENT: &str = "Alertmanager/0.33.1";
 
 /// `notify`: one notification by every integration of a receiver.
-pub(super) fn notify(request: &ProbeRequest) -> Answer {
+pub(super) fn notify(request: &ProbeRequest) -> ProbeResult {
     let config = config::load(request)?;
     let found = files::glob(&config.template_globs);
     let found = found.map_err(|error| Failure::at("templates", error))?;
@@ -57,10 +57,10 @@ fn run_integration(
     let stored = request.get("stores").and_then(|stores| stores.get(&name));
     // The probe tests how the integration renders these alerts. Filtering by `send_resolved`
     // happens at an earlier stage.
-    let asked = Integration { send_resolved: true, ..(**integration).clone() };
+    let with_resolved = Integration { send_resolved: true, ..(**integration).clone() };
     let job = Job {
         notification: notification.clone(),
-        integration: Arc::new(asked),
+        integration: Arc::new(with_resolved),
         reason: data::reason(request)?,
         user_agent: USER_AGENT.into(),
         hostname: "localhost".into(),

@@ -13,10 +13,10 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, ProbeRequest, config, data, fields};
+use super::{ProbeRequest, ProbeResult, config, data, fields};
 
 /// `route`: returns the routes that match each label set, and optionally the whole tree.
-pub(super) fn route(request: &ProbeRequest) -> Answer {
+pub(super) fn route(request: &ProbeRequest) -> ProbeResult {
     let tree = config::load(request)?.tree;
     let order = numbers(&tree);
     let mut sets = Vec::new();
@@ -35,12 +35,12 @@ pub(super) fn route(request: &ProbeRequest) -> Answer {
         });
         routes.collect::<Vec<Json>>()
     });
-    let mut answer = fields([("matches", json!(matches.collect::<Vec<_>>()))]);
+    let mut response = fields([("matches", json!(matches.collect::<Vec<_>>()))]);
     if request.flag("single") {
         let all: Vec<Json> = tree.iter().map(|route| show(route, &order)).collect();
-        answer.insert("tree".into(), all.into());
+        response.insert("tree".into(), all.into());
     }
-    Ok(answer)
+    Ok(response)
 }
 
 /// Numbers the routes as Alertmanager does: children before their parent.
@@ -93,7 +93,7 @@ fn matched(mut shown: Json, route: &Route, labels: &Labels) -> Json {
 }
 
 /// `inhibit`: returns which label sets the given alerts inhibit.
-pub(super) fn inhibit(request: &ProbeRequest) -> Answer {
+pub(super) fn inhibit(request: &ProbeRequest) -> ProbeResult {
     let rules = parts::inhibit_rules(&request.bytes("yaml")?, request.mode()?)
         .map_err(|error| super::Failure::at("load", error))?;
     let alerts = data::alerts(request)?;

@@ -9,10 +9,10 @@ use campana_core::{
 };
 use serde_json::{Map, Value as Json};
 
-use super::{Answer, Failure, ProbeRequest, data, fields};
+use super::{Failure, ProbeRequest, ProbeResult, data, fields};
 
 /// `template`: renders a template with data.
-pub(super) fn template(request: &ProbeRequest) -> Answer {
+pub(super) fn template(request: &ProbeRequest) -> ProbeResult {
     let set = set(request)?;
     let (value, data) = value(request)?;
     let env = Env { now: request.now()?, ..Env::default() };
@@ -36,7 +36,7 @@ pub(super) fn template(request: &ProbeRequest) -> Answer {
 }
 
 /// `deepcopy`: renders every string in a structure.
-pub(super) fn deepcopy(request: &ProbeRequest) -> Answer {
+pub(super) fn deepcopy(request: &ProbeRequest) -> ProbeResult {
     let set = set(request)?;
     let (value, _) = value(request)?;
     let env = Env { now: request.now()?, ..Env::default() };
@@ -91,7 +91,7 @@ fn value(request: &ProbeRequest) -> Result<(Value, Option<Json>), Failure> {
 }
 
 /// `duration`: parses a duration and prints it again.
-pub(super) fn duration(request: &ProbeRequest) -> Answer {
+pub(super) fn duration(request: &ProbeRequest) -> ProbeResult {
     let input = request.text("input")?;
     let result = if request.text("unit")? == "go" {
         duration::parse_go(&input).map(|ns| (ns, duration::format_go(ns)))
@@ -108,7 +108,7 @@ pub(super) fn duration(request: &ProbeRequest) -> Answer {
 }
 
 /// `truncate`: truncates a string.
-pub(super) fn truncate(request: &ProbeRequest) -> Answer {
+pub(super) fn truncate(request: &ProbeRequest) -> ProbeResult {
     let input = request.text("input")?;
     let max = request.get("n").and_then(Json::as_i64).unwrap_or(0);
     let max = usize::try_from(max).unwrap_or(0);

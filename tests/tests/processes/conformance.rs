@@ -136,8 +136,8 @@ fn directory(name: &str) -> PathBuf {
 }
 
 /// Removes the parts of a response that are expected to differ.
-fn normalize(mut answer: Json) -> Json {
-    let Some(map) = answer.as_object_mut() else { return answer };
+fn normalize(mut response: Json) -> Json {
+    let Some(map) = response.as_object_mut() else { return response };
     map.remove("id");
     map.remove("warnings");
     if let Some(error) = map.get_mut("error") {
@@ -156,7 +156,7 @@ fn normalize(mut answer: Json) -> Json {
             without_route_labels(request);
         }
     }
-    answer
+    response
 }
 
 fn without_route_labels(request: &mut Json) {
@@ -200,7 +200,7 @@ enum Verdict {
 fn compare_case(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdict {
     let mut found = Vec::new();
     differences("", theirs, ours, &mut found);
-    let asked = question.to_string();
+    let request_text = question.to_string();
     let mut reason = None;
     for (place, theirs, ours) in &found {
         let a = theirs.to_string();
@@ -208,7 +208,7 @@ fn compare_case(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdic
         let accepted = ACCEPTED.iter().find(|accepted| {
             accepted.op == op
                 && place.ends_with(accepted.place)
-                && asked.contains(accepted.question)
+                && request_text.contains(accepted.question)
                 && (a.contains(accepted.value) || b.contains(accepted.value))
         });
         match accepted {
@@ -217,7 +217,7 @@ fn compare_case(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdic
                 let cut = |text: &str| text.chars().take(1500).collect::<String>();
                 return Verdict::Wrong(format!(
                     "{op} {}\n  at {place}\n  recorded {}\n  ours     {}",
-                    cut(&asked),
+                    cut(&request_text),
                     cut(&a),
                     cut(&b)
                 ));
@@ -230,7 +230,7 @@ fn compare_case(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdic
 /// The results for one op.
 #[derive(Default)]
 struct Tally {
-    asked: usize,
+    total: usize,
     equal: usize,
     /// The number of intended differences, by reason.
     intended: BTreeMap<&'static str, usize>,
@@ -239,7 +239,7 @@ struct Tally {
 
 impl Tally {
     fn add(&mut self, verdict: Verdict) {
-        self.asked += 1;
+        self.total += 1;
         match verdict {
             Verdict::Equal => self.equal += 1,
             Verdict::Intended(reason) => *self.intended.entry(reason).or_default() += 1,
@@ -249,15 +249,15 @@ impl Tally {
 }
 
 /// Splits a `notify` response into its common fields and one part per integration.
-fn parts(mut answer: Json) -> (Json, Vec<Json>) {
-    let list = answer.as_object_mut().and_then(|map| map.remove("notifications"));
+fn parts(mut response: Json) -> (Json, Vec<Json>) {
+    let list = response.as_object_mut().and_then(|map| map.remove("notifications"));
     let list = list.and_then(|list| list.as_array().cloned()).unwrap_or_default();
-    (answer, list)
+    (response, list)
 }
 
 fn evaluate(question: &Json) -> Json {
-    let answer = probe::answer(question.to_string().as_bytes());
-    serde_json::from_str(&answer).expect("the response is JSON")
+    let response = probe::respond(question.to_string().as_bytes());
+    serde_json::from_str(&response).expect("the response is JSON")
 }
 
 /// Compares the outcome of a notification for each recorded response status and body.
@@ -271,8 +271,8 @@ fn retries() -> Tally {
             for case in cases.as_array().expect("a list") {
                 let (status, body) = case.as_str().and_then(|c| c.split_once(' ')).expect("a pair");
                 let ours = outcome_after(&table, &kind, status.parse().expect("a status"), body);
-                let asked = json!({"kind": kind, "status": status, "body": body});
-                tally.add(compare_case("retry", &asked, &verdict.clone().into(), &ours.into()));
+                let request = json!({"kind": kind, "status": status, "body": body});
+                tally.add(compare_case("retry", &request, &verdict.clone().into(), &ours.into()));
             }
         }
     }
@@ -285,15 +285,15 @@ fn outcome_after(table: &Json, kind: &str, status: u16, body: &str) -> &'static 
     let body = &table["bodies"][body];
     // This status has no body.
     let text = if status == 204 { &json!("") } else { &body[1] };
-    let answer = json!({
+    let response = json!({
         "status": status, "body": text, "headers": {"Content-Type": body[0]},
     });
-    let mut responses = vec![answer];
+    let mut responses = vec![response];
     if kind == "wechat" {
         // The first request asks for a token.
         responses.insert(0, json!({"status": 200, "body": "{\"access_token\":\"T\"}"}));
     }
-    let answer = evaluate(&json!({
+    let response = evaluate(&json!({
         "op": "notify",
         "yaml": format!("route: {{receiver: x}}\nreceivers:\n- name: x\n  {settings}\n"),
         "receiver": "x",
@@ -301,12 +301,12 @@ fn outcome_after(table: &Json, kind: &str, status: u16, body: &str) -> &'static 
         "group_labels": {"alertname": "A"},
         "responses": responses,
     }));
-    let outcome = &answer["notifications"][0];
+    let outcome = &response["notifications"][0];
     match (outcome["error"].is_string(), outcome["retry"].as_bool()) {
         (false, _) => "delivered",
         (true, Some(false)) => "final",
         (true, Some(true)) => "retry",
-        _ => panic!("unexpected result: {answer}"),
+        _ => panic!("unexpected result: {response}"),
     }
 }
 
@@ -368,14 +368,14 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
     let mut out = String::from(HEAD);
     let mut row = |name: &str, tally: &Tally| {
         let intended: usize = tally.intended.values().sum();
-        writeln!(out, "| {name} | {} | {} | {intended} |", tally.asked, tally.equal)
+        writeln!(out, "| {name} | {} | {} | {intended} |", tally.total, tally.equal)
             .expect("writing to a string cannot fail");
     };
     let mut all = Tally::default();
     for (op, tally) in tallies {
         row(op, tally);
         if !op.contains(',') {
-            all.asked += tally.asked;
+            all.total += tally.total;
             all.equal += tally.equal;
             for (reason, count) in &tally.intended {
                 *all.intended.entry(reason).or_default() += count;

@@ -403,13 +403,13 @@ fn tokens(mocks: &Mocks) {
         assert_eq!(notified.header("authorization"), Some("Bearer tok"), "{notified:?}");
     }
     one(&mocks.proxy, "/token-relayed");
-    let asked = one(&mocks.tokens, "/header");
-    assert_eq!(asked.body, "grant_type=client_credentials&scope=a+b&x=y");
-    assert_eq!(asked.header("authorization"), Some("Basic aWQ6dDBwczNjcmV0"));
-    let asked = mocks.tokens.at("/body");
-    assert_eq!(asked.len(), 2);
-    assert!(asked[1].body.starts_with("client_id=id&client_secret=t0ps3cret&"));
-    assert_eq!(asked[1].header("authorization"), None);
+    let token_request = one(&mocks.tokens, "/header");
+    assert_eq!(token_request.body, "grant_type=client_credentials&scope=a+b&x=y");
+    assert_eq!(token_request.header("authorization"), Some("Basic aWQ6dDBwczNjcmV0"));
+    let token_request = mocks.tokens.at("/body");
+    assert_eq!(token_request.len(), 2);
+    assert!(token_request[1].body.starts_with("client_id=id&client_secret=t0ps3cret&"));
+    assert_eq!(token_request[1].header("authorization"), None);
     let assertion = one(&mocks.tokens, "/assertion").body;
     let token = assertion.strip_prefix("assertion=").and_then(|rest| rest.split('&').next());
     // 256 bytes of signature.

@@ -390,14 +390,14 @@ fn commands_of_the_manual_run() {
     let mut count = 0;
     for page in pages() {
         for command in page.commands() {
-            let tried = match command.split_whitespace().next() {
+            let result = match command.split_whitespace().next() {
                 Some("campanactl" | "amtool") => world.try_out(&command),
                 Some("campana") => world.try_server(&command),
                 Some(name) if OTHERS.contains(&name) => continue,
                 _ => Err(format!("{command}: nobody knows how to try this")),
             };
             count += 1;
-            problems.extend(tried.err().map(|error| format!("{}: {error}", page.name)));
+            problems.extend(result.err().map(|error| format!("{}: {error}", page.name)));
         }
     }
     check("commands of the manual fail", &problems);

@@ -31,17 +31,17 @@ fn holds(response: &Value, expected: &Value) -> bool {
 
 fn data_of_released_versions_loads_completely(executable: &Path) {
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released");
-    let mut tried = 0;
+    let mut checked = 0;
     for version in fs::read_dir(&released).expect("samples are there").flatten() {
         for end in ["clean", "crashed"] {
             let sample = version.path().join(format!("{end}.tar.gz"));
             if sample.is_file() {
-                tried += 1;
+                checked += 1;
                 open(executable, &sample, &version.path().join(format!("{end}.json")));
             }
         }
     }
-    assert!(tried >= 4, "samples are missing");
+    assert!(checked >= 4, "samples are missing");
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn a_released_bundle_exports_the_same_history() {
     assert!(holds(&exported, &expected), "{exported:#}");
 }
 
-fn open(executable: &Path, sample: &Path, said: &Path) {
+fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
@@ -76,13 +76,14 @@ fn open(executable: &Path, sample: &Path, said: &Path) {
         "--web.listen-address=127.0.0.1:0",
     ]);
     let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
-    let said: Value = serde_json::from_slice(&fs::read(said).expect("it is there")).expect("JSON");
+    let recorded: Value =
+        serde_json::from_slice(&fs::read(recorded).expect("it is there")).expect("JSON");
     for (path, name, id) in
         [("/api/v2/alerts", "alerts", "fingerprint"), ("/api/v2/silences", "silences", "id")]
     {
         let response = program.request("GET", path, b"").expect("a response");
         let mut response: Value = serde_json::from_slice(&response.body).expect("JSON");
-        let mut expected = said[name].clone();
+        let mut expected = recorded[name].clone();
         for list in [&mut response, &mut expected] {
             let list = list.as_array_mut().expect("a list");
             list.sort_by_key(|entry| entry[id].to_string());

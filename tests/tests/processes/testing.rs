@@ -83,8 +83,8 @@ fn file_errors_are_reported_with_their_location() {
 #[test]
 fn an_incident_can_be_anonymised() {
     let directory = tempfile::tempdir().expect("a directory");
-    let past = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon/campana");
-    let history = format!("--history={}", past.display());
+    let history_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon/campana");
+    let history = format!("--history={}", history_dir.display());
     let mut command = Command::new(built_program("campanactl"));
     let words = ["history", "test", "team=db", "severity=page", "--since=2000-01-01T00:00:00Z"];
     command.env("HOME", directory.path()).args(words).args([&history, "--anonymise"]);

@@ -53,9 +53,13 @@ fn a_peer_timeout_of_a_fifth_of_a_second_is_enough(executable: &Path) {
 
 /// Asserts that the second member notifies after the first one's peer timeout, and at most one
 /// timeout later.
-fn assert_second_member_takes_over(executable: &Path, peer_timeout: Duration, way: Behaviour) {
+fn assert_second_member_takes_over(
+    executable: &Path,
+    peer_timeout: Duration,
+    behaviour: Behaviour,
+) {
     let [a, b] = pair(executable, CONFIG, peer_timeout, &[]);
-    a.sink.behave(way);
+    a.sink.behave(behaviour);
     a.post("A", None);
     b.post("A", None);
     wait("the second member notifies", &[&a, &b], peer_timeout * 2 + SLACK, || {

@@ -40,8 +40,8 @@ pub(crate) fn read(path: &str) -> String {
 
 /// Lists all files of the repository below a folder, sorted, without builds and version control.
 pub(crate) fn files(below: &str) -> Vec<String> {
-    fn walk(folder: &Path, all: &mut Vec<PathBuf>) {
-        let Ok(entries) = fs::read_dir(folder) else { return };
+    fn walk(directory: &Path, all: &mut Vec<PathBuf>) {
+        let Ok(entries) = fs::read_dir(directory) else { return };
         for entry in entries {
             let path = entry.expect("the folder can be read").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -162,14 +162,14 @@ fn test_items(code: &str) -> Vec<Range<usize>> {
 /// Returns the paths, without `.rs`, of the modules that only tests see.
 fn test_modules(source: &Source) -> Vec<String> {
     let stem = source.path.trim_end_matches(".rs");
-    let folder = match stem.rsplit_once('/') {
-        Some((folder, "lib" | "main" | "mod")) => folder,
+    let directory = match stem.rsplit_once('/') {
+        Some((directory, "lib" | "main" | "mod")) => directory,
         _ => stem,
     };
     let names = test_items(&source.code).into_iter().filter_map(|range| {
         let item = source.code[range].trim_end_matches(';');
         let (before, name) = item.rsplit_once(char::is_whitespace)?;
-        before.ends_with("mod").then(|| format!("{folder}/{name}"))
+        before.ends_with("mod").then(|| format!("{directory}/{name}"))
     });
     names.collect()
 }

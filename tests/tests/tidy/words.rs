@@ -24,14 +24,15 @@ fn places<'a>(source: &'a Source, word: &'a str) -> impl Iterator<Item = String>
 }
 
 fn is_product(source: &Source) -> bool {
-    let folders = [
+    let directories = [
         "runtime-smol/src/",
         "runtime-std/src/",
         "runtime-std/ctl/",
         "runtime-std/host/",
         "sim/src/",
     ];
-    source.core_path().is_some() || folders.iter().any(|folder| source.path.starts_with(folder))
+    source.core_path().is_some()
+        || directories.iter().any(|directory| source.path.starts_with(directory))
 }
 
 #[test]
@@ -58,8 +59,8 @@ fn core_does_without_std() {
 fn product_code_is_finished() {
     let mut problems = Vec::new();
     for source in sources().iter().filter(|source| is_product(source)) {
-        for (word, advice) in UNFINISHED {
-            problems.extend(places(source, word).map(|place| format!("{place}; {advice}")));
+        for (word, hint) in UNFINISHED {
+            problems.extend(places(source, word).map(|place| format!("{place}; {hint}")));
         }
     }
     report("nothing in the product is left open", &problems);
@@ -68,7 +69,7 @@ fn product_code_is_finished() {
 #[test]
 fn files_name_no_machine() {
     // Put together here, so that this file does not name them.
-    let folders = [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("/ho", "me/")];
+    let directories = [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("/ho", "me/")];
     let mut problems = Vec::new();
     for path in files("") {
         let ending = path.rsplit(['.', '/']).next().unwrap_or_default();
@@ -78,8 +79,8 @@ fn files_name_no_machine() {
         // Some test data is invalid on purpose.
         let Ok(text) = std::fs::read_to_string(root().join(&path)) else { continue };
         for (number, line) in text.lines().enumerate() {
-            for folder in folders.iter().filter(|folder| line.contains(**folder)) {
-                problems.push(format!("{path}:{}: {folder}; use a relative path", number + 1));
+            for directory in directories.iter().filter(|directory| line.contains(**directory)) {
+                problems.push(format!("{path}:{}: {directory}; use a relative path", number + 1));
             }
         }
     }
@@ -109,14 +110,14 @@ fn links_between_documents_hold() {
     let mut problems = Vec::new();
     for path in files("").iter().filter(|path| path.ends_with(".md")) {
         let text = super::source::read(path);
-        let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+        let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
         for target in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
             if target.contains(':') {
                 continue;
             }
             let (file, heading) = target.split_once('#').unwrap_or((target, ""));
             let file =
-                if file.is_empty() { root().join(path) } else { root().join(folder).join(file) };
+                if file.is_empty() { root().join(path) } else { root().join(directory).join(file) };
             if !file.exists() {
                 problems.push(format!("{path}: {target} does not exist"));
             } else if !heading.is_empty() {

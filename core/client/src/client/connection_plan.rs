@@ -48,9 +48,9 @@ impl Exchange {
     /// # Errors
     /// The URL cannot be used. The error never quotes it.
     pub fn way(&self) -> Result<ConnectionPlan, SendError> {
-        let mut way = ConnectionPlan::new(self.url.expose(), None)?;
-        way.proxy = self.proxies.of(way.https, &way.host, way.port).cloned();
-        Ok(way)
+        let mut plan = ConnectionPlan::new(self.url.expose(), None)?;
+        plan.proxy = self.proxies.of(plan.https, &plan.host, plan.port).cloned();
+        Ok(plan)
     }
 }
 

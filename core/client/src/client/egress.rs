@@ -159,8 +159,8 @@ impl Egress {
     ///
     /// # Errors
     /// As [`check`](Self::check).
-    pub fn check_target(&self, way: &ConnectionPlan) -> Result<(), SendError> {
-        way.host.parse().map_or(Ok(()), |ip| self.check(ip))
+    pub fn check_target(&self, plan: &ConnectionPlan) -> Result<(), SendError> {
+        plan.host.parse().map_or(Ok(()), |ip| self.check(ip))
     }
 }
 
@@ -255,10 +255,10 @@ mod tests {
         assert_eq!(error.kind, SendErrorKind::Invalid);
         assert!(error.message.contains("10.0.0.1 are denied by --notify.deny-egress"));
         assert_eq!(on.pass(Vec::new()).expect("nothing was refused"), []);
-        let way = |url| ConnectionPlan::new(url, None).expect("a URL");
-        assert!(on.check_target(&way("http://10.9.9.9/x")).is_err());
-        assert!(on.check_target(&way("http://[::ffff:a00:1]:8/x")).is_err());
-        assert!(on.check_target(&way("http://ten.example/x")).is_ok());
+        let plan = |url| ConnectionPlan::new(url, None).expect("a URL");
+        assert!(on.check_target(&plan("http://10.9.9.9/x")).is_err());
+        assert!(on.check_target(&plan("http://[::ffff:a00:1]:8/x")).is_err());
+        assert!(on.check_target(&plan("http://ten.example/x")).is_ok());
     }
 
     #[test]

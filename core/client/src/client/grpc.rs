@@ -1,7 +1,7 @@
 //! A sans-IO client for one unary gRPC call on a dedicated connection.
 //!
-//! The runtime drives it as a [`StreamProtocol`]. The server's `grpc-status` is the result of the call;
-//! the response message is discarded.
+//! The runtime drives it as a [`StreamProtocol`]. The server's `grpc-status` is the result of the
+//! call; the response message is discarded.
 
 #[cfg(test)]
 mod tests;

@@ -164,16 +164,16 @@ impl<'a> Client<'a> {
         &self,
         auth_style: AuthStyle,
         context: &RequestContext<'_>,
-        hidden: &mut Redactor,
+        redactor: &mut Redactor,
     ) -> Result<Exchange, RequestError> {
         let config = self.config;
-        hidden.add(self.secret);
-        hidden.add(&escape_query(self.secret));
-        hidden.add(self.key);
-        hidden.add(self.refresh);
+        redactor.add(self.secret);
+        redactor.add(&escape_query(self.secret));
+        redactor.add(self.key);
+        redactor.add(self.refresh);
         let url = url::usable(&config.token_url).map_err(RequestError::Url)?;
         let proxies = Proxies::build(&config.proxy, context.environment)?;
-        proxies.secrets().for_each(|secret| hidden.add(secret));
+        proxies.secrets().for_each(|secret| redactor.add(secret));
         let mut headers: Vec<(Arc<str>, Secret)> = Vec::new();
         let mut add = |name: &str, value: &str| headers.push((name.into(), Secret::new(value)));
         add("Content-Type", "application/x-www-form-urlencoded");
@@ -182,8 +182,8 @@ impl<'a> Client<'a> {
         if !self.refresh.is_empty() {
             let rotated = context.memory.recall(&self.account().entry(REFRESH), context.now);
             let current = rotated.map_or(self.refresh, Secret::expose);
-            hidden.add(current);
-            hidden.add(&escape_query(current));
+            redactor.add(current);
+            redactor.add(&escape_query(current));
             form.push(("refresh_token", current.to_string()));
         }
         let mut signing = None;
@@ -200,7 +200,7 @@ impl<'a> Client<'a> {
         } else {
             let [id, secret] = [&config.client_id, self.secret].map(escape_query);
             let pair = STANDARD.encode(format!("{id}:{secret}"));
-            hidden.add(&pair);
+            redactor.add(&pair);
             add("Authorization", &format!("Basic {pair}"));
         }
         form.sort();

@@ -105,7 +105,7 @@ pub struct Sender<'a> {
     pub environment: &'a Environment,
 }
 
-/// Builds the outgoing request, and adds its secrets to `hidden`.
+/// Builds the outgoing request, and adds its secrets to `redactor`.
 ///
 /// The headers are `Content-Type`, `User-Agent`, `Authorization`, the integration's own and the
 /// configured ones. The precedence for `Authorization` is `token`, the integration's own header,
@@ -119,16 +119,16 @@ pub fn exchange(
     sender: &Sender<'_>,
     files: &Files,
     token: Option<&Secret>,
-    hidden: &mut Redactor,
+    redactor: &mut Redactor,
 ) -> Result<Exchange, Outcome> {
     let error_prefix =
         || format!("{}{} \"<redacted>\"", request.prefix, go_method_name(request.method));
     let target = Target::parse(request.url.expose())
         .map_err(|error| fail(format!("{}: {error}", error_prefix())))?;
     let http = sender.http;
-    hidden.add_url(request.url.expose());
-    hidden.add_url(&target.url);
-    request.secrets.iter().for_each(|secret| hidden.add(secret.expose()));
+    redactor.add_url(request.url.expose());
+    redactor.add_url(&target.url);
+    request.secrets.iter().for_each(|secret| redactor.add(secret.expose()));
     let mut headers: Vec<(Arc<str>, Secret)> = Vec::with_capacity(3 + http.headers.len());
     if !request.content_type.is_empty() {
         headers.push((Arc::from("Content-Type"), Secret::new(request.content_type)));
@@ -137,22 +137,22 @@ pub fn exchange(
     headers.push((Arc::from("User-Agent"), Secret::new(user_agent)));
     let is_own = |name: &str| name == "Authorization";
     if let Some(token) = token {
-        hidden.add(token.expose().rsplit(' ').next().unwrap_or_default());
+        redactor.add(token.expose().rsplit(' ').next().unwrap_or_default());
         headers.push((Arc::from("Authorization"), token.clone()));
     } else if !request.headers.iter().any(|(name, _)| is_own(name))
-        && let Some(value) = authorization(&target, http, files, hidden)
+        && let Some(value) = authorization(&target, http, files, redactor)
     {
         headers.push((Arc::from("Authorization"), Secret::new(value)));
     }
     for (name, value) in request.headers.iter().filter(|(name, _)| token.is_none() || !is_own(name))
     {
-        hidden.add(value.expose().rsplit(' ').next().unwrap_or_default());
+        redactor.add(value.expose().rsplit(' ').next().unwrap_or_default());
         headers.push((Arc::from(*name), value.clone()));
     }
-    add_configured(&mut headers, http, files, hidden);
+    add_configured(&mut headers, http, files, redactor);
     let proxies = Proxies::new(&http.proxy, sender.environment)
         .map_err(|error| fail(format!("{}: {error}", error_prefix())))?;
-    proxies.secrets().for_each(|secret| hidden.add(secret));
+    proxies.secrets().for_each(|secret| redactor.add(secret));
     for (name, value) in &headers {
         header::check_line(name, value.expose())
             .map_err(|outcome| outcome.with_prefix(&format!("{}: ", error_prefix())))?;
@@ -185,7 +185,7 @@ pub fn go_method_name(method: &str) -> String {
 pub fn classify_response(
     now: Timestamp,
     response: &HttpResponse,
-    hidden: &Redactor,
+    redactor: &Redactor,
     also_retry: &[u16],
     detail: &str,
 ) -> Outcome {
@@ -197,7 +197,7 @@ pub fn classify_response(
     let mut error = format!("unexpected status code {status}");
     if !detail.is_empty() {
         error.push_str(": ");
-        error.push_str(&shorten(hidden.hide(detail), ERROR_DETAIL_BYTES_MAX));
+        error.push_str(&shorten(redactor.hide(detail), ERROR_DETAIL_BYTES_MAX));
     }
     let cause = Cause::of_status(status);
     let is_retryable =
@@ -220,11 +220,11 @@ fn authorization(
     target: &Target,
     http: &HttpConfig,
     files: &Files,
-    hidden: &mut Redactor,
+    redactor: &mut Redactor,
 ) -> Option<String> {
     let value = match (&target.user, &http.auth) {
         (Some((user, password)), _) => {
-            hidden.add(password);
+            redactor.add(password);
             basic(user, password)
         }
         (None, Auth::None) => return None,
@@ -235,18 +235,18 @@ fn authorization(
                 Some(TextSource::File(path)) => files.content(path),
             };
             let password = password.as_ref().map_or("", |source| files.secret(source));
-            hidden.add(password);
+            redactor.add(password);
             basic(username, password)
         }
         (None, Auth::Scheme { kind, credentials }) => {
             let credentials = credentials.as_ref().map_or("", |source| files.secret(source));
-            hidden.add(credentials);
+            redactor.add(credentials);
             format!("{kind} {credentials}")
         }
         // The caller passes in the access token.
         (None, Auth::OAuth2(_)) => return None,
     };
-    hidden.add(value.rsplit(' ').next().unwrap_or_default());
+    redactor.add(value.rsplit(' ').next().unwrap_or_default());
     Some(value)
 }
 
@@ -258,7 +258,7 @@ fn add_configured(
     headers: &mut Vec<(Arc<str>, Secret)>,
     http: &HttpConfig,
     files: &Files,
-    hidden: &mut Redactor,
+    redactor: &mut Redactor,
 ) {
     for (name, header) in &http.headers {
         let name: Arc<str> = canonical(name).into();
@@ -266,11 +266,11 @@ fn add_configured(
             headers.push((name.clone(), Secret::new(value.clone())));
         }
         for secret in &header.secrets {
-            hidden.add(secret.expose());
+            redactor.add(secret.expose());
             headers.push((name.clone(), secret.clone()));
         }
         for path in &header.files {
-            hidden.add(files.content(path));
+            redactor.add(files.content(path));
             headers.push((name.clone(), Secret::new(files.content(path))));
         }
     }

@@ -85,10 +85,10 @@ pub struct HttpSession {
     /// The wall-clock time at the start.
     #[doc(hidden)]
     pub now: Timestamp,
-    /// A number unique to this conversation.
+    /// A number unique to this session.
     #[doc(hidden)]
     pub nonce: u64,
-    /// The cache left by earlier conversations, with the changes of this one.
+    /// The cache left by earlier sessions, with the changes of this one.
     #[doc(hidden)]
     pub memory: Arc<SecretCache>,
     #[doc(hidden)]
@@ -102,14 +102,14 @@ pub struct HttpSession {
     /// The access token for a protocol other than HTTP, such as SMTP.
     #[doc(hidden)]
     pub token: Option<Secret>,
-    /// Whether the token was fetched during this conversation.
+    /// Whether the token was fetched during this session.
     is_fresh: bool,
     /// Whether `memory` has changed.
     is_memory_changed: bool,
 }
 
 impl HttpSession {
-    /// Creates a conversation that starts by reading `files`.
+    /// Creates a session that starts by reading `files`.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<SecretCache>, files: Files) -> Self {
         Self {
             now,
@@ -182,7 +182,7 @@ impl HttpSession {
         self.token_request.map(|_| Client::new(config, &self.files).exclusive())
     }
 
-    /// Returns the cache for the next conversation, if this one has changed it.
+    /// Returns the cache for the next session, if this one has changed it.
     pub fn learned(&self) -> Option<&SecretCache> {
         self.is_memory_changed.then_some(&self.memory)
     }

@@ -1,8 +1,8 @@
 //! A sans-IO SMTP client.
 //!
 //! A [`Session`] submits one email. The runtime connects, then performs each operation that
-//! [`Session::next`] returns, until [`IoRequest::Done`]. It reports I/O errors with [`Session::broken`].
-//! Once the server has accepted the email, no later error fails the session.
+//! [`Session::next`] returns, until [`IoRequest::Done`]. It reports I/O errors with
+//! [`Session::broken`]. Once the server has accepted the email, no later error fails the session.
 //!
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
 //! the server works. The session's result is then an [`HttpResponse`] with that code as its status.
@@ -83,7 +83,7 @@ pub struct Session {
     buffer: Buffer,
     extensions: Extensions,
     is_secured: bool,
-    hidden: Redactor,
+    redactor: Redactor,
     /// The recipients accepted since the last `MAIL`.
     accepted: Vec<String>,
     /// The recipients that were rejected or deferred.
@@ -210,9 +210,9 @@ impl Extensions {
 impl Session {
     /// Creates a session that has not started.
     pub fn new(settings: Settings, mail: Mail) -> Self {
-        let mut hidden = Redactor::default();
+        let mut redactor = Redactor::default();
         if let Some(login) = &settings.login {
-            login.hide(&mut hidden);
+            login.hide(&mut redactor);
         }
         Self {
             settings,
@@ -221,7 +221,7 @@ impl Session {
             buffer: Buffer::default(),
             extensions: Extensions::default(),
             is_secured: false,
-            hidden,
+            redactor,
             accepted: Vec::new(),
             refused: Vec::new(),
             is_follow_up: false,
@@ -509,7 +509,7 @@ impl Session {
 
     fn note_refusal(&mut self, address: String, reply: &Reply) {
         let why = format!("{} {}", reply.code, reply.text());
-        let why = shorten(self.hidden.hide(&why), ERROR_DETAIL_BYTES_MAX);
+        let why = shorten(self.redactor.hide(&why), ERROR_DETAIL_BYTES_MAX);
         self.refused.retain(|known| known.address != address);
         self.refused.push(Refused { address, code: reply.code, why });
     }
@@ -551,7 +551,7 @@ impl Session {
             Some(rest) => rest.split_once(' ').map_or("", |(_, initial)| initial),
             None => line,
         };
-        self.hidden.add(secret);
+        self.redactor.add(secret);
         self.send(line, Stage::Auth(exchange));
     }
 
@@ -586,7 +586,7 @@ impl Session {
 
     /// Builds an error from text that may come from the server, redacted and truncated.
     fn error(&self, operation: &str, text: &str) -> SendError {
-        let text = shorten(self.hidden.hide(text), ERROR_DETAIL_BYTES_MAX);
+        let text = shorten(self.redactor.hide(text), ERROR_DETAIL_BYTES_MAX);
         SendError { kind: SendErrorKind::Connection, message: format!("{operation}: {text}") }
     }
 }

@@ -34,8 +34,8 @@ impl fmt::Debug for IoRequest {
 }
 
 /// A client protocol state machine. The runtime connects to [`place`](Self::place), and then
-/// performs each operation that [`next`](Self::next) returns, until [`IoRequest::Done`]. It reports I/O
-/// errors with [`broken`](Self::broken).
+/// performs each operation that [`next`](Self::next) returns, until [`IoRequest::Done`]. It reports
+/// I/O errors with [`broken`](Self::broken).
 pub trait StreamProtocol: Send {
     /// Returns the server's name or address, and its port.
     fn place(&self) -> (&str, u16);
@@ -56,7 +56,7 @@ pub trait StreamProtocol: Send {
     /// Reports that the last operation failed. The error message must not contain a credential.
     fn broken(&mut self, error: &SendError);
 
-    /// Returns the result, once the dialogue has finished or failed.
+    /// Returns the result, once the protocol has finished or failed.
     ///
     /// # Errors
     /// The reason why it failed, or why its outcome is unknown.

@@ -47,7 +47,7 @@ pub enum Step {
 /// One delivery attempt of one integration. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Attempt {
-    conversation: HttpSession,
+    session: HttpSession,
     responses: Vec<HttpResponse>,
     keep: SavedState,
     /// Template failures to report; see [`Attempt::take_replaced`].
@@ -106,7 +106,7 @@ impl Attempt {
             exclusive: None,
             is_mailing: false,
             has_replaced_token: false,
-            conversation: HttpSession::new(now, nonce, memory, Files::default()),
+            session: HttpSession::new(now, nonce, memory, Files::default()),
             responses: Vec::new(),
             keep: SavedState::default(),
             replaced: None,
@@ -133,20 +133,20 @@ impl Attempt {
             let integration = &job.integration;
             let optional = integration.kind.optional_files(&job.environment);
             let own = integration.kind.files();
-            self.conversation.files = Files::new(own, &integration.http).with_optional(optional);
+            self.session.files = Files::new(own, &integration.http).with_optional(optional);
         }
         if let SessionInput::Sent(Err(error)) = &fed {
             let diagnostics = Diagnostics::default();
             if let Some(memory) =
                 job.integration.kind.learn(&self.context(job, &diagnostics), error)
             {
-                self.conversation.remember(memory);
+                self.session.remember(memory);
             }
         }
         let next = if self.learn_from_login(job, &fed) {
             Next::Turn(None)
         } else {
-            self.conversation.feed(&job.sender(), fed)
+            self.session.feed(&job.sender(), fed)
         };
         let step = match next {
             Next::Turn(response) => {
@@ -157,14 +157,14 @@ impl Attempt {
         };
         self.is_mailing = matches!(step, Step::Mail(_));
         self.exclusive = match step {
-            Step::Mail(_) => self
-                .login(job)
-                .and_then(|it| it.exclusive(&self.conversation.memory, self.conversation.now)),
-            Step::Send(_) => self.conversation.exclusive(&job.sender()),
+            Step::Mail(_) => {
+                self.login(job).and_then(|it| it.exclusive(&self.session.memory, self.session.now))
+            }
+            Step::Send(_) => self.session.exclusive(&job.sender()),
             Step::Done(_) | Step::Print(_) | Step::Read(_) => None,
         };
         if matches!(step, Step::Done(_)) && self.keep.memory.is_none() {
-            self.keep.memory = self.conversation.learned().cloned();
+            self.keep.memory = self.session.learned().cloned();
         }
         step
     }
@@ -178,7 +178,7 @@ impl Attempt {
     pub fn last_response(&self) -> Option<String> {
         let response = self.responses.last()?;
         let body = String::from_utf8_lossy(&response.body);
-        let body = shorten(self.conversation.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
+        let body = shorten(self.session.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
         Some(format!("{} {body}", response.status).trim_end().into())
     }
 
@@ -201,19 +201,19 @@ impl Attempt {
     /// Returns the wall clock of the attempt.
     #[doc(hidden)]
     pub const fn now(&self) -> Timestamp {
-        self.conversation.now
+        self.session.now
     }
 
     /// Returns the memory, with the changes of this attempt.
     #[doc(hidden)]
     pub fn memory(&self) -> &SecretCache {
-        &self.conversation.memory
+        &self.session.memory
     }
 
     /// Returns the memory as it was at the last call, if it has changed since.
     #[doc(hidden)]
     pub fn take_baseline(&mut self) -> Option<Arc<SecretCache>> {
-        let baseline = core::mem::replace(&mut self.baseline, self.conversation.memory.clone());
+        let baseline = core::mem::replace(&mut self.baseline, self.session.memory.clone());
         (!Arc::ptr_eq(&baseline, &self.baseline)).then_some(baseline)
     }
 
@@ -228,15 +228,15 @@ impl Attempt {
     #[doc(hidden)]
     pub fn resume(&mut self, now: Timestamp, accounts: &SecretCache) {
         // The integration's own entries stay: the responses so far are interpreted by them.
-        self.conversation.memory = Arc::new(self.conversation.memory.with_shared(accounts));
-        self.baseline = self.conversation.memory.clone();
-        self.conversation.now = now;
-        self.conversation.token = None;
+        self.session.memory = Arc::new(self.session.memory.with_shared(accounts));
+        self.baseline = self.session.memory.clone();
+        self.session.now = now;
+        self.session.token = None;
     }
 
     fn login(&self, job: &Job) -> Option<LoginState> {
         let Kind::Email(config) = &job.integration.kind else { return None };
-        config.login_state(&self.conversation.files)
+        config.login_state(&self.session.files)
     }
 
     /// Records the login result of a mail session. Returns whether the session is to be repeated
@@ -249,19 +249,15 @@ impl Attempt {
             }
             _ => return false,
         };
-        if !is_accepted && self.conversation.token.is_some() {
-            self.conversation.forget_token(&job.sender());
+        if !is_accepted && self.session.token.is_some() {
+            self.session.forget_token(&job.sender());
             if !core::mem::replace(&mut self.has_replaced_token, true) {
                 return true;
             }
         }
         if let Some(login) = self.login(job) {
-            let conversation = &mut self.conversation;
-            conversation.remember(login.record(
-                is_accepted,
-                &conversation.memory,
-                conversation.now,
-            ));
+            let session = &mut self.session;
+            session.remember(login.record(is_accepted, &session.memory, session.now));
         }
         false
     }
@@ -269,10 +265,10 @@ impl Attempt {
     /// Advances an attempt that was created by [`Attempt::of`].
     fn step_single_request(&mut self, job: &Job, fed: SessionInput, request: Box<Request>) -> Step {
         if matches!(fed, SessionInput::Start) {
-            self.conversation.files = Files::new([], &job.integration.http);
+            self.session.files = Files::new([], &job.integration.http);
         }
-        let step = match self.conversation.feed(&job.sender(), fed) {
-            Next::Turn(None) => self.conversation.send(&job.sender(), request).into(),
+        let step = match self.session.feed(&job.sender(), fed) {
+            Next::Turn(None) => self.session.send(&job.sender(), request).into(),
             Next::Turn(Some(response)) => {
                 let status = response.status;
                 self.responses.push(response);
@@ -284,7 +280,7 @@ impl Attempt {
             next => next.into(),
         };
         if matches!(step, Step::Done(_)) {
-            self.keep.memory = self.conversation.learned().cloned();
+            self.keep.memory = self.session.learned().cloned();
         }
         step
     }
@@ -328,13 +324,13 @@ impl Attempt {
     fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> AttemptContext<'a> {
         AttemptContext {
             job,
-            now: self.conversation.now,
-            nonce: self.conversation.nonce,
+            now: self.session.now,
+            nonce: self.session.nonce,
             answers: &self.responses,
-            memory: &self.conversation.memory,
-            token: self.conversation.token.as_ref(),
-            files: &self.conversation.files,
-            hidden: &self.conversation.hidden,
+            memory: &self.session.memory,
+            token: self.session.token.as_ref(),
+            files: &self.session.files,
+            redactor: &self.session.hidden,
             diagnostics,
         }
     }
@@ -353,8 +349,8 @@ impl Attempt {
             Ok(NextAction::Print(event)) => return Step::Print(event),
             Ok(NextAction::Mail(session)) => return Step::Mail(session),
             Ok(NextAction::Token) => {
-                return match self.conversation.fetch_token(&job.sender()) {
-                    Next::Turn(_) if self.conversation.token.is_some() => self.turn(job),
+                return match self.session.fetch_token(&job.sender()) {
+                    Next::Turn(_) if self.session.token.is_some() => self.turn(job),
                     next => next.into(),
                 };
             }
@@ -368,7 +364,7 @@ impl Attempt {
             let text = "internal error: the delivery attempt exceeded its step limit";
             return Step::Done(fail(text));
         }
-        self.conversation.send(&job.sender(), request).into()
+        self.session.send(&job.sender(), request).into()
     }
 }
 

@@ -29,7 +29,7 @@ pub fn failure(job: &Job) -> Option<String> {
             token: None,
             memory: &SecretCache::default(),
             files: &Files::made_up(integration.kind.files(), &integration.http),
-            hidden: &Redactor::default(),
+            redactor: &Redactor::default(),
             diagnostics: &Diagnostics { skips_optional: true, ..Diagnostics::default() },
         })
     };

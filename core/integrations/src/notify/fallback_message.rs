@@ -150,10 +150,10 @@ pub fn write(data: &Data<'_>, field: &str, error: &str, form: &FieldFormat) -> S
     let error_note = markup.write_truncated(&error_note, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
     let link = markup.write(between) + &markup.write_link(&link);
-    let facts = if form.is_line { line(data) } else { lines(data) };
+    let message = if form.is_line { line(data) } else { lines(data) };
     let left = room.saturating_sub(error_note.len());
     let link = if link.len() <= left / 2 { &*link } else { "" };
-    markup.write_truncated(&facts, left - link.len()) + link + &error_note
+    markup.write_truncated(&message, left - link.len()) + link + &error_note
 }
 
 /// Returns a template error without its source location, which only the log has space for.

@@ -2,8 +2,8 @@
 //!
 //! A failing template must not block a notification if that can be avoided. The caller therefore
 //! chooses the method by the field's role: [`Render::message`] for human-readable fields,
-//! [`Render::optional`] for optional ones, and [`Render::text`] or [`Render::structure`] for required
-//! fields that the service interprets, such as a URL, a key or a payload.
+//! [`Render::optional`] for optional ones, and [`Render::text`] or [`Render::structure`] for
+//! required fields that the service interprets, such as a URL, a key or a payload.
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
 

@@ -53,8 +53,8 @@ pub fn run(
     integration: &Arc<Integration>,
     templates: &Set,
 ) -> Option<TemplateFailure> {
-    let flaws = SampleRenderer::new(templates).flaws(receiver, integration);
-    flaws.into_iter().next().map(|flaw| flaw.broken)
+    let defects = SampleRenderer::new(templates).flaws(receiver, integration);
+    defects.into_iter().next().map(|defect| defect.broken)
 }
 
 impl<'a> SampleRenderer<'a> {
@@ -70,7 +70,7 @@ impl<'a> SampleRenderer<'a> {
         receiver: &Arc<str>,
         integration: &Arc<Integration>,
     ) -> Vec<TemplateDefect> {
-        let mut flaws: Vec<TemplateDefect> = Vec::new();
+        let mut defects: Vec<TemplateDefect> = Vec::new();
         for resolved in [[false, false], [true, true]] {
             let job = job(receiver, integration, self.templates, resolved);
             if job.sent_alerts().next().is_none() {
@@ -83,34 +83,34 @@ impl<'a> SampleRenderer<'a> {
             for rendered in diagnostics.rendered.into_iter().flat_map(RefCell::into_inner) {
                 let RenderedTemplate { role, template, is_html } = rendered;
                 let mut known =
-                    flaws.iter_mut().filter(|flaw| flaw.template == template).peekable();
+                    defects.iter_mut().filter(|defect| defect.template == template).peekable();
                 if known.peek().is_some() {
                     // If fields share a template, the most severe role applies.
-                    known.filter(|_| role == Role::Needed).for_each(|flaw| flaw.role = role);
+                    known.filter(|_| role == Role::Needed).for_each(|defect| defect.role = role);
                     continue;
                 }
                 let errors = self.static_errors(receiver, integration, &template, is_html);
-                flaws.extend(errors.iter().map(|error| {
+                defects.extend(errors.iter().map(|error| {
                     let broken = TemplateFailure { field: String::new(), error: error.clone() };
                     TemplateDefect { template: template.clone(), role, broken, is_certain: true }
                 }));
             }
             for FailedTemplate { role, template, broken } in diagnostics.failed.into_inner() {
-                let is_known = flaws
-                    .iter()
-                    .any(|flaw| flaw.template == template || flaw.broken.error == broken.error);
+                let is_known = defects.iter().any(|defect| {
+                    defect.template == template || defect.broken.error == broken.error
+                });
                 if !is_known {
-                    flaws.push(TemplateDefect { template, role, broken, is_certain: false });
+                    defects.push(TemplateDefect { template, role, broken, is_certain: false });
                 }
             }
         }
         let print = integration.kind.print();
-        for flaw in &mut flaws {
-            if let Some(field) = field_of(&print, "", &flaw.template) {
-                flaw.broken.field = field;
+        for defect in &mut defects {
+            if let Some(field) = field_of(&print, "", &defect.template) {
+                defect.broken.field = field;
             }
         }
-        flaws
+        defects
     }
 
     fn static_errors(
@@ -157,7 +157,7 @@ fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
         token: None,
         memory: &SecretCache::default(),
         files: &Files::made_up(integration.kind.files(), &integration.http),
-        hidden: &Redactor::default(),
+        redactor: &Redactor::default(),
         diagnostics,
     };
     drop(integration.kind.turn(&context));
@@ -233,7 +233,7 @@ mod tests {
         notify::{Kind, discord::DiscordConfig},
     };
 
-    fn trial(config: DiscordConfig) -> Option<TemplateFailure> {
+    fn first_failure(config: DiscordConfig) -> Option<TemplateFailure> {
         let send_resolved = config.send_resolved;
         let kind = Kind::Discord(config.into());
         let http = Arc::new(HttpConfig::default());
@@ -243,14 +243,15 @@ mod tests {
 
     #[test]
     fn the_field_of_a_broken_template_is_named() {
-        assert_eq!(trial(DiscordConfig::default()), None);
+        assert_eq!(first_failure(DiscordConfig::default()), None);
         let title = "{{ (index .Alerts 0).Labels.alertname }}".into();
         assert_eq!(
-            trial(DiscordConfig { title, send_resolved: false, ..Default::default() }),
+            first_failure(DiscordConfig { title, send_resolved: false, ..Default::default() }),
             None
         );
         let message = "{{ if eq .Status \"resolved\" }}{{ .Nope }}{{ end }}".into();
-        let broken = trial(DiscordConfig { message, ..DiscordConfig::default() }).expect("broken");
+        let broken =
+            first_failure(DiscordConfig { message, ..DiscordConfig::default() }).expect("broken");
         assert_eq!(broken.field, "message");
         assert!(broken.error.contains("can't evaluate field Nope"), "{}", broken.error);
     }
@@ -269,9 +270,9 @@ mod tests {
         let integration =
             Integration { name: kind.name(), kind, index: 0, send_resolved: true, http };
         let set = Set::with_defaults();
-        let flaws = SampleRenderer::new(&set).flaws(&"x".into(), &Arc::new(integration));
-        let found = flaws.iter().map(|flaw| (&*flaw.broken.field, flaw.is_certain));
+        let defects = SampleRenderer::new(&set).flaws(&"x".into(), &Arc::new(integration));
+        let found = defects.iter().map(|defect| (&*defect.broken.field, defect.is_certain));
         assert_eq!(found.collect::<Vec<_>>(), [("title", true), ("message", false)]);
-        assert!(flaws.iter().all(|flaw| flaw.role == Role::Told));
+        assert!(defects.iter().all(|defect| defect.role == Role::Told));
     }
 }

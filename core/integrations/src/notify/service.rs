@@ -37,8 +37,9 @@ use crate::{
     time::Timestamp,
 };
 
-/// The key in [`SavedState::store`] of the mail recipients that still need a notification which others
-/// have received: their addresses, one per line. An attempt that finds it sends only to them.
+/// The key in [`SavedState::store`] of the mail recipients that still need a notification which
+/// others have received: their addresses, one per line. An attempt that finds it sends only to
+/// them.
 #[doc(hidden)]
 pub const DEFERRED: &str = "campana/deferred";
 
@@ -87,7 +88,7 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Returns the cache for later attempts, if a transport error changes it. [`turn`](Self::turn)
     /// does not see such errors.
-    fn learn(&self, _talk: &AttemptContext<'_>, _error: &SendError) -> Option<SecretCache> {
+    fn learn(&self, _context: &AttemptContext<'_>, _error: &SendError) -> Option<SecretCache> {
         None
     }
 
@@ -149,7 +150,8 @@ pub struct SavedState {
     /// What the next notification of the same group to the same integration sees in
     /// [`AttemptContext::stored`]; replicated with the notification log.
     pub store: Option<BTreeMap<String, nflog::Value>>,
-    /// The integration's cache for its next attempt, in [`AttemptContext::memory`]; lost on restart.
+    /// The integration's cache for its next attempt, in [`AttemptContext::memory`]; lost on
+    /// restart.
     pub memory: Option<SecretCache>,
 }
 
@@ -168,7 +170,7 @@ pub struct AttemptContext<'a> {
     /// The token that was asked for by [`NextAction::Token`].
     pub token: Option<&'a Secret>,
     pub(super) files: &'a Files,
-    pub(super) hidden: &'a Redactor,
+    pub(super) redactor: &'a Redactor,
     /// The collected template failures and warnings.
     pub(super) diagnostics: &'a Diagnostics,
 }
@@ -241,7 +243,7 @@ impl<'a> AttemptContext<'a> {
     /// Classifies a response: 2xx is success; 5xx, 429 and `also_retry` are retried; the rest are
     /// permanent failures. `detail` is the part of the body to include in the error message.
     pub fn judge(&self, response: &HttpResponse, also_retry: &[u16], detail: &str) -> Outcome {
-        request::classify_response(self.now, response, self.hidden, also_retry, detail)
+        request::classify_response(self.now, response, self.redactor, also_retry, detail)
     }
 
     /// As [`classify_response`](Self::classify_response), with the whole body as the detail.
@@ -274,7 +276,7 @@ impl<'a> AttemptContext<'a> {
 
     /// Redacts the request's secrets from `text`, for error messages.
     pub fn hide(&self, text: &str) -> String {
-        self.hidden.hide(text)
+        self.redactor.hide(text)
     }
 }
 

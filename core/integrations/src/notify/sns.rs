@@ -343,9 +343,9 @@ impl Service for SnsConfig {
             Ok(keys) => keys,
             Err(turn) => return Ok(turn),
         };
-        let tried = progress.responses.len();
+        let attempts = progress.responses.len();
         let last = progress.responses.last();
-        let should_retry = tried < TRIES_MAX
+        let should_retry = attempts < TRIES_MAX
             && last.is_none_or(|response| is_retried_in_attempt(context, response));
         let Some(response) = last.filter(|_| !should_retry) else {
             let url = match message.api_url {
@@ -353,7 +353,7 @@ impl Service for SnsConfig {
                 url => url,
             };
             let request =
-                request(context, &url, &message.form, Some(&keys), &region, ("sns", tried + 1))?;
+                request(context, &url, &message.form, Some(&keys), &region, ("sns", attempts + 1))?;
             return Ok(request.into());
         };
         let mut outcome = classify_publish(context, response);

@@ -12,7 +12,7 @@ use crate::{
     label::{Labels, Matcher, Mode, Op},
 };
 
-fn advice(text: &str) -> Vec<String> {
+fn lints(text: &str) -> Vec<String> {
     let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(432_000) };
     let config = load(text.as_bytes(), &Origin { file: "f", directory: "" }, &rules);
     let config = config.unwrap_or_else(|e| panic!("{e}"));
@@ -20,21 +20,19 @@ fn advice(text: &str) -> Vec<String> {
 }
 
 fn routes(routes: &str) -> Vec<String> {
-    advice(&alloc::format!(
-        "route:\n  receiver: a\n  routes:\n{routes}\nreceivers: [{{name: a}}]\n"
-    ))
+    lints(&alloc::format!("route:\n  receiver: a\n  routes:\n{routes}\nreceivers: [{{name: a}}]\n"))
 }
 
 fn rule(rule: &str) -> Vec<String> {
-    advice(&alloc::format!(
+    lints(&alloc::format!(
         "route: {{receiver: a}}\nreceivers: [{{name: a}}]\ninhibit_rules:\n- {rule}\n"
     ))
 }
 
 #[track_caller]
-fn assert_one_warning(advice: &[String], location: &str, text: &str) {
-    assert_eq!(advice.len(), 1, "{advice:#?}");
-    assert!(advice[0].starts_with(location) && advice[0].contains(text), "{advice:#?}");
+fn assert_one_warning(lints: &[String], location: &str, text: &str) {
+    assert_eq!(lints.len(), 1, "{lints:#?}");
+    assert!(lints[0].starts_with(location) && lints[0].contains(text), "{lints:#?}");
 }
 
 #[test]
@@ -56,9 +54,9 @@ fn values_that_are_comments_are_found() {
     let text = "route: {receiver: a}\n# receivers: #x\nreceivers: #all of them\n- name: a\n  \
                 slack_configs:\n  - api_url: http://x\n    channel: #db-alerts\n    title: # none\n    \
                 color: '#fff' #red\n    text: a #b\n";
-    assert_one_warning(&advice(text), "7:14: channel: ", "write channel: '#db-alerts'");
+    assert_one_warning(&lints(text), "7:14: channel: ", "write channel: '#db-alerts'");
     let text = "receivers: #all\n  - name: a\nroute: {receiver: a}\n";
-    assert_eq!(advice(text), Vec::<String>::new());
+    assert_eq!(lints(text), Vec::<String>::new());
 }
 
 #[test]
@@ -124,9 +122,9 @@ fn inhibit_rules_are_checked() {
 
 #[test]
 fn receivers_and_timers_are_checked() {
-    let unused = advice("route: {receiver: a}\nreceivers:\n- name: a\n- name: b\n");
+    let unused = lints("route: {receiver: a}\nreceivers:\n- name: a\n- name: b\n");
     assert_one_warning(&unused, "4:3: receivers[1]: ", "receiver \"b\" is not used");
-    let late = advice(
+    let late = lints(
         "route: {receiver: a, group_interval: 15m, repeat_interval: 20m}\nreceivers: [{name: a}]",
     );
     assert_one_warning(

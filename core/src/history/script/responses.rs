@@ -59,11 +59,12 @@ pub(super) struct Responses {
 }
 
 impl Responses {
-    pub(super) fn new(past: &RecordedHistory) -> Self {
+    pub(super) fn new(history: &RecordedHistory) -> Self {
         let is_change = |event: &&Event| {
             matches!(event.what, EventKind::Fires { is_known: false, .. } | EventKind::Ends { .. })
         };
-        let mut changes: Vec<i64> = past.events.iter().filter(is_change).map(|it| it.at).collect();
+        let mut changes: Vec<i64> =
+            history.events.iter().filter(is_change).map(|it| it.at).collect();
         changes.sort_unstable();
         Self {
             changes,
@@ -100,7 +101,7 @@ impl Responses {
     /// Processes a notification that finished `now`. Returns the failure that it ends, if any.
     pub(super) fn notification(
         &mut self,
-        past: &RecordedHistory,
+        history: &RecordedHistory,
         now: Timestamp,
         notification: &NotificationRecord,
     ) -> Option<Failure> {
@@ -109,9 +110,9 @@ impl Responses {
             return None;
         }
         let target = Target {
-            receiver: past.text(notification.receiver).into_owned(),
-            integration: past.text(notification.integration).into_owned(),
-            group_key: past.text(notification.group_key).into_owned(),
+            receiver: history.text(notification.receiver).into_owned(),
+            integration: history.text(notification.integration).into_owned(),
+            group_key: history.text(notification.group_key).into_owned(),
         };
         let first_attempt = now - Duration::from_micros(notification.took_us);
         let last_attempt = match notification.attempts {

@@ -64,7 +64,7 @@ impl History {
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
-            Observation::FlushEnded(_, landed) => self.record_retained(cx, landed),
+            Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
             Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
             Observation::Stopping => self.record_shutdown(cx),
             _ => {}
@@ -185,11 +185,11 @@ impl History {
 
     /// Records the alerts that were posted as resolved again during their group's flush. They stay
     /// in the group and are notified again.
-    fn record_retained(&mut self, cx: &ObserverContext<'_>, landed: &FlushResult) {
-        if !landed.flight.errors.is_empty() || landed.flight.held {
+    fn record_retained(&mut self, cx: &ObserverContext<'_>, flush_result: &FlushResult) {
+        if !flush_result.flight.errors.is_empty() || flush_result.flight.held {
             return;
         }
-        for (id, posted_at) in &landed.flight.resolved {
+        for (id, posted_at) in &flush_result.flight.resolved {
             let Some(entry) = cx.alerts.get(*id) else { continue };
             let alert = &entry.alert;
             if alert.updated_at != *posted_at && alert.is_resolved(cx.now.wall) {

@@ -66,7 +66,7 @@ pub(super) struct Draft {
 }
 
 /// The evidence about individual alerts in a log entry that a peer may have written.
-struct Facts<'a> {
+struct Evidence<'a> {
     now: Now,
     entry: &'a Entry,
     cluster: &'a Cluster,
@@ -79,7 +79,7 @@ impl Rules<'_> {
     /// Applies the rules to a plan that has the unmuted alerts of its group.
     pub(super) fn apply(&self, state: &mut StateRef<'_>, plan: &mut Plan) -> Draft {
         let now = state.now;
-        let facts = self.facts(now);
+        let evidence = self.evidence(now);
         let is_repeat_due =
             self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < now.wall);
         let mut draft = Draft::default();
@@ -89,29 +89,31 @@ impl Rules<'_> {
         for (index, copy) in plan.notification.alerts.iter().enumerate() {
             let (alert, was_owed) = (&copy.alert, has(self.owed, copy.hash));
             let is_old = alert.updated_at <= self.log_known_until;
-            let stored = (is_old && facts.is_some() || is_repeat_due && !draft.may_repeat)
+            let stored = (is_old && evidence.is_some() || is_repeat_due && !draft.may_repeat)
                 .then(|| state.find(copy));
             let stored = stored.flatten().map(|id| state.alert(id));
             let restored = stored.map(|it| it.restored).unwrap_or_default();
             let is_delivered = self.entry.is_some_and(|it| has(&it.firing, copy.hash))
                 && !has(self.resolving, copy.hash)
-                && !facts.as_ref().is_some_and(|it| it.is_earlier_episode(copy));
+                && !evidence.as_ref().is_some_and(|it| it.is_earlier_episode(copy));
             let mut is_due = !is_delivered;
             if copy.resolved {
                 is_due &=
-                    was_owed && !facts.as_ref().is_some_and(|it| it.has_resolved_episode(copy));
+                    was_owed && !evidence.as_ref().is_some_and(|it| it.has_resolved_episode(copy));
                 if is_due && now.wall > alert.ends_at.at + self.gives_up_after {
                     draft.expired.push(copy.clone());
                     is_due = false;
                 }
-            } else if facts.as_ref().is_some_and(|it| it.overrules_firing(copy, restored, was_owed))
+            } else if evidence
+                .as_ref()
+                .is_some_and(|it| it.overrules_firing(copy, restored, was_owed))
             {
                 changes.push((index, false));
                 continue;
             } else {
                 let is_stale =
                     restored.has_expired || stored.is_some_and(|it| it.is_stale(now.wall));
-                let is_left_to_peer = facts.as_ref().is_some_and(|it| {
+                let is_left_to_peer = evidence.as_ref().is_some_and(|it| {
                     restored.is_unconfirmed && self.awaits_posts
                         || it.is_left_to_peer(copy, restored)
                 });
@@ -131,8 +133,8 @@ impl Rules<'_> {
                 draft.keeps_resolved |= copy.resolved;
                 draft.has_revived |= copy.resolved && !is_warming;
                 changes.extend((is_warming || copy.resolved).then_some((index, !is_warming)));
-            } else if let Some(facts) = facts.as_ref().filter(|_| copy.resolved) {
-                if facts.fired_since_resolution(copy, restored) {
+            } else if let Some(evidence) = evidence.as_ref().filter(|_| copy.resolved) {
+                if evidence.fired_since_resolution(copy, restored) {
                     // The peer may leave before it resolves the alert.
                     draft.keeps_resolved |= !is_explicit(copy);
                     if let Some(id) = state.find(copy) {
@@ -140,7 +142,7 @@ impl Rules<'_> {
                         state.alerts.get_mut(id).expect("just found").is_unheard = true;
                     }
                     changes.push((index, false));
-                } else if facts.has_dropped(copy, restored) {
+                } else if evidence.has_dropped(copy, restored) {
                     changes.push((index, false));
                 }
             }
@@ -154,10 +156,10 @@ impl Rules<'_> {
         draft
     }
 
-    fn facts(&self, now: Now) -> Option<Facts<'_>> {
+    fn evidence(&self, now: Now) -> Option<Evidence<'_>> {
         // A timestamp far in the future says nothing about the order of events here.
         let entry = self.entry.filter(|entry| entry.timestamp <= now.wall + CLOCK_SKEW_MAX)?;
-        Some(Facts {
+        Some(Evidence {
             now,
             entry,
             cluster: self.cluster?,
@@ -168,7 +170,7 @@ impl Rules<'_> {
     }
 }
 
-impl Facts<'_> {
+impl Evidence<'_> {
     /// Returns whether the entry only carries the alert over from before it started to fire again.
     fn is_earlier_episode(&self, copy: &NotificationAlert) -> bool {
         let starts_at = copy.alert.starts_at.at;

@@ -59,10 +59,10 @@ impl Recorder {
         observation: &Observation<'_>,
     ) {
         match observation {
-            Observation::FlushStarted { flight, flush, .. } => {
-                self.record_muted_hashes(cx, *flight, flush)
+            Observation::FlushStarted { flush_id, flush, .. } => {
+                self.record_muted_hashes(cx, *flush_id, flush)
             }
-            Observation::FlushEnded(Some(flight), _) => drop(self.muted.remove(flight)),
+            Observation::FlushEnded(Some(flush_id), _) => drop(self.muted.remove(flush_id)),
             // From now on, events do not wait for a batch to fill.
             Observation::Stopping => self.is_shutting_down = true,
             _ => {}
@@ -81,7 +81,7 @@ impl Recorder {
                     self.write_notification(cx, finished, reason);
                 }
             }
-            Observation::FlushEnded(_, landed) => self.write_resolved(cx, landed),
+            Observation::FlushEnded(_, flush_result) => self.write_resolved(cx, flush_result),
             Observation::SilenceChanged(id, SilenceChange::Create) => {
                 self.write_silence(cx, SILENCE_CREATED, id);
             }
@@ -134,19 +134,20 @@ impl Recorder {
     }
 
     /// Records that alerts left a group after their resolution was sent.
-    fn write_resolved(&mut self, cx: &ObserverContext<'_>, landed: &FlushResult) {
-        let group: Option<Group> = landed.gone.clone();
-        let Some(group) = group.or_else(|| cx.groups.get(landed.flight.group).cloned()) else {
+    fn write_resolved(&mut self, cx: &ObserverContext<'_>, flush_result: &FlushResult) {
+        let group: Option<Group> = flush_result.gone.clone();
+        let Some(group) = group.or_else(|| cx.groups.get(flush_result.flight.group).cloned())
+        else {
             return;
         };
         let receiver = cx.config.tree.route(group.route).receiver.clone();
-        for &id in &landed.left {
+        for &id in &flush_result.left {
             let Some(entry) = cx.alerts.get(id).cloned() else { continue };
             let write = |json: &mut Json| json.group(&group.key, &group.labels, &receiver);
             self.write_group_event(cx, ALERT_RESOLVED, &entry, write);
         }
-        if landed.gone.is_some() {
-            self.names.remove(&landed.flight.group);
+        if flush_result.gone.is_some() {
+            self.names.remove(&flush_result.flight.group);
         }
     }
 
@@ -207,7 +208,7 @@ impl Recorder {
         reason: Reason,
     ) {
         let plan = &finished.plan;
-        let Some(id) = cx.groups.flush_in_progress(plan.flight).map(|flight| flight.group) else {
+        let Some(id) = cx.groups.flush_in_progress(plan.flight).map(|flush| flush.group) else {
             return;
         };
         let Some(group) = cx.groups.get(id).cloned() else { return };

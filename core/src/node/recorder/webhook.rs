@@ -61,7 +61,7 @@ struct Target {
 #[derive(Debug)]
 struct Post {
     request: Request,
-    conversation: HttpSession,
+    session: HttpSession,
     /// The number of attempts started.
     tries: u32,
     state: State,
@@ -142,8 +142,8 @@ impl Webhook {
                 timeout: Some(self.target.timeout()),
                 ..Request::new("POST", self.target.output.url.0.expose())
             };
-            let conversation = self.target.new_conversation(cx);
-            let mut post = Post { request, conversation, tries: 1, state: State::Finished };
+            let session = self.target.new_session(cx);
+            let mut post = Post { request, session, tries: 1, state: State::Finished };
             self.target.advance(&mut post, SessionInput::Start, cx);
             self.posts.push(post);
         }
@@ -224,11 +224,11 @@ impl Target {
     /// Starts another attempt.
     fn retry(&mut self, post: &mut Post, cx: &mut Context<'_>) {
         post.tries += 1;
-        post.conversation = self.new_conversation(cx);
+        post.session = self.new_session(cx);
         self.advance(post, SessionInput::Start, cx);
     }
 
-    fn new_conversation(&self, cx: &mut Context<'_>) -> HttpSession {
+    fn new_session(&self, cx: &mut Context<'_>) -> HttpSession {
         let now = cx.now.wall;
         let nonce = cx.nonces.next_u64();
         HttpSession::new(now, nonce, self.memory.clone(), Files::new([], &self.http))
@@ -243,8 +243,8 @@ impl Target {
             user_agent: &self.user_agent,
             environment: &self.environment,
         };
-        let next = match post.conversation.feed(&sender, fed) {
-            Next::Turn(None) => post.conversation.send(&sender, Box::new(post.request.clone())),
+        let next = match post.session.feed(&sender, fed) {
+            Next::Turn(None) => post.session.send(&sender, Box::new(post.request.clone())),
             next => next,
         };
         let outcome = match next {
@@ -262,7 +262,7 @@ impl Target {
             Next::Turn(response) => classify(response.map(|response| response.status)),
             Next::Done(outcome) => outcome,
         };
-        if let Some(memory) = post.conversation.learned() {
+        if let Some(memory) = post.session.learned() {
             self.memory = Arc::new(memory.clone());
         }
         post.state = State::Finished;

@@ -11,14 +11,14 @@ fn with_history(files: Vec<HistoryFile>, now_ms: u64) -> Rig {
     Rig::with(CONFIG, Saved { history: Some(files), ..Saved::default() }, now_ms)
 }
 
-fn past(rig: &Rig) -> RecordedHistory {
+fn history(rig: &Rig) -> RecordedHistory {
     let files = rig.world.records.iter();
     RecordedHistory::read(files.map(|(path, bytes)| (path.clone(), bytes.clone())).collect())
 }
 
-fn kinds(past: &RecordedHistory) -> Vec<&'static str> {
-    let asked = HistoryFilter { limit: 100, ..HistoryFilter::default() };
-    past.select(&asked).into_iter().map(|event| event.what.kind()).collect()
+fn kinds(history: &RecordedHistory) -> Vec<&'static str> {
+    let history_filter = HistoryFilter { limit: 100, ..HistoryFilter::default() };
+    history.select(&history_filter).into_iter().map(|event| event.what.kind()).collect()
 }
 
 #[test]
@@ -33,13 +33,13 @@ fn an_alerts_lifecycle_is_recorded() {
     rig.until(4000);
     rig.post(&[("alertname", "A"), ("team", "db")], Some(4000));
     rig.until(20_000);
-    let past = past(&rig);
-    assert_eq!(past.problems, [""; 0]);
+    let history = history(&rig);
+    assert_eq!(history.problems, [""; 0]);
     let notified = ["start", "configuration", "firing", "notification", "resolved", "notification"];
-    assert_eq!(kinds(&past), notified);
-    let problems = past.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
+    assert_eq!(kinds(&history), notified);
+    let problems = history.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let [problem] = &problems[..] else { panic!("{problems:?}") };
-    let (labels, _) = &past.alerts[problem.alert as usize];
+    let (labels, _) = &history.alerts[problem.alert as usize];
     assert_eq!(labels.get("team"), Some("db"));
     assert_eq!(problem.ended_at, Some(at(4000).wall.as_nanos() / 1000));
     assert_eq!(problem.told.len(), 2, "the firing and the resolved notification");
@@ -54,12 +54,12 @@ fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
     let names: Vec<&String> = rig.world.records.keys().collect();
     assert_eq!(names, [&format!("data/{}", file_name(8)), &format!("data/{}", file_name(9))]);
     let (_, last) = rig.world.records.last_key_value().expect("just seen");
-    let past = RecordedHistory::read(vec![("x".into(), last.clone())]);
+    let history = RecordedHistory::read(vec![("x".into(), last.clone())]);
     let is_known = |event: &&crate::history::Event| {
         matches!(event.what, EventKind::Fires { is_known: true, .. })
     };
-    assert_eq!(past.events.iter().filter(is_known).count(), 1);
-    assert_eq!((past.begun[0].nflog.len(), past.begun[0].groups.len()), (1, 1));
+    assert_eq!(history.events.iter().filter(is_known).count(), 1);
+    assert_eq!((history.begun[0].nflog.len(), history.begun[0].groups.len()), (1, 1));
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_file_with_a_large_initial_state_is_not_rotated_at_once() {
         rig.until(n * 5000);
     }
     assert_eq!(rig.world.records.len(), 1, "files");
-    assert!(kinds(&past(&rig)).len() > 10);
+    assert!(kinds(&history(&rig)).len() > 10);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_new_file_starts_some_time_after_an_encoding_job_panicked() {
     let last = RecordedHistory::read(vec![("x".into(), last.clone())]);
     assert_eq!(last.problems, [""; 0]);
     assert_eq!(last.alerts.len(), 60, "the file has the initial state and later alerts");
-    let gaps = past(&rig).gaps(at(0).wall, at(620_000).wall);
+    let gaps = history(&rig).gaps(at(0).wall, at(620_000).wall);
     let [gap] = gaps[..] else { panic!("{gaps:?}") };
     assert_eq!(gap.cause, crate::history::GapCause::Unwritten);
     assert!(gap.from <= at(5000).wall && gap.until > at(600_000).wall, "{gap:?}");
@@ -124,7 +124,7 @@ fn a_torn_write_loses_only_the_last_block() {
     rig.post(&[("alertname", "B")], None);
     rig.until(10_000);
     let (name, bytes) = rig.world.records.first_key_value().expect("written");
-    let whole = kinds(&past(&rig)).len();
+    let whole = kinds(&history(&rig)).len();
     let cut = RecordedHistory::read(vec![(name.clone(), bytes[..bytes.len() - 3].to_vec())]);
     assert_eq!(cut.problems, [""; 0]);
     assert!((1..whole).contains(&kinds(&cut).len()));
@@ -141,13 +141,13 @@ fn an_episode_lists_its_silences() {
     rig.post(&[("alertname", "B")], None);
     let id = muting::silence(&mut rig, "A", 60_000);
     rig.until(5000);
-    let past = past(&rig);
-    let problems = past.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
+    let history = history(&rig);
+    let problems = history.problems(&HistoryFilter { limit: 9, ..HistoryFilter::default() });
     let named: Vec<(&str, Vec<&str>)> = problems
         .iter()
         .map(|problem| {
-            let (labels, _) = &past.alerts[problem.alert as usize];
-            let silences = problem.silences.iter().map(|it| &*past.silences[*it as usize].id.0);
+            let (labels, _) = &history.alerts[problem.alert as usize];
+            let silences = problem.silences.iter().map(|it| &*history.silences[*it as usize].id.0);
             (labels.get("alertname").unwrap_or_default(), silences.collect())
         })
         .collect();
@@ -168,31 +168,32 @@ fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     rig.jump(7_200_000);
     rig.post(&[("alertname", "Forth")], valid);
     rig.until(30_000);
-    let past = past(&rig);
-    assert_eq!(past.alerts[0].0.get("alertname"), Some(odd));
+    let history = history(&rig);
+    assert_eq!(history.alerts[0].0.get("alertname"), Some(odd));
     let ends = rig.now.wall;
-    let course = crate::history::replay_input(&past, Timestamp::ZERO, ends)
+    let replay_input = crate::history::replay_input(&history, Timestamp::ZERO, ends)
         .expect("the history has a start");
     let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
-    let again = crate::simulation::past::replay(&course, None, &options, |_| {}).expect("valid");
-    let notified = |past: &RecordedHistory| {
-        let asked = HistoryFilter {
+    let again =
+        crate::simulation::past::replay(&replay_input, None, &options, |_| {}).expect("valid");
+    let notified = |history: &RecordedHistory| {
+        let history_filter = HistoryFilter {
             kinds: vec!["notification".into()],
             limit: 99,
             ..HistoryFilter::default()
         };
-        past.select(&asked).len()
+        history.select(&history_filter).len()
     };
-    assert_eq!(notified(&again), notified(&past));
+    assert_eq!(notified(&again), notified(&history));
 }
 
 #[test]
 fn files_of_newer_versions_are_reported() {
     let mut file = crate::history::header(0);
     file[8] = 2;
-    let past = RecordedHistory::read(vec![("campana.history.00000001".into(), file)]);
+    let history = RecordedHistory::read(vec![("campana.history.00000001".into(), file)]);
     assert_eq!(
-        past.problems,
+        history.problems,
         ["campana.history.00000001: a newer version of campana wrote the file; use that version"]
     );
 }
@@ -212,14 +213,14 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
         post(&mut rig, "Flap", 1, Some(round * 40_000 + 20_000));
         rig.until(round * 40_000 + 40_000);
     }
-    let sent = kinds(&past(&rig)).iter().filter(|kind| **kind == "notification").count();
+    let sent = kinds(&history(&rig)).iter().filter(|kind| **kind == "notification").count();
     assert_eq!(sent, 7);
     let files = rig.world.records.clone().into_iter().collect();
-    let beside = crate::ui::RenderInputs { remembers: true, files, ..Default::default() };
+    let inputs = crate::ui::RenderInputs { remembers: true, files, ..Default::default() };
     let build = crate::metrics::Build::this();
     let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
     let page = crate::ui::Page::find("/history", &[]).expect("a page");
-    let page = page.render_with(about, &rig.node.view(), rig.now.wall, beside).body;
+    let page = page.render_with(about, &rig.node.view(), rig.now.wall, inputs).body;
     for part in [
         "<dt>Notifications</dt><dd>7</dd>",
         "<dt>Alerts</dt><dd>7</dd>",

@@ -45,11 +45,11 @@ fn the_response_lists_the_warnings() {
 fn lint_warnings_are_logged_at_each_load() {
     let mut rig = Rig::new(BY_TEAM);
     let logged = |rig: &Rig| {
-        let is_advice = |event: &&Event| {
+        let is_lint_warning = |event: &&Event| {
             matches!(event, Event::ConfigurationWarning { warning }
                 if warning.starts_with("c.yml:") && warning.contains("is not used by any route"))
         };
-        rig.world.events.iter().filter(is_advice).count()
+        rig.world.events.iter().filter(is_lint_warning).count()
     };
     assert_eq!(logged(&rig), 0);
     for times in 1..3 {

@@ -79,11 +79,11 @@ fn http(settings: &Tracing) -> Exchange {
 }
 
 fn grpc(settings: &Tracing) -> grpc::Settings {
-    let way = ConnectionPlan::new(&format!("https://{}", settings.endpoint), None);
-    let (host, port) = way.map_or_else(
+    let plan = ConnectionPlan::new(&format!("https://{}", settings.endpoint), None);
+    let (host, port) = plan.map_or_else(
         // The connection attempt will report the invalid endpoint.
         |_| (settings.endpoint.clone(), PORT),
-        |way| (way.host, way.port),
+        |plan| (plan.host, plan.port),
     );
     let tls = settings.tls_config.clone().unwrap_or_default();
     let lower = |(name, value): (&str, Secret)| {

@@ -86,7 +86,7 @@ impl ReplayWorld {
             let period = Period { from: it.from, until: it.until, status };
             ((it.receiver.clone(), it.integration.clone()), it.group_key.as_ref(), period)
         });
-        let deliveries = script.course.deliveries.iter().map(|it| {
+        let deliveries = script.replay_input.deliveries.iter().map(|it| {
             let period = Period { from: it.from - SEND_LEAD, until: it.until, status: 200 };
             ((it.receiver.clone(), it.integration.clone()), Some(&it.group_key), period)
         });
@@ -174,13 +174,13 @@ impl World for ReplayWorld {
             }
             Output::Send(id, exchange, _) => {
                 let (status, at) = self.respond(now.wall, &exchange);
-                let answer =
+                let response =
                     Input::Sent(id, Ok(HttpResponse { status, ..HttpResponse::default() }));
                 if at <= now.wall {
-                    return Some(answer);
+                    return Some(response);
                 }
                 self.requests += 1;
-                self.responses.insert((now.instant + at.since(now.wall), self.requests), answer);
+                self.responses.insert((now.instant + at.since(now.wall), self.requests), response);
                 None
             }
             Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),

@@ -22,16 +22,16 @@ pub struct Period {
 
 /// Returns for how much of the period the server was recording, and notes that describe it.
 pub(super) fn measure(
-    past: &RecordedHistory,
-    course: &ReplayInput,
+    history: &RecordedHistory,
+    replay_input: &ReplayInput,
     period: Period,
 ) -> (Duration, Vec<String>) {
-    let (mut since, until) = (period.since.max(course.begins), course.ends);
-    let mut gaps = past.gaps(since, until);
+    let (mut since, until) = (period.since.max(replay_input.begins), replay_input.ends);
+    let mut gaps = history.gaps(since, until);
     if gaps.first().is_some_and(|gap| gap.from == period.since) {
         since = gaps.remove(0).until;
     }
-    if since > until || since == until && since > course.begins {
+    if since > until || since == until && since > replay_input.begins {
         return (Duration::ZERO, Vec::from(["history has no record of this period".into()]));
     }
     let recorded = Gap::covered(&gaps, since, until);

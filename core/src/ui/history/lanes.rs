@@ -57,9 +57,9 @@ pub(super) struct Totals {
 
 /// The part of history that a page shows.
 pub(super) struct Selection<'a> {
-    past: &'a RecordedHistory,
+    history: &'a RecordedHistory,
     period: (i64, i64),
-    /// Whether each alert of `past` passes the filters.
+    /// Whether each alert of `history` passes the filters.
     chosen: Vec<bool>,
     episodes: Vec<Episode>,
     /// The notifications of the period, delivered or not, with their times.
@@ -69,60 +69,60 @@ pub(super) struct Selection<'a> {
 
 impl<'a> Selection<'a> {
     pub(super) fn new(
-        past: &'a RecordedHistory,
-        asked: &HistoryFilter,
+        history: &'a RecordedHistory,
+        history_filter: &HistoryFilter,
         filters: &Filters,
         receiver: &str,
     ) -> Self {
-        let (since, until) = asked.span();
+        let (since, until) = history_filter.span();
         let finds = |alert: usize, annotations: &Labels| {
-            let (labels, _) = &past.alerts[alert];
-            asked.matches(labels) && filters.finds(labels, annotations)
+            let (labels, _) = &history.alerts[alert];
+            history_filter.matches(labels) && filters.finds(labels, annotations)
         };
         let mut chosen =
-            Vec::from_iter((0..past.alerts.len()).map(|it| finds(it, &Labels::empty())));
-        let mut episodes = past.problems(asked);
-        episodes.retain(|it| finds(it.alert as usize, &past.annotation_set(it.words)));
+            Vec::from_iter((0..history.alerts.len()).map(|it| finds(it, &Labels::empty())));
+        let mut episodes = history.problems(history_filter);
+        episodes.retain(|it| finds(it.alert as usize, &history.annotation_set(it.words)));
         episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
         let is_filtered =
-            !asked.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
+            !history_filter.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
 
         let is_its = |sent: &NotificationRecord| {
-            receiver.is_empty() || *past.text(sent.receiver) == *receiver
+            receiver.is_empty() || *history.text(sent.receiver) == *receiver
         };
-        let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
+        let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
-            EventKind::Told(index) => Some((event.at, &past.told[index as usize])),
+            EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
             _ => None,
         });
         let has_chosen = |sent: &NotificationRecord| {
-            let alerts = past.notified_alerts(sent);
+            let alerts = history.notified_alerts(sent);
             alerts.is_empty() && !is_filtered || alerts.iter().any(|it| chosen[it.0 as usize])
         };
         let notifications =
             Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
         if !receiver.is_empty() {
             let failed = notifications.iter().filter(|(_, sent)| !sent.error.is_empty());
-            let failed = failed.flat_map(|(_, sent)| past.notified_alerts(sent)).map(|it| it.0);
+            let failed = failed.flat_map(|(_, sent)| history.notified_alerts(sent)).map(|it| it.0);
             let failed: BTreeSet<u32> = failed.collect();
             episodes.retain(|episode| {
-                episode.told.iter().any(|index| is_its(&past.told[*index as usize]))
+                episode.told.iter().any(|index| is_its(&history.told[*index as usize]))
                     || episode.failed > 0 && failed.contains(&episode.alert)
             });
         }
-        Self { past, period: (since, until), chosen, episodes, notifications, is_filtered }
+        Self { history, period: (since, until), chosen, episodes, notifications, is_filtered }
     }
 
     /// Returns the lanes, the most severe first.
     pub(super) fn lanes(&self, cx: Context<'_>) -> Vec<Lane> {
-        let (past, (since, until)) = (self.past, self.period);
+        let (history, (since, until)) = (self.history, self.period);
         let mut lanes: Vec<Lane> = Vec::new();
         let mut by_labels: Map<Vec<u8>, usize> = Map::new();
         let mut by_alert: BTreeMap<u32, usize> = BTreeMap::new();
         let (mut grouping, mut packed, mut routes) =
             (GroupingLabels::default(), Vec::new(), Vec::new());
         for episode in &self.episodes {
-            let (labels, _) = &past.alerts[episode.alert as usize];
+            let (labels, _) = &history.alerts[episode.alert as usize];
             let index = *by_alert.entry(episode.alert).or_insert_with(|| {
                 routes.clear();
                 cx.view.config.tree.matches(labels, &mut routes);
@@ -132,14 +132,14 @@ impl<'a> Selection<'a> {
                     lanes.len() - 1
                 })
             });
-            lanes[index].add(past, episode, (since, until));
+            lanes[index].add(history, episode, (since, until));
         }
         for (at, sent) in &self.notifications {
-            let alerts = past.notified_alerts(sent).iter();
+            let alerts = history.notified_alerts(sent).iter();
             let indexes: BTreeSet<_> =
                 alerts.filter_map(|(alert, _)| by_alert.get(alert)).collect();
             for index in indexes {
-                let receiver = past.text(sent.receiver).into_owned();
+                let receiver = history.text(sent.receiver).into_owned();
                 lanes[*index].notifications.push((*at, receiver, sent.error.is_empty()));
             }
         }
@@ -152,24 +152,24 @@ impl<'a> Selection<'a> {
         lanes
     }
 
-    pub(super) fn sums(&self, cx: Context<'_>) -> Totals {
+    pub(super) fn totals(&self, cx: Context<'_>) -> Totals {
         let receivers = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
         let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
-        let mut sums = Totals {
+        let mut totals = Totals {
             alerts: self.episodes.iter().map(|it| it.alert).collect::<BTreeSet<u32>>().len(),
             counts_pages: integrations.any(|it| pagers().any(|kind| kind == it.name)),
             ..Totals::default()
         };
         for (at, sent) in self.notifications.iter().filter(|(_, sent)| sent.error.is_empty()) {
-            sums.notifications += 1;
-            sums.late += usize::from(sent.delay() > LATE);
-            let integration = self.past.text(sent.integration);
+            totals.notifications += 1;
+            totals.late += usize::from(sent.delay() > LATE);
+            let integration = self.history.text(sent.integration);
             let is_page = pagers().any(|kind| integration.starts_with(kind))
-                && self.past.notified_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
+                && self.history.notified_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
             let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
-            sums.at_night += usize::from(is_night && (is_page || !sums.counts_pages));
+            totals.at_night += usize::from(is_night && (is_page || !totals.counts_pages));
         }
-        sums
+        totals
     }
 
     /// Returns the noise report. Unused silences and routes are known only without filters.
@@ -177,11 +177,11 @@ impl<'a> Selection<'a> {
         let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
         let clock = Clock::Offset(cx.offset);
         let is_chosen = |alert: u32| self.chosen[alert as usize];
-        let report = Report::of_episodes(self.past, period, &clock, &self.episodes, &is_chosen);
+        let report = Report::of_episodes(self.history, period, &clock, &self.episodes, &is_chosen);
         if self.is_filtered {
             return report;
         }
-        report.with_unused(self.past, &self.episodes, Some(&cx.view.config))
+        report.with_unused(self.history, &self.episodes, Some(&cx.view.config))
     }
 }
 
@@ -199,14 +199,14 @@ impl Lane {
         }
     }
 
-    fn add(&mut self, past: &RecordedHistory, episode: &Episode, (since, until): (i64, i64)) {
+    fn add(&mut self, history: &RecordedHistory, episode: &Episode, (since, until): (i64, i64)) {
         let end = episode.ended_at.unwrap_or(until).min(until);
-        self.rank = self.rank.min(rank_of(severity_of(&past.alerts[episode.alert as usize].0)));
+        self.rank = self.rank.min(rank_of(severity_of(&history.alerts[episode.alert as usize].0)));
         self.fired.push((episode.starts_at.max(since), end));
         self.starts_at = self.starts_at.min(episode.starts_at);
         self.alerts.insert(episode.alert);
         self.is_firing |= episode.ended_at.is_none();
-        for silence in episode.silences.iter().map(|index| &past.silences[*index as usize]) {
+        for silence in episode.silences.iter().map(|index| &history.silences[*index as usize]) {
             let from = silence.starts_at.as_micros().max(since);
             let to = silence.ends_at.as_micros().min(until);
             if from < to && !self.silenced.iter().any(|it| (it.0, it.1) == (from, to)) {

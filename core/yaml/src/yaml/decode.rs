@@ -1,8 +1,8 @@
 //! Decoding of typed values from a YAML tree.
 //!
 //! Unknown keys, duplicate keys and type errors are collected over the whole document and reported
-//! together. A validation error ([`Cursor::fail`]) stops decoding immediately and is reported alone, as
-//! in Alertmanager.
+//! together. A validation error ([`Cursor::fail`]) stops decoding immediately and is reported
+//! alone, as in Alertmanager.
 
 use alloc::{
     boxed::Box,

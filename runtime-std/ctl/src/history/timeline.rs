@@ -17,17 +17,17 @@ use crate::model::ApiTime;
 
 /// Returns the lines, whose columns end with tabs. `layout` is the format of times.
 pub(super) fn write(
-    past: &RecordedHistory,
+    history: &RecordedHistory,
     query: &HistoryFilter,
     gaps: &[Gap],
     layout: &str,
 ) -> String {
     let mut first_versions = BTreeMap::new();
-    for (index, silence) in (0..).zip(&past.silences) {
+    for (index, silence) in (0..).zip(&history.silences) {
         first_versions.entry(&*silence.id.0).or_insert(index);
     }
-    let timeline = Timeline { past, query, layout, first_versions };
-    let (events, mut gaps) = (past.select(query), gaps.iter().peekable());
+    let timeline = Timeline { history, query, layout, first_versions };
+    let (events, mut gaps) = (history.select(query), gaps.iter().peekable());
     let mut out = String::new();
     for event in &events {
         while let Some(gap) = gaps.next_if(|gap| gap.from < event.time()) {
@@ -39,12 +39,13 @@ pub(super) fn write(
     gaps.for_each(|gap| out += &timeline.gap(gap));
     if events.is_empty() {
         out += "no matching event is recorded\n";
-        if past.is_live() && query.until.is_none() {
+        if history.is_live() && query.until.is_none() {
             out += &format!("new events appear within {}s\n", HISTORY_WAIT.as_secs());
         }
         if query.receiver.is_some() {
             // The name may be misspelt.
-            let names: BTreeSet<_> = past.told.iter().map(|it| past.text(it.receiver)).collect();
+            let names: BTreeSet<_> =
+                history.told.iter().map(|it| history.text(it.receiver)).collect();
             let names = Vec::from_iter(names).join(", ");
             let names = if names.is_empty() { "none" } else { &names };
             out += &format!("receivers with notifications: {}\n", for_terminal(names));
@@ -54,7 +55,7 @@ pub(super) fn write(
 }
 
 struct Timeline<'a> {
-    past: &'a RecordedHistory,
+    history: &'a RecordedHistory,
     query: &'a HistoryFilter,
     layout: &'a str,
     /// The index of the first version of each silence, by its id.
@@ -77,16 +78,16 @@ impl Timeline<'_> {
 
     /// Returns the name of an alert and its other labels.
     fn alert(&self, index: u32) -> String {
-        let (labels, _) = &self.past.alerts[index as usize];
+        let (labels, _) = &self.history.alerts[index as usize];
         let others = labels.iter().filter(|(name, _)| *name != "alertname");
         let name = labels.get("alertname").unwrap_or("(no name)").to_owned();
         others.fold(name, |text, (name, value)| format!("{text} {name}={value}"))
     }
 
     fn describe(&self, event: &Event) -> (&'static str, String) {
-        let past = self.past;
+        let history = self.history;
         match event.what {
-            EventKind::Fires { alert, .. } if past.is_update(event) => {
+            EventKind::Fires { alert, .. } if history.is_update(event) => {
                 ("updated", format!("{} (annotations changed)", self.alert(alert)))
             }
             EventKind::Fires { alert, .. } => ("FIRING", self.alert(alert)),
@@ -95,18 +96,18 @@ impl Timeline<'_> {
                 ("resolved", format!("{} (expired at {at})", self.alert(alert)))
             }
             EventKind::Ends { alert, .. } => ("resolved", self.alert(alert)),
-            EventKind::Told(index) => self.notification(&past.told[index as usize]),
+            EventKind::Told(index) => self.notification(&history.told[index as usize]),
             EventKind::Silence(index, _) => {
-                ("silence", self.silence(index, &past.silences[index as usize]))
+                ("silence", self.silence(index, &history.silences[index as usize]))
             }
             EventKind::Config(hash, _) => ("configuration", format!("{hash:016x}")),
-            EventKind::Member(name, true) => ("joined", past.text(name).into_owned()),
-            EventKind::Member(name, false) => ("left", past.text(name).into_owned()),
+            EventKind::Member(name, true) => ("joined", history.text(name).into_owned()),
+            EventKind::Member(name, false) => ("left", history.text(name).into_owned()),
             EventKind::Run(version, _, Lifecycle::Starts | Lifecycle::GoesOn) => {
-                ("start", past.text(version).into_owned())
+                ("start", history.text(version).into_owned())
             }
             EventKind::Run(version, _, Lifecycle::Stops) => {
-                ("stop", past.text(version).into_owned())
+                ("stop", history.text(version).into_owned())
             }
             EventKind::Clock(_) | EventKind::Whole(_) => ("", String::new()),
         }
@@ -114,19 +115,19 @@ impl Timeline<'_> {
 
     /// Describes a notification by one alert that the query selects, preferably a firing one.
     fn notification(&self, notification: &NotificationRecord) -> (&'static str, String) {
-        let (past, alerts) = (self.past, self.past.notified_alerts(notification));
+        let (history, alerts) = (self.history, self.history.notified_alerts(notification));
         let is_selected =
-            |(alert, _): &&(u32, bool)| self.query.matches(&past.alerts[*alert as usize].0);
+            |(alert, _): &&(u32, bool)| self.query.matches(&history.alerts[*alert as usize].0);
         let mut text = format!(
             "{} {}: ",
-            past.text(notification.receiver),
-            past.text(notification.integration)
+            history.text(notification.receiver),
+            history.text(notification.integration)
         );
         text += &match alerts.iter().filter(is_selected).min_by_key(|(_, is_resolved)| *is_resolved)
         {
             Some((alert, false)) => format!("firing {}", self.alert(*alert)),
             Some((alert, true)) => format!("resolved {}", self.alert(*alert)),
-            None => format!("group {}", past.text(notification.group_key)),
+            None => format!("group {}", history.text(notification.group_key)),
         };
         match alerts.len() {
             0 | 1 => {}
@@ -134,11 +135,11 @@ impl Timeline<'_> {
             count => text += &format!(", with {} other alerts", count - 1),
         }
         if !notification.error.is_empty() {
-            ("FAILED", format!("{text}: {}", past.text(notification.error)))
+            ("FAILED", format!("{text}: {}", history.text(notification.error)))
         } else if notification.is_by_peer() {
             ("delivered", format!("{text} (by a peer)"))
         } else {
-            ("delivered", format!("{text} ({})", past.text(notification.reason)))
+            ("delivered", format!("{text} ({})", history.text(notification.reason)))
         }
     }
 

@@ -73,40 +73,41 @@ impl Client {
         request: &Exchange,
         deadline: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let way = request.way()?;
-        self.egress.check_target(&way)?;
-        self.send_over(request, &way, deadline).map_err(|e| send_error::at(&way.host, way.port, e))
+        let plan = request.way()?;
+        self.egress.check_target(&plan)?;
+        self.send_over(request, &plan, deadline)
+            .map_err(|e| send_error::at(&plan.host, plan.port, e))
     }
 
     fn send_over(
         &self,
         request: &Exchange,
-        way: &ConnectionPlan,
+        plan: &ConnectionPlan,
         deadline: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let agent = self.agent(self.settings(request, way)?);
+        let agent = self.agent(self.settings(request, plan)?);
         let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         if remaining.is_some_and(|remaining| remaining.is_zero()) {
             return Err(deadline_exceeded());
         }
         // Whatever breaks this connection has probably broken the idle ones too.
-        let discard = || self.leases.revoke(&way.peer());
-        let response = send(&agent, request, way, remaining).inspect_err(|_| discard())?;
-        let (answer, whole) = read(response);
-        let Err(e) = whole else { return Ok(answer) };
+        let discard = || self.leases.revoke(&plan.peer());
+        let response = send(&agent, request, plan, remaining).inspect_err(|_| discard())?;
+        let (http_response, whole) = read(response);
+        let Err(e) = whole else { return Ok(http_response) };
         discard();
-        request.broken_off(answer, to_send_error(Error::Io(e)))
+        request.broken_off(http_response, to_send_error(Error::Io(e)))
     }
 
     /// Returns the connection settings of a request. Reads the TLS files if TLS is used.
     fn settings(
         &self,
         exchange: &Exchange,
-        way: &ConnectionPlan,
+        plan: &ConnectionPlan,
     ) -> Result<ConnectionSettings, SendError> {
         let mut settings =
-            ConnectionSettings { proxy: way.proxy.clone(), ..ConnectionSettings::default() };
-        if way.needs_tls() {
+            ConnectionSettings { proxy: plan.proxy.clone(), ..ConnectionSettings::default() };
+        if plan.needs_tls() {
             let tls = exchange.http.tls.as_ref();
             // ureq supports only HTTP/1.1.
             let protocols = [trust::HTTP1];
@@ -153,14 +154,14 @@ impl Client {
 fn send(
     agent: &Agent,
     exchange: &Exchange,
-    way: &ConnectionPlan,
+    plan: &ConnectionPlan,
     remaining: Option<Duration>,
 ) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
     for (name, value) in &exchange.headers {
         head = head.header(&**name, value.expose());
     }
-    if let Some(value) = way.proxy_authorization() {
+    if let Some(value) = plan.proxy_authorization() {
         head = head.header("Proxy-Authorization", value.expose());
     }
     let unusable = |_| invalid("the request cannot be sent as HTTP");

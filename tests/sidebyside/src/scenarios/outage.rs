@@ -32,7 +32,7 @@ pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
         let server = bench.start(which, &config(&sink.url(), "1s", "5m"), &[])?;
         post_all(server.address(), "/api/v2/alerts", &alerts, 1)?;
         thread::sleep(OUTAGE);
-        let asked = sink.count();
+        let request_count = sink.count();
         sink.behave(Behaviour::Responds(200));
         let back = Instant::now();
         let notified = loop {
@@ -46,7 +46,7 @@ pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
         let last = last.map_or(0.0, |at| at.duration_since(back).as_secs_f64());
         thread::sleep(Duration::from_secs(5));
         let twice = accepted(&sink).values().filter(|times| times.len() > 1).count();
-        bench.note("requests during the outage", "", which, asked as f64);
+        bench.note("requests during the outage", "", which, request_count as f64);
         bench.note("notified", "groups", which, notified.len() as f64);
         bench.note("last delivery after recovery", "s", which, last);
         bench.note("duplicates", "groups", which, twice as f64);

@@ -21,7 +21,7 @@ const ONE: &str = "/api/v2/alerts?filter=alertname%3D%22HighRequestLatency000000
 const GROUPS: &str = "/api/v2/alerts/groups";
 
 pub(super) fn query(bench: &mut Bench) -> Result<(), String> {
-    for (size, asked) in [(10_000, 10), (100_000, 3)] {
+    for (size, query_count) in [(10_000, 10), (100_000, 3)] {
         if !bench.has_size(size) {
             continue;
         }
@@ -32,9 +32,9 @@ pub(super) fn query(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), ALERTS, &bodies, 4)?;
             server.wait_idle()?;
             for (path, name) in [(ALERTS, "all"), (ONE, "one name"), (GROUPS, "groups")] {
-                ask(bench, &server, &format!("{size}, {name}"), path, asked)?;
+                ask(bench, &server, &format!("{size}, {name}"), path, query_count)?;
             }
-            query_under_load(bench, &server, &bodies, size, asked)?;
+            query_under_load(bench, &server, &bodies, size, query_count)?;
             post_meanwhile(bench, &server, &bodies[..1], size)
         })?;
     }
@@ -114,7 +114,7 @@ fn post_meanwhile(
     let mut client = server.connect()?;
     let mut alone = post_paced(&mut client, &bodies[0], Duration::from_secs(2), None)?;
     let is_over = AtomicBool::new(false);
-    let mut beside = thread::scope(|scope| {
+    let mut concurrent = thread::scope(|scope| {
         let reader = scope.spawn(|| -> Result<(), String> {
             let mut client = server.connect()?;
             for _ in 0..3 {
@@ -127,12 +127,12 @@ fn post_meanwhile(
         reader.join().expect("a client does not panic")?;
         took
     })?;
-    let [alone, beside] =
-        [&mut alone, &mut beside].map(|took| percentile(took, 99).as_secs_f64() * 1000.0);
+    let [alone, concurrent] =
+        [&mut alone, &mut concurrent].map(|took| percentile(took, 99).as_secs_f64() * 1000.0);
     let which = server.which;
     bench.note(&format!("{size}: POST latency p99, idle"), "ms", which, alone);
     let what = format!("{size}: POST latency p99, increase during queries");
-    bench.note(&what, "ms", which, (beside - alone).max(0.0));
+    bench.note(&what, "ms", which, (concurrent - alone).max(0.0));
     Ok(())
 }
 

@@ -115,7 +115,7 @@ inhibit_rules:
     let result = workdir.run(&workdir.ours, &["check-config"], text);
     assert_eq!(result.code, 0, "{result:?}");
     assert!(result.out.contains("SUCCESS"), "{result:?}");
-    for (place, advice) in [
+    for (place, hint) in [
         ("2:1: route: ", "notifications repeat every 30m"),
         ("8:5: route.routes[1]: ", "never reached"),
         ("9:5: route.routes[2]: ", "no alert can match"),
@@ -123,9 +123,9 @@ inhibit_rules:
         ("12:3: inhibit_rules[0]: ", "never inhibits"),
     ] {
         let found = result.err.lines().any(|line| {
-            line.starts_with(&format!("Warning: /dev/stdin:{place}")) && line.contains(advice)
+            line.starts_with(&format!("Warning: /dev/stdin:{place}")) && line.contains(hint)
         });
-        assert!(found, "{place}{advice}\n{}", result.err);
+        assert!(found, "{place}{hint}\n{}", result.err);
     }
     assert_eq!(result.err.lines().count(), 5, "{}", result.err);
 }

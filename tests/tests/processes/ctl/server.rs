@@ -13,7 +13,7 @@ use super::Workdir;
 fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
-    let asked = thread::spawn(move || {
+    let received = thread::spawn(move || {
         let (mut stream, _) = listener.accept().expect("a client");
         let mut head = Vec::new();
         let mut byte = [0];
@@ -23,7 +23,7 @@ fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
         stream.write_all(response.as_bytes()).ok();
         String::from_utf8_lossy(&head).into_owned()
     });
-    (url, asked)
+    (url, received)
 }
 
 fn http_response(status: &str, headers: &str, body: &str) -> String {
@@ -37,12 +37,12 @@ fn http_response(status: &str, headers: &str, body: &str) -> String {
 fn credentials_and_headers_are_sent() {
     let workdir = Workdir::new();
     let ask = |url: &str, more: &[&str]| {
-        let (server, asked) = serve_once(http_response("200 OK", "", "[]"));
+        let (server, received) = serve_once(http_response("200 OK", "", "[]"));
         let url = url.replace("SERVER", server.trim_start_matches("http://"));
         let url = format!("--alertmanager.url={url}");
         let result =
             workdir.ours(&[&[url.as_str(), "--no-version-check"], more, &["alert"]].concat());
-        (result, asked.join().expect("a response"))
+        (result, received.join().expect("a response"))
     };
     let (result, head) = ask("http://me:p%40ss@SERVER/pre/fix/", &[]);
     assert_eq!((result.code, result.err.as_str()), (0, ""));
@@ -79,10 +79,10 @@ fn credentials_and_headers_are_sent() {
 fn misbehaving_servers_are_reported() {
     let workdir = Workdir::new();
     let ask = |response: String, args: &[&str]| {
-        let (url, asked) = serve_once(response);
+        let (url, received) = serve_once(response);
         let url = format!("--alertmanager.url={url}");
         let result = workdir.ours(&[&[url.as_str(), "--no-version-check"], args].concat());
-        asked.join().expect("a response");
+        received.join().expect("a response");
         result
     };
     let page = "<!DOCTYPE html><title>Log in</title>";

@@ -61,8 +61,8 @@ fn mark(config: &mut Value, pointer: &str) {
         let values =
             [json!(url), json!([MARKER]), header, json!({"key": MARKER}), oauth2, json!({})];
         if config.pointer(pointer).is_some_and(|map| map.get(&key).is_none()) {
-            let mut tried = values.into_iter().map(|value| with(config, &key, value));
-            let Some(marked) = tried.find(|it| error(it).is_none()) else { continue };
+            let mut candidates = values.into_iter().map(|value| with(config, &key, value));
+            let Some(marked) = candidates.find(|it| error(it).is_none()) else { continue };
             *config = marked;
         }
         let below = format!("{pointer}/{key}");

@@ -197,9 +197,9 @@ fn tunnel(
         client.read_exact(&mut hello)?;
         client.read_exact(&mut vec![0; hello[1].into()])?;
         client.write_all(&[5, 0])?;
-        let mut asked = [0; 5];
-        client.read_exact(&mut asked)?;
-        let mut rest = vec![0; usize::from(asked[4]) + 2];
+        let mut request_head = [0; 5];
+        client.read_exact(&mut request_head)?;
+        let mut rest = vec![0; usize::from(request_head[4]) + 2];
         client.read_exact(&mut rest)?;
         let (host, port) = rest.split_at(rest.len() - 2);
         client.write_all(&[5, 0, 0, 1, 0, 0, 0, 0, 0, 0])?;

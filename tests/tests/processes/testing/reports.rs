@@ -35,9 +35,12 @@ fn run(directory: &Path, program: &str, args: &[&str]) -> String {
 fn prove_reads_the_tap_report() {
     let directory = tempfile::tempdir().expect("a directory");
     write_report(directory.path(), "tap");
-    let said = run(directory.path(), "prove", &["--norc", "-e", "cat", "report"]);
-    assert!(said.contains("Tests: 3 Failed: 2") && said.contains("Failed tests:  1, 3"), "{said}");
-    assert!(!said.contains("Parse errors"), "{said}");
+    let output = run(directory.path(), "prove", &["--norc", "-e", "cat", "report"]);
+    assert!(
+        output.contains("Tests: 3 Failed: 2") && output.contains("Failed tests:  1, 3"),
+        "{output}"
+    );
+    assert!(!output.contains("Parse errors"), "{output}");
 }
 
 #[test]

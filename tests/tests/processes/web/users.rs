@@ -157,10 +157,10 @@ pub(super) fn headers_are_set(name: &'static str) {
 pub(super) fn the_rate_is_limited(name: &'static str) {
     let test = Test::new(name);
     let program = test.start("rate_limit: {interval: 1h, burst: 5}\n");
-    let answers: Vec<Response> = (0..7).map(|_| ask(&program, "GET /-/healthy", "")).collect();
-    let statuses: Vec<u16> = answers.iter().map(|response| response.status).collect();
+    let responses: Vec<Response> = (0..7).map(|_| ask(&program, "GET /-/healthy", "")).collect();
+    let statuses: Vec<u16> = responses.iter().map(|response| response.status).collect();
     assert_eq!(statuses, [200, 200, 200, 200, 200, 429, 429]);
-    assert_eq!(answers[6].text(), "Too Many Requests\n");
+    assert_eq!(responses[6].text(), "Too Many Requests\n");
     let program = test.start("rate_limit: {interval: 100ms, burst: 1}\n");
     wait("a token comes back", || ask(&program, "GET /-/healthy", "").status == 200);
     wait("and another", || ask(&program, "GET /-/healthy", "").status == 200);

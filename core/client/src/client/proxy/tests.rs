@@ -131,26 +131,26 @@ fn invalid_proxy_urls_are_rejected_without_being_quoted() {
 
 #[test]
 fn direct_forwarded_and_tunnelled_requests_are_planned() {
-    let way = |url: &str, proxy: &str| exchange(url, proxies(proxy, "")).way().expect("usable");
-    let direct = way("HTTPS://h:8443?q#f", "");
+    let plan = |url: &str, proxy: &str| exchange(url, proxies(proxy, "")).way().expect("usable");
+    let direct = plan("HTTPS://h:8443?q#f", "");
     assert_eq!((direct.dial(), &*direct.target(), direct.needs_tls()), (("h", 8443), "/?q", true));
     assert!(direct.tunnel().is_none() && direct.proxy_authorization().is_none());
 
-    let relayed = way("http://[::1]/a", "http://u:p@proxy:1");
+    let relayed = plan("http://[::1]/a", "http://u:p@proxy:1");
     assert_eq!((relayed.dial(), &*relayed.target()), (("proxy", 1), "http://[::1]/a"));
     let authorization = relayed.proxy_authorization();
     assert_eq!(authorization.as_ref().map(Secret::expose), Some("Basic dTpw"));
     assert!(relayed.tunnel().is_none() && !relayed.needs_tls());
-    assert_eq!(relayed.peer(), way("http://other/", "http://u:p@proxy:1").peer());
-    assert_ne!(relayed.peer(), way("http://other/", "http://u:q@proxy:1").peer());
+    assert_eq!(relayed.peer(), plan("http://other/", "http://u:p@proxy:1").peer());
+    assert_ne!(relayed.peer(), plan("http://other/", "http://u:q@proxy:1").peer());
 
-    let tunnelled = way("https://h/a", "https://proxy");
+    let tunnelled = plan("https://h/a", "https://proxy");
     assert_eq!((tunnelled.dial(), tunnelled.proxy_tls()), (("proxy", 443), Some("proxy")));
     assert_eq!((&*tunnelled.target(), tunnelled.proxy_authorization()), ("/a", None));
     assert!(tunnelled.tunnel().is_some());
-    assert_ne!(tunnelled.peer(), way("https://other/a", "https://proxy").peer());
-    assert!(way("http://h/", "socks5://proxy").tunnel().is_some());
-    assert_eq!(way("http://h/", "socks5h://proxy").dial(), ("proxy", 1080));
+    assert_ne!(tunnelled.peer(), plan("https://other/a", "https://proxy").peer());
+    assert!(plan("http://h/", "socks5://proxy").tunnel().is_some());
+    assert_eq!(plan("http://h/", "socks5h://proxy").dial(), ("proxy", 1080));
     for bad in ["", "h/p", "ftp://h/", "http:///p", "http://h:99999/"] {
         assert!(exchange(bad, Proxies::default()).way().is_err(), "{bad}");
     }

@@ -69,10 +69,10 @@ impl Mechanism {
 
 impl Login {
     /// Adds the secrets to redact from error messages.
-    pub(super) fn hide(&self, hidden: &mut Redactor) {
+    pub(super) fn hide(&self, redactor: &mut Redactor) {
         for secret in [&self.password, &self.secret] {
-            hidden.add(secret.expose());
-            hidden.add(&STANDARD.encode(secret.expose()));
+            redactor.add(secret.expose());
+            redactor.add(&STANDARD.encode(secret.expose()));
         }
     }
 

@@ -226,12 +226,12 @@ fn long_responses_are_truncated_in_errors() {
 
 #[test]
 fn harmless_texts_are_not_garbled() {
-    let mut hidden = Redactor::default();
-    hidden.add("a");
-    hidden.add_url("http://h/");
-    hidden.add("token");
-    hidden.add("token-long");
-    assert_eq!(hidden.hide("a / token-long token"), "a / <redacted> <redacted>");
+    let mut redactor = Redactor::default();
+    redactor.add("a");
+    redactor.add_url("http://h/");
+    redactor.add("token");
+    redactor.add("token-long");
+    assert_eq!(redactor.hide("a / token-long token"), "a / <redacted> <redacted>");
 }
 
 proptest! {

@@ -218,8 +218,8 @@ fn a_refused_login_is_not_repeated_at_once() {
         is_tried
     };
     // The pause does not grow.
-    let tried = [0, 59, 60, 119, 120, 179, 180].map(|secs| attempt_at(secs, &job));
-    assert_eq!(tried, [true, false, true, false, true, false, true]);
+    let attempted = [0, 59, 60, 119, 120, 179, 180].map(|secs| attempt_at(secs, &job));
+    assert_eq!(attempted, [true, false, true, false, true, false, true]);
     let other = of(login("another"), [firing("A")].into());
     assert!(attempt_at(181, &other), "another password is tried at once");
 }

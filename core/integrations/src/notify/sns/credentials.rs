@@ -391,7 +391,7 @@ fn temporary_keys(token: &str, part: &dyn Fn(&str) -> Option<String>) -> Option<
 }
 
 impl Keys {
-    /// Writes the keys for [`crate::client::secret_cache::Memory`].
+    /// Writes the keys for [`crate::client::secret_cache::SecretCache`].
     pub(super) fn to_secret(&self) -> Secret {
         let Self { access, secret, token } = self;
         Secret::new(format!("{access}\n{}\n{}", secret.expose(), token.expose()))

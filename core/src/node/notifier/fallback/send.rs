@@ -76,7 +76,7 @@ impl Notifier {
             let alerts = self.fallbacks.alerts(cx, &group_key);
             let flush = Submission {
                 group: None,
-                flight: NO_FLUSH,
+                flush_id: NO_FLUSH,
                 hashes: hashes(&alerts),
                 notification: Arc::new(Notification {
                     receiver: receiver.name.clone(),

@@ -40,12 +40,12 @@ impl Waits {
         let is_over = AtomicBool::new(false);
         let first = self.new.len();
         let again = |_| known.to_vec();
-        let anew =
+        let new_alerts =
             |n| format!(r#"[{{"labels":{{"alertname":"New","n":"{}"}}}}]"#, first + n).into();
         let (outcome, [known, new, idle]) = thread::scope(|scope| {
             let posters = [
                 scope.spawn(|| post_until(&is_over, server, PACE, again)),
-                scope.spawn(|| post_until(&is_over, server, NEW_PACE, anew)),
+                scope.spawn(|| post_until(&is_over, server, NEW_PACE, new_alerts)),
                 scope.spawn(|| post_until(&is_over, bare.address, PACE, again)),
             ];
             thread::sleep(MARGIN);

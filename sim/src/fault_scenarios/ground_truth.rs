@@ -58,13 +58,13 @@ pub(super) struct AlertPost {
 
 /// All state changes of a scenario, in order.
 #[derive(Debug)]
-pub(super) struct Facts {
+pub(super) struct GroundTruth {
     pub(super) scenario: FaultScenario,
     pub(super) began: Instant,
     pub(super) list: Vec<(Instant, Fact)>,
 }
 
-impl Facts {
+impl GroundTruth {
     pub(super) fn new(scenario: FaultScenario, began: Instant) -> Self {
         let mut list = vec![(began, Fact::Load(scenario.file))];
         list.extend((0..scenario.setup.members as usize).map(|host| (began, Fact::Up(host))));
@@ -165,16 +165,16 @@ impl Facts {
 
     /// Returns how a webhook treats a member's requests.
     pub(super) fn behaviour(&self, host: usize, webhook: &str, at: Instant) -> Behaviour {
-        let mut ways: BTreeMap<Option<usize>, &Behaviour> = BTreeMap::new();
+        let mut behaviours: BTreeMap<Option<usize>, &Behaviour> = BTreeMap::new();
         for (_, fact) in self.before(at) {
             if let Fact::Behaviour(from, to, behaviour) = fact
                 && *to == webhook
             {
-                ways.entry(*from).or_insert(behaviour);
+                behaviours.entry(*from).or_insert(behaviour);
             }
         }
-        let way = ways.get(&Some(host)).or_else(|| ways.get(&None));
-        way.map_or(Behaviour::responds(200), |way| (*way).clone())
+        let behaviour = behaviours.get(&Some(host)).or_else(|| behaviours.get(&None));
+        behaviour.map_or(Behaviour::responds(200), |behaviour| (*behaviour).clone())
     }
 
     /// Returns the longest response time of a webhook in this scenario, not counting hangs.
