@@ -29,54 +29,76 @@
 //! * Peers are dialled concurrently, not one after the other.
 //! * Members, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
 
+// `Cluster` owns the components and routes inputs and timers to them. A component borrows only
+// those of earlier lines, and reports to the others through return values:
+//
+// 1. `local`: settings, member table, timers, RNG, effects and counters
+// 2. `streams`, with `tls`
+// 3. `gossip`, `dial`, `transfer`
+// 4. `ping`, `rejoin`
+// 5. `address`, `peers`, `settle`
+// 6. `merge`, `probe`
+// 7. `exchange`
+
 mod address;
 mod advertise;
 mod bulk;
+mod dial;
 mod digest;
 mod error;
 mod exchange;
 mod formula;
 mod gossip;
 mod inbound;
+mod local;
 mod member;
 mod merge;
 mod part;
 mod peers;
+mod ping;
 mod probe;
 mod purpose;
 mod queue;
 mod rejoin;
 mod settle;
 mod state;
+mod streams;
 mod suspicion;
 #[cfg(test)]
 mod tests;
+mod timer;
 mod tls;
 mod transfer;
 mod types;
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
+use alloc::{string::String, sync::Arc, vec::Vec};
+use core::{
+    net::{IpAddr, SocketAddr},
+    time::Duration,
 };
-use core::net::SocketAddr;
 
 use self::{
-    address::AddressCheck,
-    bulk::{Bulk, EncodedBatch, RecordName},
+    address::AddressChecks,
+    dial::Dialer,
     error::ExchangeError,
-    exchange::Exchange,
-    formula::Health,
-    member::{MemberId, Name, Table, random_duration},
-    peers::Peers,
-    probe::{Probe, Relay},
-    purpose::Dial,
-    queue::Queue,
+    exchange::{
+        InboundSync, OutboundSync, StateMerge, arm_push_pull, push_pull, send_selection,
+        send_state, state_wanted,
+    },
+    gossip::{Gossip, on_update},
+    inbound::{Message as Received, Outcome},
+    local::{Leaving, Local},
+    member::random_duration,
+    merge::Membership,
+    peers::{Peers, reconnect},
+    ping::{on_ping, on_tcp_ping},
+    probe::Probes,
+    purpose::{Dial, Kind, SyncReason},
     rejoin::Rejoin,
     settle::Settle,
-    tls::Pipes,
+    streams::{Exchange, Streams},
+    timer::Timer,
+    tls::IDLE,
     transfer::Transfers,
 };
 pub use self::{
@@ -91,124 +113,33 @@ pub use self::{
 use crate::{
     event::Event,
     id::{Counter, ResolveId, StreamId, WorkId},
-    limits::{GOSSIP_LOG_TOPICS_MAX, GOSSIP_QUEUE_MAX},
+    limits::GOSSIP_INBOUND_SYNCS_MAX,
     rng::Rng,
     time::{Deadline, Instant, Now, Reason},
-    timer::Timers,
-    wire::memberlist::{Alive, VSN},
+    wire::{
+        gossip::Frame,
+        memberlist::{Alive, Message, StreamMessage, VSN, decode_packet, encode_stream},
+    },
 };
 
 /// How often the record queue is pruned to its limit.
-const PRUNE_INTERVAL: core::time::Duration = core::time::Duration::from_secs(15 * 60);
-
-/// The cluster's timers. Timers of the same instant fire in this order: see the module's docs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-enum Timer {
-    /// A relay sends its nack.
-    Nack(u32),
-    /// A relay stops waiting.
-    RelayEnd(u32),
-    /// The direct probe timed out: probe indirectly.
-    ProbeDirect,
-    /// The probe is over.
-    ProbeEnd,
-    /// The probes of two addresses with one name are over.
-    AddressCheck(MemberId),
-    /// A suspected member has not refuted in time.
-    Suspicion(MemberId),
-    /// A stream timed out.
-    Stream(StreamId),
-    /// The next probe.
-    Probe,
-    /// The next gossip tick.
-    Gossip,
-    /// The next full exchange.
-    PushPull,
-    /// A failed record stream is retried.
-    Bulk,
-    /// The next chunk of a large state is requested or pushed.
-    Chunk,
-    /// The peers' names are resolved again.
-    Refresh,
-    /// Names without addresses are resolved again.
-    ResolveAgain,
-    /// The timeout for resolving names at startup.
-    ResolveEnd,
-    /// Failed peers are tried again.
-    Reconnect,
-    /// Peers that failed long ago are forgotten.
-    Forget,
-    /// The record queue is pruned.
-    Prune,
-    /// The next check of whether gossip has settled.
-    SettlePoll,
-    /// The settle timeout.
-    SettleEnd,
-    /// The timeout for broadcasting the leave message.
-    LeaveEnd,
-}
-
-/// The progress of leaving the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Leaving {
-    No,
-    Waiting,
-    Done,
-}
+const PRUNE_INTERVAL: Duration = Duration::from_secs(15 * 60);
+/// How often peers that failed long ago are removed, and log deduplication is reset.
+const FORGET_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
 /// One node's gossip state machine.
 #[derive(Debug)]
 pub struct Cluster {
-    settings: Settings,
-    name: Name,
-    me: MemberId,
-    /// `max(peers / 2, 3)`: targets of a gossip tick, and multiplier of the records' transmit
-    /// limit.
-    fanout: usize,
-    now: Instant,
-    rng: Rng,
-    timers: Timers<Timer>,
-    effects: VecDeque<Effect>,
-    members: Table,
-    incarnation: u32,
-    next_seq: u32,
-    health: Health,
-    /// Membership messages, keyed by the member they are about.
-    membership: Queue<Name>,
-    records: Queue<RecordName>,
-    bulk: Bulk,
-    /// The last encoded record stream, cached while record streams are open.
-    encoded_batch: Option<EncodedBatch>,
-    /// Consecutive gossip ticks that left local records unsent.
-    held_ticks: u32,
-    /// Gossip ticks occur at multiples of the gossip interval after this instant.
-    gossip_origin: Instant,
-    probe: Option<Probe>,
-    probe_missed: bool,
-    relays: BTreeMap<u32, Relay>,
-    address_checks: BTreeMap<MemberId, AddressCheck>,
-    exchanges: BTreeMap<StreamId, Exchange>,
-    /// The maximum size in bytes of a message that is decoded inline.
-    inline_max: usize,
-    /// Streams with larger messages, which wait to be decoded on a worker.
-    unread: VecDeque<StreamId>,
-    reading: Option<WorkId>,
-    dials: VecDeque<Dial>,
+    local: Local,
+    streams: Streams,
+    gossip: Gossip,
+    dialer: Dialer,
     transfers: Transfers,
-    /// When the state was last sent in response to a peer.
-    responded_at: Option<Instant>,
-    /// Whether there was ever another member.
-    met_others: bool,
-    /// When another member last left or was declared dead.
-    lost: Option<Instant>,
-    next_stream: Counter,
-    peers: Peers,
-    pipes: Pipes,
-    settle: Settle,
     rejoin: Rejoin,
-    leaving: Leaving,
-    stats: Stats,
-    logged_topics: BTreeSet<String>,
+    address_checks: AddressChecks,
+    peers: Peers,
+    settle: Settle,
+    probes: Probes,
 }
 
 impl Cluster {
@@ -219,7 +150,6 @@ impl Cluster {
         if settings.name.is_empty() {
             settings.name = ulid(now, &mut rng);
         }
-        let at = now.instant;
         let alive = Alive {
             incarnation: 1,
             node: settings.name.clone(),
@@ -227,75 +157,58 @@ impl Cluster {
             meta: Vec::new(),
             vsn: VSN,
         };
-        let mut members = Table::default();
-        let me = members.insert(at, &mut rng, &alive);
+        let mut local = Local::new(now.instant, settings, rng, &alive);
         let mut cluster = Self {
-            name: settings.name.as_str().into(),
-            me,
-            fanout: (settings.peers.len() / 2).max(3),
-            now: at,
-            timers: Timers::new(),
-            effects: VecDeque::new(),
-            members,
-            incarnation: 1,
-            next_seq: 0,
-            health: Health::default(),
-            membership: Queue::new(),
-            records: Queue::new(),
-            bulk: Bulk::default(),
-            encoded_batch: None,
-            held_ticks: 0,
-            gossip_origin: at + random_duration(&mut rng, settings.gossip_interval),
-            probe: None,
-            probe_missed: false,
-            relays: BTreeMap::new(),
-            address_checks: BTreeMap::new(),
-            exchanges: BTreeMap::new(),
-            inline_max: usize::MAX,
-            unread: VecDeque::new(),
-            reading: None,
-            dials: VecDeque::new(),
+            streams: Streams::new(),
+            gossip: Gossip::new(&mut local),
+            dialer: Dialer::default(),
             transfers: Transfers::default(),
-            responded_at: None,
-            met_others: false,
-            lost: None,
-            next_stream: Counter::default(),
-            peers: Peers::new(&settings.peers),
-            pipes: Pipes::default(),
-            settle: Settle::default(),
+            address_checks: AddressChecks::default(),
             rejoin: Rejoin::default(),
-            leaving: Leaving::No,
-            stats: Stats { secured: settings.tls.then(TlsStats::default), ..Stats::default() },
-            logged_topics: BTreeSet::new(),
-            settings,
-            rng,
+            probes: Probes::default(),
+            peers: Peers::new(&local.settings.peers),
+            settle: Settle::default(),
+            local,
         };
         cluster.start(alive);
         cluster
     }
 
     fn start(&mut self, alive: Alive) {
-        let now = self.now;
-        let me = self.me;
-        self.accept_alive(now, me, alive);
-        let first = random_duration(&mut self.rng, self.settings.probe_interval);
-        self.arm_every(Timer::Probe, now + first, self.settings.probe_interval);
-        self.arm_push_pull(true);
-        self.timers.set(Timer::Prune, now + PRUNE_INTERVAL);
-        self.timers.set(Timer::Forget, now + peers::FORGET_INTERVAL);
+        let now = self.local.now;
+        let me = self.local.me;
+        self.membership().accept_alive(now, me, alive);
+        let first = random_duration(&mut self.local.rng, self.local.settings.probe_interval);
+        self.local.arm_every(Timer::Probe, now + first, self.local.settings.probe_interval);
+        arm_push_pull(&mut self.local, true);
+        self.local.timers.set(Timer::Prune, now + PRUNE_INTERVAL);
+        self.local.timers.set(Timer::Forget, now + FORGET_INTERVAL);
         self.finish(now);
+    }
+
+    /// Joins the configured peers and, once each was tried, waits for the cluster to settle. Poll
+    /// afterwards.
+    ///
+    /// Every peer counts as failed until it is a member. Failed peers are retried every
+    /// `reconnect_interval`, and names are resolved again every 15 s.
+    pub fn join(&mut self, now: Instant) {
+        self.local.now = now;
+        if self.peers.start_join(&mut self.local, &mut self.streams, &mut self.dialer, now) {
+            self.check_joined(now);
+            self.finish(now);
+        }
     }
 
     /// Handles a packet. Poll afterwards.
     pub fn on_datagram(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
-        self.now = now;
+        self.local.now = now;
         self.handle_packet(now, from, bytes);
         self.finish(now);
     }
 
     /// Handles a stream event. Poll afterwards.
     pub fn on_stream(&mut self, now: Instant, id: StreamId, event: StreamEvent) {
-        self.now = now;
+        self.local.now = now;
         self.handle_stream_event(now, id, event);
         self.finish(now);
     }
@@ -305,18 +218,23 @@ impl Cluster {
         &mut self,
         now: Instant,
         id: ResolveId,
-        result: Result<Vec<core::net::IpAddr>, String>,
+        result: Result<Vec<IpAddr>, String>,
     ) {
-        self.now = now;
-        self.handle_resolved(now, id, result);
+        self.local.now = now;
+        let Self { local, streams, dialer, .. } = self;
+        if self.peers.handle_resolved(local, streams, dialer, now, id, result) {
+            self.check_joined(now);
+        }
         self.finish(now);
     }
 
     /// Sends the full state that [`Effect::WantState`] requested: the concatenated records of each
     /// key. Poll afterwards.
     pub fn provide_state(&mut self, now: Instant, id: StreamId, state: &[(&'static str, Vec<u8>)]) {
-        self.now = now;
-        self.send_state(now, id, state);
+        self.local.now = now;
+        if send_state(&mut self.local, &self.streams, id, state) {
+            self.finish_response(now, id, false);
+        }
         self.finish(now);
     }
 
@@ -327,53 +245,165 @@ impl Cluster {
     /// Unlike [`provide_state`](Self::provide_state), this sends each peer only the records it
     /// lacks, up to the size it accepts, and the remainder later.
     pub fn wanted(&self, id: StreamId) -> Option<StateRequest> {
-        self.state_wanted(id)
+        state_wanted(&self.local, &self.streams, &self.transfers, id)
     }
 
     /// Sends the records that were [`wanted`](Self::wanted). Poll afterwards.
     pub fn give_state(&mut self, now: Instant, given: StateChunk) {
-        self.now = now;
-        self.send_selection(now, given);
+        self.local.now = now;
+        let (id, differs) = (given.stream, given.differs);
+        if send_selection(&mut self.local, &mut self.streams, &mut self.gossip, now, given) {
+            self.finish_response(now, id, differs);
+        } else {
+            self.end_exchange(now, id, Ok(()));
+        }
         self.finish(now);
+    }
+
+    /// Records that the full state of an [`Effect::Merge`] is merged later, after a worker task.
+    /// Until [`end_merge`](Self::end_merge), the cluster neither settles nor requests the local
+    /// state.
+    pub fn begin_merge(&mut self, id: WorkId) {
+        self.transfers.add_merge(id);
+    }
+
+    /// Records that a worker task has finished; unrelated tasks are ignored. Poll afterwards.
+    pub fn end_merge(&mut self, now: Instant, id: WorkId) {
+        self.local.now = now;
+        self.transfers.remove_merge(&mut self.local, id);
+    }
+
+    /// Leaves messages larger than `bytes` to [`next_unread`](Self::next_unread).
+    #[doc(hidden)]
+    pub fn set_inline_max(&mut self, bytes: usize) {
+        self.streams.inline_max = bytes;
+    }
+
+    /// Takes the next input to decode on a worker, unless one is being decoded.
+    #[doc(hidden)]
+    pub fn next_unread(&mut self, ids: &mut Counter) -> Option<(WorkId, Unread)> {
+        self.streams.lend_unread(ids)
+    }
+
+    /// Handles the result of decoding on a worker. Poll afterwards.
+    #[doc(hidden)]
+    pub fn on_read(&mut self, now: Instant, read: Read) {
+        self.local.now = now;
+        self.streams.reading = None;
+        let id = read.stream;
+        if let Some(exchange) = self.streams.exchanges.get_mut(&id) {
+            let end = exchange.inbound.end.take();
+            let outcome = exchange.inbound.take_back(read);
+            self.handle_outcome(now, id, outcome);
+            if let Some(end) = end {
+                self.handle_stream_event(now, id, end);
+            }
+        }
+        self.finish(now);
+    }
+
+    /// Handles a worker task that panicked; returns whether it was decoding a stream. That stream
+    /// is left to time out.
+    #[doc(hidden)]
+    pub fn on_read_lost(&mut self, work: WorkId) -> bool {
+        self.streams.reading.take_if(|reading| *reading == work).is_some()
+    }
+
+    /// Gossips a record of the state `key` to every member. `record` is its name: it replaces a
+    /// queued record of the same name. Poll afterwards.
+    ///
+    /// Small records go out with the packets of the next tick, several per message. Large ones, and
+    /// small ones beyond two ticks' worth of packets or held back for a second, go to every member
+    /// on streams: one stream at a time per member and key, retried until it arrives, with all
+    /// records that have accumulated meanwhile. Without other members the record is dropped,
+    /// because a member that joins gets the full state.
+    pub fn broadcast(&mut self, now: Instant, key: &'static str, record: &[u8], bytes: Vec<u8>) {
+        self.local.now = now;
+        if self.gossip.queue_own(&mut self.local, key, record, bytes) {
+            self.finish(now);
+        }
+    }
+
+    /// Relays a record of an [`Effect::Merge`] that was new to this node. Poll afterwards.
+    ///
+    /// A record that arrived on a stream reaches every member without relaying: see
+    /// [`supersede`](Self::supersede). Relayed records are queued behind local ones and are sent in
+    /// packets only. One that does not fit into a packet or the queue is left to the next full
+    /// exchange.
+    pub fn relay(
+        &mut self,
+        now: Instant,
+        key: &'static str,
+        record: &[u8],
+        bytes: Vec<u8>,
+        source: Source,
+    ) {
+        self.local.now = now;
+        self.gossip.queue_relayed(&self.local, key, record, bytes, source);
+        self.finish(now);
+    }
+
+    /// Drops a queued record, because a newer version arrived that needs no relaying. Poll
+    /// afterwards.
+    pub fn supersede(&mut self, now: Instant, key: &'static str, record: &[u8]) {
+        self.local.now = now;
+        if self.gossip.unqueue(key, record) {
+            self.finish(now);
+        }
     }
 
     /// Fires the timers that are due. Poll afterwards.
     pub fn on_timeout(&mut self, now: Instant) {
-        self.now = now;
-        while let Some((at, timer)) = self.timers.pop_due(now) {
+        self.local.now = now;
+        while let Some((at, timer)) = self.local.timers.pop_due(now) {
             self.on_timer(now, at, timer);
         }
         self.finish(now);
     }
 
     fn on_timer(&mut self, now: Instant, at: Instant, timer: Timer) {
+        let Self { local, streams, gossip, dialer, transfers, rejoin, .. } = self;
         match timer {
-            Timer::Nack(seq) => self.send_nack(seq),
-            Timer::RelayEnd(seq) => drop(self.relays.remove(&seq)),
-            Timer::ProbeDirect => self.probe_indirectly(now),
-            Timer::ProbeEnd => self.end_probe(now),
-            Timer::AddressCheck(id) => self.end_address_check(now, id),
-            Timer::Suspicion(id) => self.end_suspicion(now, id),
+            Timer::Nack(seq) => self.probes.send_nack(local, streams, gossip, seq),
+            Timer::RelayEnd(seq) => self.probes.end_relay(seq),
+            Timer::ProbeDirect => self.probes.probe_indirectly(local, streams, gossip),
+            Timer::ProbeEnd => {
+                if let Some(suspect) = self.probes.end_probe(local, streams) {
+                    self.membership().on_suspect(now, &suspect);
+                }
+                self.probes.probe_next(&mut self.local, &mut self.streams, &mut self.gossip, now);
+            }
+            Timer::AddressCheck(id) => self.membership().end_address_check(now, id),
+            Timer::Suspicion(id) => self.membership().end_suspicion(now, id),
             Timer::Stream(id) => self.end_exchange(now, id, Err(ExchangeError::Timeout)),
             Timer::Probe => {
-                self.arm_every(Timer::Probe, at, self.settings.probe_interval);
-                self.start_probe(now);
+                local.arm_every(Timer::Probe, at, local.settings.probe_interval);
+                self.probes.start_probe(local, streams, gossip, now);
             }
-            Timer::Gossip => self.gossip(now),
-            Timer::PushPull => self.push_pull(now),
-            Timer::Bulk => self.send_bulk(now),
-            Timer::Chunk => self.advance_transfers(now),
-            Timer::Refresh => self.refresh(now),
-            Timer::ResolveAgain => self.resolve_again(now),
-            Timer::ResolveEnd => self.end_resolving(now),
-            Timer::Reconnect => self.reconnect(now),
-            Timer::Forget => self.forget_peers(now),
+            Timer::Gossip => gossip.tick(local, streams, now),
+            Timer::PushPull => push_pull(local, streams, dialer, transfers, now),
+            Timer::Bulk => gossip.send_bulk(local, streams, now),
+            Timer::Chunk => transfers.advance_transfers(local, streams, now),
+            Timer::Refresh => self.peers.refresh(local, streams, dialer, now),
+            Timer::ResolveAgain => self.peers.resolve_again(local, streams, dialer, now),
+            Timer::ResolveEnd => {
+                self.peers.end_resolving(local);
+                self.check_joined(now);
+            }
+            Timer::Reconnect => reconnect(local, streams, dialer, now),
+            Timer::Forget => {
+                local.timers.set(Timer::Forget, now + FORGET_INTERVAL);
+                local.logged_topics.clear();
+                dialer.forget_peers(local, now);
+            }
             Timer::Prune => {
-                self.timers.set(Timer::Prune, now + PRUNE_INTERVAL);
-                self.stats.pruned.add(self.records.prune(GOSSIP_QUEUE_MAX) as u64);
+                local.timers.set(Timer::Prune, now + PRUNE_INTERVAL);
+                gossip.prune(local);
             }
-            Timer::SettlePoll => self.settle_poll(now),
-            Timer::SettleEnd => self.settle_end(now),
+            Timer::SettlePoll => {
+                self.settle.settle_poll(local, streams, dialer, transfers, rejoin, now)
+            }
+            Timer::SettleEnd => self.settle.settle_end(local, transfers, rejoin, now),
             Timer::LeaveEnd => self.depart(false),
         }
     }
@@ -381,12 +411,12 @@ impl Cluster {
     /// Takes the next effect; call until it returns `None` after each of the methods above.
     #[must_use = "effects must be carried out"]
     pub fn poll(&mut self) -> Option<Effect> {
-        self.effects.pop_front()
+        self.local.effects.pop_front()
     }
 
     /// Returns when [`on_timeout`](Self::on_timeout) must be called next.
     pub fn deadline(&self) -> Option<Deadline> {
-        self.timers.next_at().map(|at| Deadline { at, reason: Reason::Cluster })
+        self.local.timers.next_at().map(|at| Deadline { at, reason: Reason::Cluster })
     }
 
     /// Announces that this node leaves; [`Effect::Departed`] reports that the announcement was
@@ -396,36 +426,37 @@ impl Cluster {
     /// notifications; Alertmanager loses them.
     ///
     /// If no other member is left, this completes at once; Alertmanager waits for the full timeout.
-    pub fn leave(&mut self, now: Instant, timeout: core::time::Duration) {
-        self.now = now;
-        if self.leaving != Leaving::No {
+    pub fn leave(&mut self, now: Instant, timeout: Duration) {
+        self.local.now = now;
+        if self.local.leaving != Leaving::No {
             return;
         }
-        self.leaving = Leaving::Waiting;
-        self.timers.set(Timer::LeaveEnd, now + timeout);
-        self.announce_leave(now);
+        self.local.leaving = Leaving::Waiting;
+        self.local.timers.set(Timer::LeaveEnd, now + timeout);
+        self.membership().announce_leave(now);
         self.finish(now);
     }
 
     /// Registers a state's key, so that its stream counters exist at zero before the first stream.
     pub fn add_state(&mut self, key: &'static str) {
-        self.stats.oversized.entry(key).or_default();
+        self.local.stats.oversized.entry(key).or_default();
     }
 
     /// Counts records that the caller rejected, and logs the first rejection. Poll afterwards.
     pub fn refuse_records(&mut self, err: String) {
-        self.stats.refused.increase();
-        self.log_once("records".into(), Event::GossipRecordRefused { err });
+        self.local.stats.refused.increase();
+        self.local.log_once("records".into(), Event::GossipRecordRefused { err });
     }
 
     /// Returns this node's name.
     pub fn name(&self) -> &Arc<str> {
-        &self.name
+        &self.local.name
     }
 
     /// Returns the live members, sorted by name, including suspected ones and this node.
     pub fn members(&self) -> impl Iterator<Item = Peer> {
-        self.members
+        self.local
+            .members
             .by_name()
             .filter(|(_, member)| member.is_live())
             .map(|(_, member)| Peer { name: member.name.clone(), address: member.addr })
@@ -433,53 +464,44 @@ impl Cluster {
 
     /// Returns the number of live members, including this node.
     pub fn member_count(&self) -> usize {
-        self.members.live()
+        self.local.members.live()
     }
 
     /// Returns whether peers are configured or another member was ever seen. A failed member may
     /// return.
     pub fn has_company(&self) -> bool {
-        self.met_others || !self.settings.peers.is_empty()
+        self.local.met_others || !self.local.settings.peers.is_empty()
     }
 
     /// Returns whether there are other live members, and none has left or failed since `since`.
     pub fn have_stayed(&self, since: Instant) -> bool {
-        self.has_others() && self.lost.is_none_or(|lost| lost < since)
+        self.local.has_others() && self.local.lost.is_none_or(|lost| lost < since)
     }
 
     /// Returns this node's zero-based index among the live members sorted by name, or their number
     /// if this node has left.
     pub fn position(&self) -> usize {
-        let mut index = 0;
-        for (id, member) in self.members.by_name() {
-            if member.is_live() {
-                if id == self.me {
-                    return index;
-                }
-                index += 1;
-            }
-        }
-        index
+        self.local.own_position()
     }
 
     /// Returns how many peers failed, left or were never reached, and are still tried.
     pub fn failed_peers(&self) -> usize {
-        self.peers.failed()
+        self.dialer.failed()
     }
 
     /// Returns the addresses of the [failed peers](Self::failed_peers).
     pub fn failed_addresses(&self) -> Vec<SocketAddr> {
-        self.peers.failed_addresses()
+        self.dialer.failed_addresses()
     }
 
     /// Returns the local health score, 0 (healthy) to 7.
     pub fn health_score(&self) -> u32 {
-        self.health.score()
+        self.local.health.score()
     }
 
     /// Returns whether the cluster has settled.
     pub fn status(&self) -> Status {
-        self.settle.status()
+        self.local.status
     }
 
     /// Returns whether notifications may be sent.
@@ -492,7 +514,7 @@ impl Cluster {
         if self.is_settled() {
             return false;
         }
-        !self.peers.were_tried() || !self.has_state() || self.rejoin.is_pending()
+        !self.peers.were_tried() || !self.transfers.has_state() || self.rejoin.is_pending()
     }
 
     /// Returns how many members have, or had when they left, state that this node has not received.
@@ -502,74 +524,282 @@ impl Cluster {
 
     /// Returns how many records wait to be gossiped.
     pub fn queued(&self) -> usize {
-        self.records.len() + self.bulk.len()
+        self.gossip.record_count()
     }
 
     /// Returns the counters for metrics.
     pub fn stats(&self) -> &Stats {
-        &self.stats
+        &self.local.stats
     }
 
     /// Finishes handling an input: arms the gossip timer if needed, and completes a pending leave.
     fn finish(&mut self, now: Instant) {
-        let is_idle =
-            self.membership.is_empty() && self.records.is_empty() && !self.bulk.has_work();
-        if !is_idle && self.members.len() > 1 && self.timers.get(Timer::Gossip).is_none() {
-            self.arm_every(Timer::Gossip, self.gossip_origin, self.settings.gossip_interval);
-        }
-        if self.leaving == Leaving::Waiting {
-            let is_announced = !self.membership.contains(&self.name) && self.is_flushed();
-            if is_announced || self.members.live() == 0 {
+        self.gossip.arm_tick(&mut self.local);
+        if self.local.leaving == Leaving::Waiting {
+            let is_announced =
+                !self.gossip.membership.contains(&self.local.name) && self.gossip.is_flushed();
+            if is_announced || self.local.members.live() == 0 {
                 self.depart(true);
             }
         }
-        self.now = now;
+        self.local.now = now;
     }
 
     fn depart(&mut self, is_announced: bool) {
-        if self.leaving == Leaving::Waiting {
-            self.leaving = Leaving::Done;
-            self.timers.clear(Timer::LeaveEnd);
+        if self.local.leaving == Leaving::Waiting {
+            self.local.leaving = Leaving::Done;
+            self.local.timers.clear(Timer::LeaveEnd);
             if !is_announced {
-                self.log(Event::LeaveTimedOut {});
+                self.local.log(Event::LeaveTimedOut {});
             }
-            self.effects.push_back(Effect::Departed(is_announced));
+            self.local.effects.push_back(Effect::Departed(is_announced));
         }
     }
 
-    /// Arms a timer for the next point of the grid `origin + k * interval` after now. A late timer
-    /// skips points instead of catching up; an interval of zero means never.
-    fn arm_every(&mut self, timer: Timer, origin: Instant, interval: core::time::Duration) {
-        let step = interval.as_nanos();
-        if step == 0 {
-            return;
+    fn membership(&mut self) -> Membership<'_> {
+        let Self { local, streams, gossip, dialer, transfers, address_checks, .. } = self;
+        Membership { local, streams, gossip, dialer, transfers, address_checks }
+    }
+
+    fn state_merge(&mut self) -> StateMerge<'_> {
+        let Self { local, streams, gossip, dialer, transfers, address_checks, rejoin, .. } = self;
+        let membership = Membership { local, streams, gossip, dialer, transfers, address_checks };
+        StateMerge { membership, rejoin }
+    }
+}
+
+// The routing of packets and stream events to the components.
+impl Cluster {
+    fn handle_packet(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
+        let mut messages = Vec::new();
+        if let Err(error) =
+            decode_packet(self.local.settings.label.as_bytes(), bytes, &mut messages)
+        {
+            self.local.refuse(from, &error);
         }
-        let passed = u128::from(self.now.as_nanos().saturating_sub(origin.as_nanos()));
-        let steps = if self.now < origin { 0 } else { passed / step + 1 };
-        let ahead = u64::try_from(steps * step).unwrap_or(u64::MAX);
-        self.timers.set(timer, origin + core::time::Duration::from_nanos(ahead));
-    }
-
-    fn log(&mut self, event: Event) {
-        self.effects.push_back(Effect::Log(event));
-    }
-
-    /// Logs an event unless one of the same topic was logged in the last minutes.
-    fn log_once(&mut self, topic: String, event: Event) {
-        if self.logged_topics.len() < GOSSIP_LOG_TOPICS_MAX && self.logged_topics.insert(topic) {
-            self.log(event);
+        for message in messages {
+            let Self { local, streams, gossip, address_checks, .. } = self;
+            match message {
+                Message::Ping(ping) => on_ping(local, streams, gossip, from, ping),
+                Message::IndirectPing(ping) => {
+                    self.probes.on_indirect_ping(local, streams, gossip, now, from, ping)
+                }
+                Message::Ack(ack) => {
+                    self.probes.on_ack(local, streams, gossip, address_checks, now, ack.seq_no)
+                }
+                Message::Nack(nack) => self.probes.on_nack(nack.seq_no),
+                Message::Suspect(suspect) => self.membership().on_suspect(now, &suspect),
+                Message::Alive(alive) => self.membership().on_gossiped_alive(now, alive),
+                Message::Dead(dead) => self.membership().on_dead(now, &dead),
+                Message::User(bytes) => on_update(local, from, &bytes, Source::Packet),
+            }
         }
     }
 
-    /// Counts a rejected message, and logs the first one from each sender.
-    fn refuse(&mut self, from: SocketAddr, error: &dyn core::fmt::Display) {
-        self.stats.refused.increase();
-        let event = Event::GossipRefused { address: from.to_string(), err: error.to_string() };
-        self.log_once(alloc::format!("refused {}", from.ip()), event);
+    fn handle_stream_event(&mut self, now: Instant, id: StreamId, event: StreamEvent) {
+        if let StreamEvent::Accepted { from } = event {
+            return self.streams.accept(&mut self.local, now, id, from);
+        }
+        let Some(exchange) = self.streams.exchanges.get_mut(&id) else { return };
+        match event {
+            StreamEvent::Accepted { .. } => {}
+            StreamEvent::Connected => {
+                if self.local.settings.tls {
+                    self.streams.on_tls_connected(&mut self.local, id);
+                }
+                self.on_connected(id);
+            }
+            StreamEvent::Data(bytes) if matches!(exchange.kind, Kind::Framed(_)) => {
+                self.handle_frames(now, id, &bytes);
+            }
+            StreamEvent::Data(bytes) => {
+                let outcome = exchange.inbound.push(&bytes, self.streams.inline_max);
+                self.handle_outcome(now, id, outcome);
+            }
+            StreamEvent::Closed | StreamEvent::Failed(_) if exchange.inbound.is_behind() => {
+                exchange.inbound.end.get_or_insert(event);
+            }
+            // The receiver of records acknowledges them by closing the stream. A sender of packets
+            // may close at any time.
+            StreamEvent::Closed if exchange.may_close() => self.end_exchange(now, id, Ok(())),
+            StreamEvent::Closed => self.end_exchange(now, id, Err(ExchangeError::Closed)),
+            StreamEvent::Failed(error) => {
+                self.streams.count_failure(&mut self.local, id);
+                self.end_exchange(now, id, Err(ExchangeError::Transport(error)));
+            }
+        }
     }
 
-    fn label(&self) -> &[u8] {
-        self.settings.label.as_bytes()
+    /// Handles bytes of an inbound connection that has not sent a stream frame yet.
+    fn handle_frames(&mut self, now: Instant, id: StreamId, bytes: &[u8]) {
+        let Some(exchange) = self.streams.exchanges.get_mut(&id) else { return };
+        let Exchange { kind: Kind::Framed(buffer), peer, .. } = exchange else { return };
+        let peer = *peer;
+        let mut buffer = core::mem::take(buffer);
+        buffer.extend_from_slice(bytes);
+        let mut at = 0;
+        loop {
+            match Frame::decode(&buffer[at..]) {
+                Ok(None) => break,
+                Ok(Some((Frame::Stream, len))) => {
+                    self.local.count_tls(|secured| secured.streams_received.increase());
+                    let rest = buffer.split_off(at + len);
+                    if let Some(exchange) = self.streams.exchanges.get_mut(&id) {
+                        exchange.kind = Kind::Served;
+                    }
+                    if !rest.is_empty() {
+                        self.handle_stream_event(now, id, StreamEvent::Data(rest));
+                    }
+                    return;
+                }
+                Ok(Some((Frame::Packet { bytes, .. }, len))) => {
+                    self.local.timers.set(Timer::Stream(id), now + IDLE);
+                    let bytes_received = bytes.len() as u64;
+                    self.local.count_tls(|secured| {
+                        secured.packet_bytes_received.add(bytes_received);
+                    });
+                    self.handle_packet(now, peer, bytes);
+                    at += len;
+                }
+                Err(error) => {
+                    self.streams.count_failure(&mut self.local, id);
+                    return self.end_exchange(now, id, Err(error.into()));
+                }
+            }
+        }
+        buffer.drain(..at);
+        if let Some(exchange) = self.streams.exchanges.get_mut(&id) {
+            exchange.kind = Kind::Framed(buffer);
+        }
+    }
+
+    fn handle_outcome(&mut self, now: Instant, id: StreamId, outcome: Outcome) {
+        match outcome {
+            None => {
+                if let Err(error) = self.streams.hold(&mut self.local, id) {
+                    self.end_exchange(now, id, Err(error));
+                }
+            }
+            Some(Ok(message)) => self.on_stream_message(now, id, message),
+            Some(Err(error)) => {
+                self.streams.on_stream_error(&mut self.local, id, &error);
+                self.end_exchange(now, id, Err(error.into()));
+            }
+        }
+    }
+
+    fn on_connected(&mut self, id: StreamId) {
+        let Some(exchange) = self.streams.exchanges.get(&id) else { return };
+        let message = match &exchange.kind {
+            Kind::Framed(_) | Kind::Pipe | Kind::Served | Kind::Responding(_) => return,
+            Kind::Sync(_) | Kind::ChunkPush(_) => {
+                return self.transfers.want_state(&mut self.local, id);
+            }
+            Kind::Ping(seq, name) => StreamMessage::Ping(self.local.ping(*seq, name)),
+            Kind::Records(batch) => return self.gossip.write_batch(&mut self.local, id, batch),
+        };
+        let bytes = encode_stream(self.local.label(), &message);
+        self.local.command(id, StreamCommand::Write(bytes));
+    }
+
+    fn on_stream_message(&mut self, now: Instant, id: StreamId, message: Received) {
+        let Some(exchange) = self.streams.exchanges.get_mut(&id) else { return };
+        let peer = exchange.peer;
+        let result = match (&exchange.kind, message) {
+            (Kind::Served, Received::Other(StreamMessage::Ping(ping))) => {
+                on_tcp_ping(&mut self.local, id, &ping)
+            }
+            (Kind::Served, Received::Other(StreamMessage::User(bytes))) => {
+                on_update(&mut self.local, peer, &bytes, Source::Stream);
+                Ok(())
+            }
+            (Kind::Served, Received::State(theirs)) => {
+                exchange.kind = Kind::Responding(theirs);
+                let is_responding = |e: &&Exchange| matches!(e.kind, Kind::Responding(_));
+                if self.streams.exchanges.values().filter(is_responding).count()
+                    <= GOSSIP_INBOUND_SYNCS_MAX
+                {
+                    return self.transfers.want_state(&mut self.local, id);
+                }
+                self.local.stats.limited.increase();
+                Err(ExchangeError::ConcurrencyLimit)
+            }
+            (Kind::Sync(reason), Received::State(theirs)) => {
+                let reason = *reason;
+                let next = exchange.next;
+                self.state_merge().merge_response(now, OutboundSync { peer, reason, next }, theirs)
+            }
+            (Kind::Ping(seq, _), Received::Other(StreamMessage::Ack(ack)))
+                if *seq == ack.seq_no =>
+            {
+                self.probes.on_tcp_ack(&mut self.address_checks, ack.seq_no);
+                Ok(())
+            }
+            (Kind::Sync(_), Received::Other(StreamMessage::Err(error))) => {
+                Err(ExchangeError::Remote(error))
+            }
+            _ => Err(ExchangeError::UnexpectedMessage),
+        };
+        self.end_exchange(now, id, result);
+    }
+
+    /// Merges a peer's state after the response was sent. The responder sends before it merges, so
+    /// that both sides send the state they had before the exchange.
+    fn finish_response(&mut self, now: Instant, id: StreamId, differs: bool) {
+        let Some(exchange) = self.streams.exchanges.get_mut(&id) else { return };
+        let peer = exchange.peer;
+        let next = exchange.next;
+        match core::mem::replace(&mut exchange.kind, Kind::Served) {
+            Kind::Responding(theirs) => {
+                let sync = InboundSync { peer, next, differs };
+                let result = self.state_merge().merge_request(now, sync, theirs);
+                self.end_exchange(now, id, result);
+            }
+            kind => exchange.kind = kind,
+        }
+    }
+
+    /// Ends a stream and handles its result according to its kind.
+    fn end_exchange(&mut self, now: Instant, id: StreamId, result: Result<(), ExchangeError>) {
+        let Some(exchange) = self.streams.drop_exchange(&mut self.local, id) else { return };
+        let peer = exchange.peer;
+        let has_begun = exchange.has_begun;
+        let next = exchange.next;
+        if matches!(exchange.kind, Kind::Pipe) {
+            self.streams.pipes.back_off_pipe(now, peer);
+        }
+        match (exchange.kind, result) {
+            (Kind::Pipe | Kind::Ping(..), _) => {}
+            (Kind::Framed(_) | Kind::Served | Kind::Responding(_), Ok(())) => {}
+            (Kind::Framed(_) | Kind::Served | Kind::Responding(_), Err(error)) => {
+                self.local.refuse(peer, &error);
+            }
+            (Kind::Sync(reason), result) => {
+                if let Err(error) = &result
+                    && (has_begun || reason == SyncReason::Chunk)
+                {
+                    self.transfers.fail_transfer(&mut self.local, now, peer, reason, error);
+                }
+                let dial = Dial { to: peer, reason };
+                self.peers.end_sync(&mut self.local, &mut self.rejoin, dial, result);
+                self.check_joined(now);
+                self.dialer.start_dials(&mut self.local, &mut self.streams, now);
+            }
+            (Kind::ChunkPush(member), result) => {
+                self.transfers.end_push(&mut self.local, now, member, next, result)
+            }
+            (Kind::Records(batch), result) => {
+                let Self { local, streams, gossip, .. } = self;
+                gossip.end_batch(local, streams, now, exchange.began, &batch, result);
+            }
+        }
+    }
+
+    /// Starts settling if the initial join has just ended.
+    fn check_joined(&mut self, now: Instant) {
+        if self.peers.end_join(&mut self.local, &self.streams, &self.dialer) {
+            self.settle.start_settling(&mut self.local, &mut self.rejoin, now);
+        }
     }
 }
 

@@ -1,28 +1,37 @@
-//! Packets: receiving, sending and piggybacking.
+//! Dissemination of membership messages and records: gossip ticks, piggybacking and record streams.
 
-use alloc::{string::String, sync::Arc, vec::Vec};
+use alloc::{
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
-    Cluster, Effect,
-    bulk::RecordName,
+    bulk::{Batch, Bulk, EncodedBatch, RecordName},
+    error::ExchangeError,
     formula::{DEAD_TIME, RETRANSMIT_MULT, transmit_limit},
-    member::MemberId,
+    local::Local,
+    member::{MemberId, Name, random_duration},
     part,
-    queue::{Class, Limits},
+    purpose::Kind,
+    queue::{Class, Limits, Queue},
     state::LENGTH_BYTES,
-    types::Source,
+    streams::{Exchange, Streams},
+    timer::Timer,
+    types::{Effect, Source, StreamCommand},
 };
 use crate::{
     event::Event,
+    id::StreamId,
     limits::{
-        GOSSIP_FULL_FANOUT_MAX, GOSSIP_FULL_STATE_RELAYS_MAX, GOSSIP_PACKET_BYTES,
-        GOSSIP_QUEUE_MAX, MESH_RECORD_BYTES_MAX,
+        GOSSIP_BULK_STREAMS_MAX, GOSSIP_FULL_FANOUT_MAX, GOSSIP_FULL_STATE_RELAYS_MAX,
+        GOSSIP_PACKET_BYTES, GOSSIP_QUEUE_MAX, MESH_RECORD_BYTES_MAX,
     },
     time::Instant,
     wire::memberlist::{
-        Message, NodeState, PART_OVERHEAD, decode_packet, encode_message, packet_room, packets,
-        takes_checksum,
+        Message, NodeState, PART_OVERHEAD, StreamMessage, encode_message, encode_stream,
+        packet_room, packets, takes_checksum,
     },
 };
 
@@ -48,49 +57,77 @@ struct Encoded {
     packets: Vec<Vec<u8>>,
 }
 
-impl Cluster {
-    /// Gossips a record of the state `key` to every member. `record` is its name: it replaces a
-    /// queued record of the same name. Poll afterwards.
-    ///
-    /// Small records go out with the packets of the next tick, several per message. Large ones, and
-    /// small ones beyond two ticks' worth of packets or held back for a second, go to every member
-    /// on streams: one stream at a time per member and key, retried until it arrives, with all
-    /// records that have accumulated meanwhile. Without other members the record is dropped,
-    /// because a member that joins gets the full state.
-    pub fn broadcast(&mut self, now: Instant, key: &'static str, record: &[u8], bytes: Vec<u8>) {
-        self.now = now;
-        if !self.has_others() && !self.has_joining_peer() {
-            return;
+/// The messages and records that wait to be sent to other members.
+#[derive(Debug)]
+pub(super) struct Gossip {
+    /// `max(peers / 2, 3)`: targets of a gossip tick, and multiplier of the records' transmit
+    /// limit.
+    fanout: usize,
+    /// Membership messages, keyed by the member they are about.
+    pub(super) membership: Queue<Name>,
+    records: Queue<RecordName>,
+    bulk: Bulk,
+    /// The last encoded record stream, cached while record streams are open.
+    encoded_batch: Option<EncodedBatch>,
+    /// Consecutive gossip ticks that left local records unsent.
+    held_ticks: u32,
+    /// Gossip ticks occur at multiples of the gossip interval after this instant.
+    gossip_origin: Instant,
+    /// When the state was last sent in response to a peer.
+    pub(super) responded_at: Option<Instant>,
+}
+
+impl Gossip {
+    /// Creates empty queues, and chooses a random phase for the gossip ticks.
+    pub(super) fn new(local: &mut Local) -> Self {
+        Self {
+            fanout: (local.settings.peers.len() / 2).max(3),
+            membership: Queue::new(),
+            records: Queue::new(),
+            bulk: Bulk::default(),
+            encoded_batch: None,
+            held_ticks: 0,
+            gossip_origin: local.now
+                + random_duration(&mut local.rng, local.settings.gossip_interval),
+            responded_at: None,
+        }
+    }
+
+    /// Queues a local record; returns `false` if the record was dropped instead.
+    pub(super) fn queue_own(
+        &mut self,
+        local: &mut Local,
+        key: &'static str,
+        record: &[u8],
+        bytes: Vec<u8>,
+    ) -> bool {
+        if !local.has_others() && !self.has_joining_peer(local) {
+            return false;
         }
         if bytes.len() > MESH_RECORD_BYTES_MAX + LENGTH_BYTES {
-            return self.log_too_large(key, String::from_utf8_lossy(record).into(), bytes.len());
+            local.log_too_large(key, String::from_utf8_lossy(record).into(), bytes.len());
+            return false;
         }
         let name: RecordName = (key, record.into());
         self.bulk.remove(&name);
         if part::overhead(key) + bytes.len() > OVERSIZE {
             self.records.remove(&name);
-            self.push_bulk(name, bytes.into());
+            self.push_bulk(local, name, bytes.into());
         } else {
             self.records.push(name, bytes.into(), Class::Own);
         }
-        self.finish(now);
+        true
     }
 
-    /// Relays a record of an [`Effect::Merge`] that was new to this node. Poll afterwards.
-    ///
-    /// A record that arrived on a stream reaches every member without relaying: see
-    /// [`supersede`](Self::supersede). Relayed records are queued behind local ones and are sent in
-    /// packets only. One that does not fit into a packet or the queue is left to the next full
-    /// exchange.
-    pub fn relay(
+    /// Queues a received record for relaying, if it fits into a packet and the queue.
+    pub(super) fn queue_relayed(
         &mut self,
-        now: Instant,
+        local: &Local,
         key: &'static str,
         record: &[u8],
         bytes: Vec<u8>,
         source: Source,
     ) {
-        self.now = now;
         let max = match source {
             Source::Packet => GOSSIP_QUEUE_MAX,
             Source::FullState => GOSSIP_FULL_STATE_RELAYS_MAX,
@@ -101,36 +138,47 @@ impl Cluster {
         self.bulk.remove(&name);
         self.records.remove(&name);
         let fits = part::overhead(key) + bytes.len() <= OVERSIZE;
-        if fits && self.records.len() < max && self.has_others() {
+        if fits && self.records.len() < max && local.has_others() {
             self.records.push(name, bytes.into(), Class::Relayed);
         }
-        self.finish(now);
     }
 
-    /// Drops a queued record, because a newer version arrived that needs no relaying. Poll
-    /// afterwards.
-    pub fn supersede(&mut self, now: Instant, key: &'static str, record: &[u8]) {
-        self.now = now;
+    /// Drops a queued record; returns `false` if no records were queued at all.
+    pub(super) fn unqueue(&mut self, key: &'static str, record: &[u8]) -> bool {
         if self.records.is_empty() && self.bulk.len() == 0 {
-            return;
+            return false;
         }
         let name: RecordName = (key, record.into());
         self.bulk.remove(&name);
         self.records.remove(&name);
-        self.finish(now);
+        true
     }
 
-    /// Returns whether there is another live member.
-    pub(super) fn has_others(&self) -> bool {
-        let me = self.members.get(self.me).is_some_and(super::member::Member::is_live);
-        self.members.live() > usize::from(me)
+    /// Queues a message about a member, replacing any queued message about the same member.
+    pub(super) fn queue_membership(&mut self, about: Name, message: &Message) {
+        self.membership.push(about, encoded(message).into(), Class::Own);
+    }
+
+    /// Drops the records that wait for a stream to a member that is no longer live.
+    pub(super) fn forget_member(&mut self, id: MemberId) {
+        self.bulk.forget(id);
+    }
+
+    /// Prunes the record queue to its limit.
+    pub(super) fn prune(&mut self, local: &mut Local) {
+        local.stats.pruned.add(self.records.prune(GOSSIP_QUEUE_MAX) as u64);
+    }
+
+    /// Returns how many records wait to be gossiped.
+    pub(super) fn record_count(&self) -> usize {
+        self.records.len() + self.bulk.len()
     }
 
     /// Returns whether a peer has just received the state and may be about to become a member.
     /// Records created in between are missing from the state that it received.
-    fn has_joining_peer(&self) -> bool {
-        let moment = self.settings.gossip_interval * HELD_TICKS_MAX;
-        self.responded_at.is_some_and(|at| self.now.since(at) <= moment.max(JOINS_WITHIN))
+    fn has_joining_peer(&self, local: &Local) -> bool {
+        let moment = local.settings.gossip_interval * HELD_TICKS_MAX;
+        self.responded_at.is_some_and(|at| local.now.since(at) <= moment.max(JOINS_WITHIN))
     }
 
     /// Returns whether every record that was broadcast has left this node.
@@ -138,26 +186,35 @@ impl Cluster {
         self.records.fresh_bytes() == 0 && self.bulk.len() == 0
     }
 
+    /// Arms the gossip timer if there is something to send, and a member to send it to.
+    pub(super) fn arm_tick(&mut self, local: &mut Local) {
+        let is_idle =
+            self.membership.is_empty() && self.records.is_empty() && !self.bulk.has_work();
+        if !is_idle && local.members.len() > 1 && local.timers.get(Timer::Gossip).is_none() {
+            local.arm_every(Timer::Gossip, self.gossip_origin, local.settings.gossip_interval);
+        }
+    }
+
     /// Runs one gossip tick: sends the same records to up to `fanout` random members that are live,
     /// or died in the last 30 s, so that they can refute. In a small cluster, records go to all
     /// members, because one that the random choice skips would have to wait for a relay.
-    pub(super) fn gossip(&mut self, now: Instant) {
-        let room = packet_room(self.label());
+    pub(super) fn tick(&mut self, local: &mut Local, streams: &mut Streams, now: Instant) {
+        let room = packet_room(local.label());
         let backlog = self.records.fresh_bytes();
         if backlog > BACKLOG_TICKS * room || (self.held_ticks >= HELD_TICKS_MAX && backlog > 0) {
             self.held_ticks = 0;
             for (name, bytes) in self.records.take_fresh() {
-                self.push_bulk(name, bytes);
+                self.push_bulk(local, name, bytes);
             }
         }
-        self.send_bulk(now);
-        let me = self.me;
-        let fanout = if self.is_small() && !self.records.is_empty() {
-            self.members.len()
+        self.send_bulk(local, streams, now);
+        let me = local.me;
+        let fanout = if is_small(local) && !self.records.is_empty() {
+            local.members.len()
         } else {
             self.fanout
         };
-        let targets = self.members.random(&mut self.rng, fanout, |id, member| {
+        let targets = local.members.random(&mut local.rng, fanout, |id, member| {
             id != me
                 && match member.state {
                     NodeState::Alive | NodeState::Suspect => true,
@@ -169,58 +226,70 @@ impl Cluster {
         // Compression is most of the work, and the targets usually get the same parts.
         let mut last: Option<Encoded> = None;
         for id in targets {
-            let parts = self.pick(room);
+            let parts = self.pick(local, room);
             if parts.is_empty() {
                 break;
             }
-            let Some(member) = self.members.get(id) else { continue };
+            let Some(member) = local.members.get(id) else { continue };
             let to = member.addr;
             let checksum = takes_checksum(&member.vsn);
             let encoded = match last.take() {
                 Some(last) if last.parts == parts && last.checksum == checksum => last.packets,
-                _ => packets(self.label(), &parts, checksum).collect(),
+                _ => packets(local.label(), &parts, checksum).collect(),
             };
             for bytes in &encoded {
-                self.send_packet(to, bytes.clone());
+                streams.send_packet(local, to, bytes.clone());
             }
             last = Some(Encoded { parts, checksum, packets: encoded });
         }
-        self.settle_queues();
+        self.settle_queues(local);
         self.held_ticks =
             if has_targets && self.records.fresh_bytes() > 0 { self.held_ticks + 1 } else { 0 };
     }
 
     /// Sends parts to a known member, with a checksum if it supports one.
-    pub(super) fn send_to_member(&mut self, id: MemberId, parts: &[Vec<u8>]) {
-        let Some(member) = self.members.get(id) else { return };
+    pub(super) fn send_to_member(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        id: MemberId,
+        parts: &[Vec<u8>],
+    ) {
+        let Some(member) = local.members.get(id) else { return };
         let to = member.addr;
         let checksum = takes_checksum(&member.vsn);
-        let packets: Vec<_> = packets(self.label(), parts, checksum).collect();
+        let packets: Vec<_> = packets(local.label(), parts, checksum).collect();
         for bytes in packets {
-            self.send_packet(to, bytes);
+            streams.send_packet(local, to, bytes);
         }
     }
 
     /// Sends a message to an address, piggybacking as much gossip as fits into the packet. This
     /// does not count as a transmission of the records; otherwise responses to one member could use
     /// up a record's transmissions before it is sent to the others.
-    pub(super) fn send_message(&mut self, to: SocketAddr, message: &Message) {
+    pub(super) fn send_message(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        to: SocketAddr,
+        message: &Message,
+    ) {
         let mut parts = Vec::from([encoded(message)]);
-        let room = packet_room(self.label()).saturating_sub(parts[0].len() + PART_OVERHEAD);
-        parts.extend(self.pick(room));
+        let room = packet_room(local.label()).saturating_sub(parts[0].len() + PART_OVERHEAD);
+        parts.extend(self.pick(local, room));
         self.records.put_back();
-        self.settle_queues();
-        let packets: Vec<_> = packets(self.label(), &parts, false).collect();
+        self.settle_queues(local);
+        let packets: Vec<_> = packets(local.label(), &parts, false).collect();
         for bytes in packets {
-            self.send_packet(to, bytes);
+            streams.send_packet(local, to, bytes);
         }
     }
 
     /// Picks the contents of a packet: membership messages first, then records, with one message
     /// per key.
-    fn pick(&mut self, mut room: usize) -> Vec<Vec<u8>> {
+    fn pick(&mut self, local: &mut Local, mut room: usize) -> Vec<Vec<u8>> {
         let cost = |len: usize| len + PART_OVERHEAD;
-        let (membership_limit, record_limit) = self.transmit_limits();
+        let (membership_limit, record_limit) = self.transmit_limits(local);
         let membership = self.membership.pick(room, membership_limit, |_, len, _| cost(len));
         let mut parts: Vec<Vec<u8>> =
             membership.into_iter().map(|(_, bytes)| bytes.to_vec()).collect();
@@ -246,75 +315,119 @@ impl Cluster {
         }
         for (key, data) in groups {
             let message = part::encode(key, &data);
-            self.stats.updates_sent.add(message.len());
+            local.stats.updates_sent.add(message.len());
             parts.push(encoded(&Message::User(message)));
         }
         parts
     }
 
-    fn settle_queues(&mut self) {
-        let (membership_limit, record_limit) = self.transmit_limits();
+    fn settle_queues(&mut self, local: &Local) {
+        let (membership_limit, record_limit) = self.transmit_limits(local);
         self.membership.settle(membership_limit);
         self.records.settle(record_limit);
-    }
-
-    /// Returns whether there are so few members that records go to all.
-    fn is_small(&self) -> bool {
-        self.members.live() <= GOSSIP_FULL_FANOUT_MAX
     }
 
     /// Returns the transmit limits of membership messages and of records. In a small cluster, local
     /// records are sent that many times to each member, so that no member misses one because of
     /// packet loss or because dead members still receive gossip for a while.
-    fn transmit_limits(&self) -> (Limits, Limits) {
+    fn transmit_limits(&self, local: &Local) -> (Limits, Limits) {
         let fanout = u32::try_from(self.fanout).unwrap_or(u32::MAX);
-        let known = self.members.len();
+        let known = local.members.len();
         let relayed = transmit_limit(fanout, known);
         let others = u32::try_from(known.saturating_sub(1)).unwrap_or(u32::MAX).max(1);
-        let own = if self.is_small() { relayed.saturating_mul(others) } else { relayed };
+        let own = if is_small(local) { relayed.saturating_mul(others) } else { relayed };
         (Limits::both(transmit_limit(RETRANSMIT_MULT, known)), Limits { own, relayed })
     }
 
-    fn push_bulk(&mut self, name: RecordName, bytes: Arc<[u8]>) {
-        let me = self.me;
-        let members = self.members.iter();
+    fn push_bulk(&mut self, local: &mut Local, name: RecordName, bytes: Arc<[u8]>) {
+        let me = local.me;
+        let members = local.members.iter();
         let targets = members.filter(|(id, member)| *id != me && member.is_live());
         let key = name.0;
         let dropped = self.bulk.push(name, bytes, targets.map(|(id, _)| id));
         if dropped > 0 {
-            self.stats.oversized.entry(key).or_default().dropped.add(dropped as u64);
+            local.stats.oversized.entry(key).or_default().dropped.add(dropped as u64);
             let event = Event::GossipDropped { key: key.into(), count: dropped as u64 };
-            self.log_once(alloc::format!("dropped {key}"), event);
+            local.log_once(alloc::format!("dropped {key}"), event);
         }
     }
 
-    pub(super) fn handle_packet(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
-        let mut messages = Vec::new();
-        if let Err(error) = decode_packet(self.settings.label.as_bytes(), bytes, &mut messages) {
-            self.refuse(from, &error);
+    /// Opens streams to members that lack records, up to the concurrency limit.
+    pub(super) fn send_bulk(&mut self, local: &mut Local, streams: &mut Streams, now: Instant) {
+        let is_records = |e: &&Exchange| matches!(e.kind, Kind::Records(_));
+        let mut open = streams.exchanges.values().filter(is_records).count();
+        while open < GOSSIP_BULK_STREAMS_MAX
+            && let Some(batch) = self.bulk.next(now)
+        {
+            let Some(member) = local.members.get(batch.member).filter(|m| m.is_live()) else {
+                self.bulk.forget(batch.member);
+                continue;
+            };
+            let to = member.addr;
+            local.stats.oversized.entry(batch.key).or_default().sent.increase();
+            streams.open(local, now, to, Kind::Records(batch));
+            open += 1;
         }
-        for message in messages {
-            match message {
-                Message::Ping(ping) => self.on_ping(from, ping),
-                Message::IndirectPing(ping) => self.on_indirect_ping(now, from, ping),
-                Message::Ack(ack) => self.on_ack(now, ack.seq_no),
-                Message::Nack(nack) => self.on_nack(nack.seq_no),
-                Message::Suspect(suspect) => self.on_suspect(now, &suspect),
-                Message::Alive(alive) => self.on_gossiped_alive(now, alive),
-                Message::Dead(dead) => self.on_dead(now, &dead),
-                Message::User(bytes) => self.on_update(from, &bytes, Source::Packet),
+        if open == 0 {
+            self.encoded_batch = None;
+        }
+        // At the concurrency limit no timer is needed: the next stream that ends calls this again.
+        match self.bulk.next_retry().filter(|_| open < GOSSIP_BULK_STREAMS_MAX) {
+            Some(at) => local.timers.set(Timer::Bulk, at),
+            None => drop(local.timers.clear(Timer::Bulk)),
+        }
+    }
+
+    /// Writes a batch to its stream, which has just connected.
+    pub(super) fn write_batch(&mut self, local: &mut Local, id: StreamId, batch: &Batch) {
+        let encoded_batch = match self.encoded_batch.take() {
+            Some(same) if same.key == batch.key && same.data == batch.data => same,
+            _ => write(local.settings.label.as_bytes(), batch),
+        };
+        local.stats.updates_sent.add(encoded_batch.part_bytes);
+        local.command(id, StreamCommand::Write(encoded_batch.bytes.clone()));
+        self.encoded_batch = Some(encoded_batch);
+    }
+
+    /// Handles the result of a record stream that was opened at `began`, and opens the next ones.
+    pub(super) fn end_batch(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        now: Instant,
+        began: Instant,
+        batch: &Batch,
+        result: Result<(), ExchangeError>,
+    ) {
+        let key = batch.key;
+        let took = now.since(began);
+        self.bulk.end(now, batch.outcome(result.is_ok()));
+        match result {
+            Ok(()) => local.effects.push_back(Effect::Delivered { key, took }),
+            Err(error) => {
+                let err = error.to_string();
+                local.stats.oversized.entry(key).or_default().failed.increase();
+                let member = local.members.get(batch.member);
+                let peer = member.map_or_else(|| "".into(), |m| m.name.clone());
+                local.log(Event::GossipUndelivered { peer, key: key.into(), err });
             }
         }
+        self.send_bulk(local, streams, now);
     }
+}
 
-    /// Handles a message with records of one key.
-    pub(super) fn on_update(&mut self, from: SocketAddr, bytes: &[u8], source: Source) {
-        self.stats.updates_received.add(bytes.len());
-        match part::decode(bytes) {
-            Ok((_, data)) if data.is_empty() => {}
-            Ok((key, data)) => self.effects.push_back(Effect::Merge { key, data, source }),
-            Err(error) => self.refuse(from, &error),
-        }
+/// Returns whether there are so few members that records go to all.
+fn is_small(local: &Local) -> bool {
+    local.members.live() <= GOSSIP_FULL_FANOUT_MAX
+}
+
+/// Handles a message with records of one key.
+pub(super) fn on_update(local: &mut Local, from: SocketAddr, bytes: &[u8], source: Source) {
+    local.stats.updates_received.add(bytes.len());
+    match part::decode(bytes) {
+        Ok((_, data)) if data.is_empty() => {}
+        Ok((key, data)) => local.effects.push_back(Effect::Merge { key, data, source }),
+        Err(error) => local.refuse(from, &error),
     }
 }
 
@@ -323,4 +436,12 @@ pub(super) fn encoded(message: &Message) -> Vec<u8> {
     let mut out = Vec::new();
     encode_message(message, &mut out);
     out
+}
+
+/// Encodes the stream of a batch.
+fn write(label: &[u8], batch: &Batch) -> EncodedBatch {
+    let message = part::encode(batch.key, &batch.data);
+    let part_bytes = message.len();
+    let bytes = encode_stream(label, &StreamMessage::User(message));
+    EncodedBatch { key: batch.key, data: batch.data.clone(), part_bytes, bytes }
 }

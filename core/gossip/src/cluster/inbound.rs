@@ -5,7 +5,7 @@
 
 use alloc::{string::String, vec::Vec};
 
-use super::{StreamEvent, part};
+use super::{part, types::StreamEvent};
 use crate::{
     id::StreamId,
     wire::{

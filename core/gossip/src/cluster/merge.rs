@@ -3,18 +3,24 @@
 //! Of two messages about a member, the higher incarnation wins. At the same incarnation suspect
 //! beats alive, and dead beats both. Only the member itself raises its incarnation, by refuting.
 
-use alloc::{string::ToString as _, vec::Vec};
+use alloc::{format, string::ToString as _, vec::Vec};
 use core::time::Duration;
 
 use super::{
-    Cluster, Effect, Leaving, Peer, Timer,
+    address::{AddressCheck, AddressChecks},
+    dial::Dialer,
     error::ExchangeError,
     formula::confirmations_wanted,
-    gossip::encoded,
-    member::{MemberId, Name},
+    gossip::{Gossip, encoded},
+    local::{Leaving, Local},
+    member::MemberId,
     purpose::SyncReason,
     queue::Class,
+    streams::Streams,
     suspicion::Suspicion,
+    timer::Timer,
+    transfer::Transfers,
+    types::{Effect, Peer},
 };
 use crate::{
     event::Event,
@@ -24,22 +30,32 @@ use crate::{
     wire::memberlist::{Alive, Dead, Message, NodeState, PushNode, Suspect, Vsn},
 };
 
-impl Cluster {
+/// The member table, borrowed with the components that a change of a member affects.
+pub(super) struct Membership<'a> {
+    pub(super) local: &'a mut Local,
+    pub(super) streams: &'a mut Streams,
+    pub(super) gossip: &'a mut Gossip,
+    pub(super) dialer: &'a mut Dialer,
+    pub(super) transfers: &'a mut Transfers,
+    pub(super) address_checks: &'a mut AddressChecks,
+}
+
+impl Membership<'_> {
     /// Handles a gossiped alive message. A member that returns this way, rather than in a full
     /// exchange, has missed the gossip of the meantime, and the others have missed its gossip. So
     /// the first of the remaining members makes a full exchange with it, and relays the new
     /// records.
     pub(super) fn on_gossiped_alive(&mut self, now: Instant, alive: Alive) {
         let address = alive.addr;
-        let is_mine = self.peers.is_missing(address) && self.position() == 0;
+        let is_mine = self.dialer.is_missing(address) && self.local.own_position() == 0;
         self.on_alive(now, alive);
-        if is_mine && self.leaving == Leaving::No && !self.peers.is_missing(address) {
-            self.dial(now, address, SyncReason::Return);
+        if is_mine && self.local.leaving == Leaving::No && !self.dialer.is_missing(address) {
+            self.dialer.dial(self.local, self.streams, now, address, SyncReason::Return);
         }
     }
 
-    pub(super) fn on_alive(&mut self, now: Instant, alive: Alive) {
-        if self.leaving != Leaving::No && *alive.node == *self.name {
+    fn on_alive(&mut self, now: Instant, alive: Alive) {
+        if self.local.leaving != Leaving::No && *alive.node == *self.local.name {
             return;
         }
         let [least, greatest, ..] = alive.vsn;
@@ -48,33 +64,40 @@ impl Cluster {
             return;
         }
         self.count_alive(&alive.node);
-        let id = match self.members.id(&alive.node) {
+        let id = match self.local.members.id(&alive.node) {
             Some(id) => id,
             None if alive.incarnation == 0 => return,
-            None if self.members.len() >= GOSSIP_MEMBERS_MAX => {
-                self.stats.limited.increase();
+            None if self.local.members.len() >= GOSSIP_MEMBERS_MAX => {
+                self.local.stats.limited.increase();
                 let limit = GOSSIP_MEMBERS_MAX as u64;
                 let event = Event::LimitReached { what: "cluster members".into(), limit };
-                return self.log_once("members".into(), event);
+                return self.local.log_once("members".into(), event);
             }
-            None => self.members.insert(now, &mut self.rng, &alive),
+            None => self.local.members.insert(now, &mut self.local.rng, &alive),
         };
-        let member = self.members.get(id).expect("found or made above");
+        let member = self.local.members.get(id).expect("found or made above");
         let mut replaces = false;
         if member.addr != alive.addr {
             // Only a member that left has released its address.
             if member.state != NodeState::Left {
-                self.stats.name_conflicts.increase();
-                return self.check_address(now, id, alive);
+                self.local.stats.name_conflicts.increase();
+                return self.address_checks.check_address(
+                    self.local,
+                    self.streams,
+                    self.gossip,
+                    now,
+                    id,
+                    alive,
+                );
             }
             replaces = true;
         }
-        let is_me = id == self.me;
+        let is_me = id == self.local.me;
         if is_me {
             let same = alive.meta == member.meta && alive.vsn == member.vsn;
             let known = member.incarnation;
             if alive.incarnation > known || (alive.incarnation == known && !same) {
-                self.refute(now, alive.incarnation);
+                self.refute(alive.incarnation);
             }
         } else if replaces || alive.incarnation > member.incarnation {
             self.accept_alive(now, id, alive);
@@ -85,7 +108,7 @@ impl Cluster {
     pub(super) fn accept_alive(&mut self, now: Instant, id: MemberId, alive: Alive) {
         self.clear_suspicion(id);
         let bytes = encoded(&Message::Alive(alive.clone()));
-        let member = self.members.get_mut(id).expect("the caller saw it");
+        let member = self.local.members.get_mut(id).expect("the caller saw it");
         let was_live = member.is_live();
         let is_updated = was_live && member.meta != alive.meta;
         let is_new_state = member.state != NodeState::Alive;
@@ -93,29 +116,29 @@ impl Cluster {
         (member.addr, member.vsn) = (alive.addr, alive.vsn);
         member.rival.take_if(|rival| rival.addr == alive.addr);
         let peer = Peer { name: member.name.clone(), address: member.addr };
-        self.membership.push(peer.name.clone(), bytes.into(), Class::Own);
+        self.gossip.membership.push(peer.name.clone(), bytes.into(), Class::Own);
         if is_new_state {
-            self.members.set_state(now, id, NodeState::Alive);
+            self.local.members.set_state(now, id, NodeState::Alive);
         }
         if !was_live {
-            self.met_others |= id != self.me;
-            self.stats.joined.increase();
-            self.peers.forget(peer.address);
-            self.log(Event::PeerJoined {
+            self.local.met_others |= id != self.local.me;
+            self.local.stats.joined.increase();
+            self.dialer.forget(peer.address);
+            self.local.log(Event::PeerJoined {
                 peer: peer.name.clone(),
                 address: peer.address.to_string(),
             });
-            self.effects.push_back(Effect::Joined(peer));
+            self.local.effects.push_back(Effect::Joined(peer));
         } else if is_updated {
-            self.stats.updated.increase();
-            self.effects.push_back(Effect::Updated(peer));
+            self.local.stats.updated.increase();
+            self.local.effects.push_back(Effect::Updated(peer));
         }
     }
 
     pub(super) fn on_suspect(&mut self, now: Instant, suspect: &Suspect) {
-        let Some(id) = self.members.id(&suspect.node) else { return };
-        let known = self.members.len();
-        let member = self.members.get_mut(id).expect("it has a name");
+        let Some(id) = self.local.members.id(&suspect.node) else { return };
+        let known = self.local.members.len();
+        let member = self.local.members.get_mut(id).expect("it has a name");
         if suspect.incarnation < member.incarnation {
             return;
         }
@@ -125,27 +148,28 @@ impl Cluster {
             (Some(suspicion), _) if !is_newer => {
                 if suspicion.confirm(&suspect.from) {
                     let ends = suspicion.ends();
-                    self.timers.set(Timer::Suspicion(id), ends.max(now));
-                    self.queue_membership(name, &Message::Suspect(suspect.clone()));
+                    self.local.timers.set(Timer::Suspicion(id), ends.max(now));
+                    self.gossip.queue_membership(name, &Message::Suspect(suspect.clone()));
                 }
             }
-            (_, NodeState::Alive) if id == self.me => self.refute(now, suspect.incarnation),
+            (_, NodeState::Alive) if id == self.local.me => self.refute(suspect.incarnation),
             (_, NodeState::Alive | NodeState::Suspect) => {
-                let interval = match self.settings.probe_interval {
+                let interval = match self.local.settings.probe_interval {
                     // Other members probe and may be wrong, so allow the default time to refute.
                     Duration::ZERO => Duration::from_secs(1),
                     interval => interval,
                 };
                 let from = suspect.from.as_str().into();
-                let wanted = if self.settings.lifeguard { confirmations_wanted(known) } else { 0 };
+                let wanted =
+                    if self.local.settings.lifeguard { confirmations_wanted(known) } else { 0 };
                 let suspicion = Suspicion::new(now, from, known, wanted, interval);
-                self.timers.set(Timer::Suspicion(id), suspicion.ends());
+                self.local.timers.set(Timer::Suspicion(id), suspicion.ends());
                 member.suspicion = Some(suspicion);
                 member.incarnation = suspect.incarnation;
-                self.stats.suspected.increase();
-                self.members.set_state(now, id, NodeState::Suspect);
-                self.queue_membership(name, &Message::Suspect(suspect.clone()));
-                self.recheck_address(now, id);
+                self.local.stats.suspected.increase();
+                self.local.members.set_state(now, id, NodeState::Suspect);
+                self.gossip.queue_membership(name, &Message::Suspect(suspect.clone()));
+                self.address_checks.recheck_address(self.local, self.streams, self.gossip, now, id);
             }
             (_, NodeState::Dead | NodeState::Left) => {}
         }
@@ -153,21 +177,21 @@ impl Cluster {
 
     /// Declares a suspected member dead because it has not refuted in time.
     pub(super) fn end_suspicion(&mut self, now: Instant, id: MemberId) {
-        let Some(member) = self.members.get(id) else { return };
+        let Some(member) = self.local.members.get(id) else { return };
         if member.state != NodeState::Suspect {
             return;
         }
         let dead = Dead {
             incarnation: member.incarnation,
             node: member.name.to_string(),
-            from: self.name.to_string(),
+            from: self.local.name.to_string(),
         };
         self.on_dead(now, &dead);
     }
 
     pub(super) fn on_dead(&mut self, now: Instant, dead: &Dead) {
-        let Some(id) = self.members.id(&dead.node) else { return };
-        let member = self.members.get(id).expect("it has a name");
+        let Some(id) = self.local.members.id(&dead.node) else { return };
+        let member = self.local.members.get(id).expect("it has a name");
         if dead.incarnation < member.incarnation {
             return;
         }
@@ -177,55 +201,99 @@ impl Cluster {
         if !is_live {
             return;
         }
-        if id == self.me && self.leaving == Leaving::No {
-            return self.refute(now, dead.incarnation);
+        if id == self.local.me && self.local.leaving == Leaving::No {
+            return self.refute(dead.incarnation);
         }
-        self.queue_membership(name, &Message::Dead(dead.clone()));
-        self.members.get_mut(id).expect("seen above").incarnation = dead.incarnation;
+        self.gossip.queue_membership(name, &Message::Dead(dead.clone()));
+        self.local.members.get_mut(id).expect("seen above").incarnation = dead.incarnation;
         let state = if dead.from == dead.node { NodeState::Left } else { NodeState::Dead };
         self.lose_member(now, id, state);
     }
 
     /// Marks a live member as dead or left, and drops the records queued for it.
-    pub(super) fn lose_member(&mut self, now: Instant, id: MemberId, state: NodeState) {
-        let member = self.members.get(id).expect("the caller saw it");
+    fn lose_member(&mut self, now: Instant, id: MemberId, state: NodeState) {
+        let member = self.local.members.get(id).expect("the caller saw it");
         let name = member.name.clone();
         let address = member.addr;
-        self.members.set_state(now, id, state);
-        self.stats.left.increase();
-        if id != self.me {
-            self.lost = Some(now);
-            self.bulk.forget(id);
-            self.forget_transfers(now, id, address);
-            self.peers.on_left(now, address);
+        self.local.members.set_state(now, id, state);
+        self.local.stats.left.increase();
+        if id != self.local.me {
+            self.local.lost = Some(now);
+            self.gossip.forget_member(id);
+            self.transfers.forget_transfers(self.local, now, id, address);
+            self.dialer.on_left(now, address);
         }
-        self.log(Event::PeerLeft { peer: name.clone(), address: address.to_string() });
-        self.effects.push_back(Effect::Left(Peer { name, address }));
+        self.local.log(Event::PeerLeft { peer: name.clone(), address: address.to_string() });
+        self.local.effects.push_back(Effect::Left(Peer { name, address }));
+    }
+
+    /// Decides between a move, a conflict and an outdated announcement.
+    pub(super) fn end_address_check(&mut self, now: Instant, id: MemberId) {
+        let Some(AddressCheck { alive, known, other }) = self.address_checks.pending.remove(&id)
+        else {
+            return;
+        };
+        if !other.has_responded {
+            // Suspicions of this node's predecessor must not apply to this node.
+            if id == self.local.me
+                && self.local.leaving == Leaving::No
+                && alive.incarnation >= self.local.incarnation
+            {
+                self.refute(alive.incarnation);
+            }
+            return;
+        }
+        let member = self.local.members.get_mut(id);
+        let Some(member) = member.filter(|m| m.addr == known.addr && m.state != NodeState::Left)
+        else {
+            // The known address was released during the check.
+            return self.on_gossiped_alive(now, alive);
+        };
+        let peer = member.name.clone();
+        if known.has_responded {
+            member.rival = Some(alive);
+            let topic = format!("conflict {peer} {}", other.addr);
+            let address = known.addr.to_string();
+            let other = other.addr.to_string();
+            return self.local.log_once(topic, Event::PeerNameConflict { peer, address, other });
+        }
+        if member.is_live() {
+            self.lose_member(now, id, NodeState::Dead);
+        }
+        self.dialer.forget(known.addr);
+        self.accept_alive(now, id, alive);
+        let previous = known.addr.to_string();
+        self.local.log(Event::PeerMoved { peer, address: other.addr.to_string(), previous });
+        if self.local.leaving == Leaving::No {
+            // Everything gossiped since the member started went to its previous address.
+            self.dialer.dial(self.local, self.streams, now, other.addr, SyncReason::Return);
+        }
     }
 
     /// Announces that this node leaves.
     pub(super) fn announce_leave(&mut self, now: Instant) {
-        let name = self.name.to_string();
-        let dead = Dead { incarnation: self.incarnation, node: name.clone(), from: name };
+        let name = self.local.name.to_string();
+        let dead = Dead { incarnation: self.local.incarnation, node: name.clone(), from: name };
         self.on_dead(now, &dead);
     }
 
     /// Refutes a message about this node with an incarnation above `accused`.
     ///
     /// At the maximum incarnation nothing can be refuted any more; Alertmanager would wrap around.
-    pub(super) fn refute(&mut self, _now: Instant, accused: u32) {
-        self.incarnation = self.incarnation.max(accused).saturating_add(1);
-        self.health.apply(1);
-        let member = self.members.get_mut(self.me).expect("this node is never forgotten");
-        member.incarnation = self.incarnation;
+    fn refute(&mut self, accused: u32) {
+        self.local.incarnation = self.local.incarnation.max(accused).saturating_add(1);
+        self.local.health.apply(1);
+        let member =
+            self.local.members.get_mut(self.local.me).expect("this node is never forgotten");
+        member.incarnation = self.local.incarnation;
         let alive = Alive {
-            incarnation: self.incarnation,
+            incarnation: self.local.incarnation,
             node: member.name.to_string(),
             addr: member.addr,
             meta: member.meta.clone(),
             vsn: member.vsn,
         };
-        self.queue_membership(self.name.clone(), &Message::Alive(alive));
+        self.gossip.queue_membership(self.local.name.clone(), &Message::Alive(alive));
     }
 
     /// Merges the member list of a full exchange, or returns why it is rejected.
@@ -247,7 +315,7 @@ impl Cluster {
                     self.on_dead(now, &Dead { incarnation, from: name.clone(), node: name });
                 }
                 NodeState::Dead | NodeState::Suspect => {
-                    let from = self.name.to_string();
+                    let from = self.local.name.to_string();
                     self.on_suspect(now, &Suspect { incarnation, node: name, from });
                 }
             }
@@ -259,7 +327,7 @@ impl Cluster {
     /// alive members support.
     fn verify_versions(&self, nodes: &[PushNode]) -> Result<(), ExchangeError> {
         let theirs = nodes.iter().map(|node| (node.state, &node.vsn));
-        let ours = self.members.iter().map(|(_, member)| (member.state, &member.vsn));
+        let ours = self.local.members.iter().map(|(_, member)| (member.state, &member.vsn));
         let all = || theirs.clone().chain(ours.clone());
         // The version ranges of the protocol and the delegate, which must contain the current
         // versions.
@@ -280,21 +348,16 @@ impl Cluster {
         }
     }
 
-    /// Queues a message about a member, replacing any queued message about the same member.
-    fn queue_membership(&mut self, about: Name, message: &Message) {
-        self.membership.push(about, encoded(message).into(), Class::Own);
-    }
-
     fn clear_suspicion(&mut self, id: MemberId) {
-        if let Some(member) = self.members.get_mut(id)
+        if let Some(member) = self.local.members.get_mut(id)
             && member.suspicion.take().is_some()
         {
-            self.timers.clear(Timer::Suspicion(id));
+            self.local.timers.clear(Timer::Suspicion(id));
         }
     }
 
     fn count_alive(&mut self, name: &str) {
-        let counters = &mut self.stats.alive_messages;
+        let counters = &mut self.local.stats.alive_messages;
         if let Some(counter) = counters.get_mut(name) {
             counter.increase();
         } else if counters.len() < METRIC_LABEL_VALUES_MAX {

@@ -11,16 +11,19 @@ use core::{
 };
 
 use super::{
-    Cluster, Effect, Leaving, Timer,
     advertise::is_elsewhere,
+    dial::Dialer,
     error::ExchangeError,
+    local::{Leaving, Local},
     purpose::{Dial, SyncReason},
-    types::{is_unroutable, split_host_port},
+    rejoin::Rejoin,
+    streams::Streams,
+    timer::Timer,
+    types::{Effect, is_unroutable, split_host_port},
 };
 use crate::{
     event::Event,
     id::{Counter, ResolveId},
-    limits::GOSSIP_FAILED_PEERS_MAX,
     time::Instant,
 };
 
@@ -28,8 +31,6 @@ use crate::{
 const REFRESH_INTERVAL: Duration = Duration::from_secs(15);
 /// The retry interval at startup for a name that resolves to no addresses.
 const EMPTY_RETRY: Duration = Duration::from_secs(2);
-/// How often peers that failed long ago are removed.
-pub(super) const FORGET_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
 /// The progress of the initial join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,15 +43,13 @@ enum JoinPhase {
     Done,
 }
 
-/// The configured peers, and those that are missing.
+/// The configured peers, and the progress of joining them.
 #[derive(Debug)]
 pub(super) struct Peers {
     known: Vec<(String, u16)>,
     lookups: BTreeMap<ResolveId, Lookup>,
     /// Known peers whose names have no address yet.
     empty: BTreeSet<usize>,
-    /// Missing peers, and since when.
-    failed: BTreeMap<SocketAddr, Instant>,
     next_id: Counter,
     join_phase: JoinPhase,
     /// The number of peers reached in the initial join.
@@ -77,7 +76,6 @@ impl Peers {
             known: peers.iter().filter_map(split).collect(),
             lookups: BTreeMap::new(),
             empty: BTreeSet::new(),
-            failed: BTreeMap::new(),
             next_id: Counter::default(),
             join_phase: JoinPhase::Waiting,
             reached: 0,
@@ -86,227 +84,220 @@ impl Peers {
         }
     }
 
-    /// Returns the addresses of failed peers that are still retried.
-    pub(super) fn failed_addresses(&self) -> Vec<SocketAddr> {
-        self.failed.keys().copied().collect()
-    }
-
     /// Returns whether the initial join has tried every configured peer.
     pub(super) fn were_tried(&self) -> bool {
         self.join_phase == JoinPhase::Done
     }
 
-    pub(super) fn failed(&self) -> usize {
-        self.failed.len()
-    }
-
-    pub(super) fn is_missing(&self, addr: SocketAddr) -> bool {
-        self.failed.contains_key(&addr)
-    }
-
-    /// Stops counting an address as a missing peer.
-    pub(super) fn forget(&mut self, addr: SocketAddr) {
-        self.failed.remove(&addr);
-    }
-
-    /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
-    pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr) {
-        self.failed.insert(addr, now);
-        if self.failed.len() > GOSSIP_FAILED_PEERS_MAX {
-            let oldest = self.failed.iter().min_by_key(|(_, since)| **since).map(|(a, _)| *a);
-            oldest.and_then(|addr| self.failed.remove(&addr));
+    /// Starts the initial join; returns `false` if it was started before.
+    pub(super) fn start_join(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+    ) -> bool {
+        if self.join_phase != JoinPhase::Waiting {
+            return false;
         }
-    }
-}
-
-impl Cluster {
-    /// Joins the configured peers and, once each was tried, waits for the cluster to settle. Poll
-    /// afterwards.
-    ///
-    /// Every peer counts as failed until it is a member. Failed peers are retried every
-    /// `reconnect_interval`, and names are resolved again every 15 s.
-    pub fn join(&mut self, now: Instant) {
-        self.now = now;
-        if self.peers.join_phase != JoinPhase::Waiting {
-            return;
+        self.join_phase = JoinPhase::Running;
+        let advertise = local.settings.advertise;
+        if is_unroutable(advertise.ip()) && local.settings.peers.iter().any(|p| is_elsewhere(p)) {
+            local.log(Event::AdvertiseUnroutable { address: advertise.to_string() });
         }
-        self.peers.join_phase = JoinPhase::Running;
-        let advertise = self.settings.advertise;
-        if is_unroutable(advertise.ip()) && self.settings.peers.iter().any(|p| is_elsewhere(p)) {
-            self.log(Event::AdvertiseUnroutable { address: advertise.to_string() });
+        self.resolve_ends = now + local.settings.resolve_timeout;
+        local.timers.set(Timer::ResolveEnd, self.resolve_ends);
+        local.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
+        arm_reconnect(local, now);
+        for peer in 0..self.known.len() {
+            self.look_up(local, streams, dialer, now, Lookup { peer, reason: SyncReason::Join });
         }
-        self.peers.resolve_ends = now + self.settings.resolve_timeout;
-        self.timers.set(Timer::ResolveEnd, self.peers.resolve_ends);
-        self.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
-        self.arm_reconnect(now);
-        for peer in 0..self.peers.known.len() {
-            self.look_up(now, Lookup { peer, reason: SyncReason::Join });
-        }
-        self.check_joined(now);
-        self.finish(now);
+        true
     }
 
     /// Resolves a peer's addresses, immediately if the host is an IP address.
-    fn look_up(&mut self, now: Instant, lookup: Lookup) {
-        let (host, port) = &self.peers.known[lookup.peer];
+    fn look_up(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+        lookup: Lookup,
+    ) {
+        let (host, port) = &self.known[lookup.peer];
         if let Ok(ip) = host.parse::<IpAddr>() {
             let addr = SocketAddr::new(ip, *port);
-            return self.found(now, addr, lookup.reason);
+            return found(local, streams, dialer, now, addr, lookup.reason);
         }
-        if self.peers.lookups.values().any(|other| other.peer == lookup.peer) {
+        if self.lookups.values().any(|other| other.peer == lookup.peer) {
             return;
         }
-        let id = ResolveId(self.peers.next_id.next());
+        let id = ResolveId(self.next_id.next());
         let host = host.clone();
-        self.peers.lookups.insert(id, lookup);
-        self.effects.push_back(Effect::Resolve(id, host));
+        self.lookups.insert(id, lookup);
+        local.effects.push_back(Effect::Resolve(id, host));
     }
 
+    /// Handles the result of a lookup; returns whether that lookup was outstanding.
     pub(super) fn handle_resolved(
         &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
         now: Instant,
         id: ResolveId,
         result: Result<Vec<IpAddr>, String>,
-    ) {
-        let Some(Lookup { peer, reason }) = self.peers.lookups.remove(&id) else { return };
-        let (host, port) = self.peers.known[peer].clone();
+    ) -> bool {
+        let Some(Lookup { peer, reason }) = self.lookups.remove(&id) else { return false };
+        let (host, port) = self.known[peer].clone();
         match result {
-            Ok(ips)
-                if ips.is_empty()
-                    && reason == SyncReason::Join
-                    && now < self.peers.resolve_ends =>
-            {
-                self.peers.empty.insert(peer);
-                self.timers.set(Timer::ResolveAgain, now + EMPTY_RETRY);
+            Ok(ips) if ips.is_empty() && reason == SyncReason::Join && now < self.resolve_ends => {
+                self.empty.insert(peer);
+                local.timers.set(Timer::ResolveAgain, now + EMPTY_RETRY);
             }
             Ok(ips) => {
                 for ip in ips {
-                    self.found(now, SocketAddr::new(ip.to_canonical(), port), reason);
+                    let addr = SocketAddr::new(ip.to_canonical(), port);
+                    found(local, streams, dialer, now, addr, reason);
                 }
             }
             Err(err) => {
                 if reason == SyncReason::Refresh {
-                    self.stats.refresh_joins_failed.increase();
+                    local.stats.refresh_joins_failed.increase();
                 }
-                self.peers.last_error.clone_from(&err);
+                self.last_error.clone_from(&err);
                 let topic = alloc::format!("unresolved {host}");
                 let peer = alloc::format!("{host}:{port}");
-                self.log_once(topic, Event::PeerUnresolved { peer, err });
+                local.log_once(topic, Event::PeerUnresolved { peer, err });
             }
         }
-        self.check_joined(now);
+        true
     }
 
-    pub(super) fn resolve_again(&mut self, now: Instant) {
-        for peer in core::mem::take(&mut self.peers.empty) {
-            self.look_up(now, Lookup { peer, reason: SyncReason::Join });
+    pub(super) fn resolve_again(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+    ) {
+        for peer in core::mem::take(&mut self.empty) {
+            self.look_up(local, streams, dialer, now, Lookup { peer, reason: SyncReason::Join });
         }
     }
 
     /// Ends name resolution at startup; unresolved names are left to the periodic refresh.
-    pub(super) fn end_resolving(&mut self, now: Instant) {
-        self.peers.empty.clear();
-        self.timers.clear(Timer::ResolveAgain);
+    pub(super) fn end_resolving(&mut self, local: &mut Local) {
+        self.empty.clear();
+        local.timers.clear(Timer::ResolveAgain);
         // Outstanding results are too late for the initial join, so they count as a refresh.
-        for lookup in self.peers.lookups.values_mut() {
+        for lookup in self.lookups.values_mut() {
             lookup.reason = SyncReason::Refresh;
         }
-        self.check_joined(now);
-    }
-
-    /// Handles a resolved address of a configured peer.
-    fn found(&mut self, now: Instant, addr: SocketAddr, reason: SyncReason) {
-        let is_member = self.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
-        if addr == self.settings.advertise || (is_member && reason == SyncReason::Refresh) {
-            return;
-        }
-        if !is_member && reason == SyncReason::Join {
-            self.peers.on_left(now, addr);
-        }
-        self.dial(now, addr, reason);
     }
 
     /// Handles the result of a full exchange.
-    pub(super) fn end_sync(&mut self, now: Instant, dial: Dial, result: Result<(), ExchangeError>) {
+    pub(super) fn end_sync(
+        &mut self,
+        local: &mut Local,
+        rejoin: &mut Rejoin,
+        dial: Dial,
+        result: Result<(), ExchangeError>,
+    ) {
         let is_ok = result.is_ok();
         match dial.reason {
-            SyncReason::Join => self.peers.reached += usize::from(is_ok),
-            SyncReason::Refresh if is_ok => self.stats.refresh_joins.increase(),
-            SyncReason::Refresh => self.stats.refresh_joins_failed.increase(),
-            SyncReason::Reconnect if is_ok => self.stats.reconnections.increase(),
-            SyncReason::Reconnect => self.stats.reconnections_failed.increase(),
+            SyncReason::Join => self.reached += usize::from(is_ok),
+            SyncReason::Refresh if is_ok => local.stats.refresh_joins.increase(),
+            SyncReason::Refresh => local.stats.refresh_joins_failed.increase(),
+            SyncReason::Reconnect if is_ok => local.stats.reconnections.increase(),
+            SyncReason::Reconnect => local.stats.reconnections_failed.increase(),
             SyncReason::Return | SyncReason::Periodic | SyncReason::Chunk => {}
         }
         if let Err(error) = result {
             let err = error.to_string();
-            self.on_rejoin_failure(dial.to);
-            self.peers.last_error = alloc::format!("{}: {err}", dial.to);
-            self.log(Event::PeerUnreachable { address: dial.to.to_string(), err });
+            rejoin.on_rejoin_failure(local, dial.to);
+            self.last_error = alloc::format!("{}: {err}", dial.to);
+            local.log(Event::PeerUnreachable { address: dial.to.to_string(), err });
         }
-        self.check_joined(now);
     }
 
-    /// Ends the initial join once nothing of it is outstanding, and starts settling.
-    fn check_joined(&mut self, now: Instant) {
+    /// Ends the initial join once nothing of it is outstanding; returns whether it ended now.
+    pub(super) fn end_join(
+        &mut self,
+        local: &mut Local,
+        streams: &Streams,
+        dialer: &Dialer,
+    ) -> bool {
         let joins = |lookup: &Lookup| lookup.reason == SyncReason::Join;
-        if self.peers.join_phase != JoinPhase::Running
-            || !self.peers.empty.is_empty()
-            || self.peers.lookups.values().any(joins)
-            || self.is_joining()
+        if self.join_phase != JoinPhase::Running
+            || !self.empty.is_empty()
+            || self.lookups.values().any(joins)
+            || dialer.is_joining(streams)
         {
-            return;
+            return false;
         }
-        self.peers.join_phase = JoinPhase::Done;
-        self.timers.clear(Timer::ResolveEnd);
-        if self.peers.reached == 0 && !self.peers.last_error.is_empty() {
-            let err = self.peers.last_error.clone();
-            self.log(Event::JoinFailed { err });
+        self.join_phase = JoinPhase::Done;
+        local.timers.clear(Timer::ResolveEnd);
+        if self.reached == 0 && !self.last_error.is_empty() {
+            let err = self.last_error.clone();
+            local.log(Event::JoinFailed { err });
         }
-        self.start_settling(now);
+        true
     }
 
-    pub(super) fn refresh(&mut self, now: Instant) {
-        self.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
-        if self.leaving == Leaving::No {
-            for peer in 0..self.peers.known.len() {
-                self.look_up(now, Lookup { peer, reason: SyncReason::Refresh });
+    pub(super) fn refresh(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+    ) {
+        local.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
+        if local.leaving == Leaving::No {
+            for peer in 0..self.known.len() {
+                let lookup = Lookup { peer, reason: SyncReason::Refresh };
+                self.look_up(local, streams, dialer, now, lookup);
             }
         }
     }
+}
 
-    pub(super) fn reconnect(&mut self, now: Instant) {
-        self.arm_reconnect(now);
-        if self.leaving == Leaving::No {
-            let failed: Vec<SocketAddr> = self.peers.failed.keys().copied().collect();
-            for addr in failed {
-                self.dial(now, addr, SyncReason::Reconnect);
-            }
+/// Handles a resolved address of a configured peer.
+fn found(
+    local: &mut Local,
+    streams: &mut Streams,
+    dialer: &mut Dialer,
+    now: Instant,
+    addr: SocketAddr,
+    reason: SyncReason,
+) {
+    let is_member = local.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
+    if addr == local.settings.advertise || (is_member && reason == SyncReason::Refresh) {
+        return;
+    }
+    if !is_member && reason == SyncReason::Join {
+        dialer.on_left(now, addr);
+    }
+    dialer.dial(local, streams, now, addr, reason);
+}
+
+pub(super) fn reconnect(
+    local: &mut Local,
+    streams: &mut Streams,
+    dialer: &mut Dialer,
+    now: Instant,
+) {
+    arm_reconnect(local, now);
+    if local.leaving == Leaving::No {
+        for addr in dialer.failed_addresses() {
+            dialer.dial(local, streams, now, addr, SyncReason::Reconnect);
         }
     }
+}
 
-    fn arm_reconnect(&mut self, now: Instant) {
-        let interval = self.settings.reconnect_interval;
-        if !interval.is_zero() {
-            self.timers.set(Timer::Reconnect, now + interval);
-        }
-    }
-
-    /// Forgets peers that failed more than `reconnect_timeout` ago, and resets log deduplication.
-    pub(super) fn forget_peers(&mut self, now: Instant) {
-        self.timers.set(Timer::Forget, now + FORGET_INTERVAL);
-        self.logged_topics.clear();
-        let timeout = self.settings.reconnect_timeout;
-        let is_over = |since: Instant| since + timeout < now;
-        let over: Vec<SocketAddr> = self
-            .peers
-            .failed
-            .iter()
-            .filter(|&(_, &since)| is_over(since))
-            .map(|(&addr, _)| addr)
-            .collect();
-        for addr in over {
-            self.peers.failed.remove(&addr);
-            self.log(Event::PeerForgotten { address: addr.to_string() });
-        }
+fn arm_reconnect(local: &mut Local, now: Instant) {
+    let interval = local.settings.reconnect_interval;
+    if !interval.is_zero() {
+        local.timers.set(Timer::Reconnect, now + interval);
     }
 }

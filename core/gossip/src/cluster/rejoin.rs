@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeSet, string::ToString as _, vec::Vec};
 use core::net::SocketAddr;
 
-use super::{Cluster, purpose::SyncReason};
+use super::{dial::Dialer, local::Local, purpose::SyncReason, streams::Streams, types::Status};
 use crate::{
     event::Event,
     limits::GOSSIP_MEMBERS_MAX,
@@ -38,30 +38,19 @@ impl Rejoin {
     pub(super) fn is_pending(&self) -> bool {
         !self.pending.is_empty()
     }
-}
-
-impl Cluster {
-    /// Finds this node's name in a peer's member list.
-    pub(super) fn listing(&self, nodes: &[PushNode]) -> Listing {
-        match nodes.iter().find(|node| *node.name == *self.name) {
-            Some(node) if node.addr == self.settings.advertise => Listing::Here,
-            Some(node) if node.state != NodeState::Left => Listing::Elsewhere(node.addr),
-            _ => Listing::Absent,
-        }
-    }
 
     /// Records where the peer that listens on `peer` has this node's name.
-    pub(super) fn note_listing(&mut self, peer: SocketAddr, listing: Listing) {
+    pub(super) fn note_listing(&mut self, local: &mut Local, peer: SocketAddr, listing: Listing) {
         match listing {
-            Listing::Here => drop(self.rejoin.pending.remove(&peer)),
+            Listing::Here => drop(self.pending.remove(&peer)),
             // A peer that has this node's name itself will never accept it.
             Listing::Elsewhere(previous) if previous != peer => {
-                let is_waiting = !self.is_settled() && !self.rejoin.has_timed_out;
-                if is_waiting && self.rejoin.pending.len() < GOSSIP_MEMBERS_MAX {
-                    self.rejoin.pending.insert(peer);
-                    let address = self.settings.advertise.to_string();
+                let is_waiting = local.status == Status::Settling && !self.has_timed_out;
+                if is_waiting && self.pending.len() < GOSSIP_MEMBERS_MAX {
+                    self.pending.insert(peer);
+                    let address = local.settings.advertise.to_string();
                     let event = Event::RejoinWaiting { address, previous: previous.to_string() };
-                    self.log_once("rejoin".into(), event);
+                    local.log_once("rejoin".into(), event);
                 }
             }
             Listing::Elsewhere(_) | Listing::Absent => {}
@@ -69,26 +58,41 @@ impl Cluster {
     }
 
     /// Stops waiting for a peer whose exchange failed, unless it is still a member.
-    pub(super) fn on_rejoin_failure(&mut self, peer: SocketAddr) {
-        if self.rejoin.pending.contains(&peer) && self.member_at(peer).is_none() {
-            self.rejoin.pending.remove(&peer);
+    pub(super) fn on_rejoin_failure(&mut self, local: &Local, peer: SocketAddr) {
+        if self.pending.contains(&peer) && local.member_at(peer).is_none() {
+            self.pending.remove(&peer);
         }
     }
 
     /// Repeats the full exchange with each pending peer. It announces this node's address again.
-    pub(super) fn retry_rejoin(&mut self, now: Instant) {
-        for peer in self.rejoin.pending.clone() {
-            self.dial(now, peer, SyncReason::Periodic);
+    pub(super) fn retry_rejoin(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        now: Instant,
+    ) {
+        for peer in self.pending.clone() {
+            dialer.dial(local, streams, now, peer, SyncReason::Periodic);
         }
     }
 
     /// Ends the wait for good, and logs the peers that are still pending.
-    pub(super) fn time_out_rejoin(&mut self) {
-        self.rejoin.has_timed_out = true;
-        let pending = core::mem::take(&mut self.rejoin.pending);
+    pub(super) fn time_out_rejoin(&mut self, local: &mut Local) {
+        self.has_timed_out = true;
+        let pending = core::mem::take(&mut self.pending);
         if !pending.is_empty() {
             let peers: Vec<_> = pending.iter().map(SocketAddr::to_string).collect();
-            self.log(Event::RejoinTimedOut { peers: peers.join(",") });
+            local.log(Event::RejoinTimedOut { peers: peers.join(",") });
         }
+    }
+}
+
+/// Finds this node's name in a peer's member list.
+pub(super) fn listing(local: &Local, nodes: &[PushNode]) -> Listing {
+    match nodes.iter().find(|node| *node.name == *local.name) {
+        Some(node) if node.addr == local.settings.advertise => Listing::Here,
+        Some(node) if node.state != NodeState::Left => Listing::Elsewhere(node.addr),
+        _ => Listing::Absent,
     }
 }

@@ -6,7 +6,15 @@
 
 use core::time::Duration;
 
-use super::{Cluster, Effect, Status, Timer};
+use super::{
+    dial::Dialer,
+    local::Local,
+    rejoin::Rejoin,
+    streams::Streams,
+    timer::Timer,
+    transfer::Transfers,
+    types::{Effect, Status},
+};
 use crate::{event::Event, limits::GOSSIP_STATE_WAIT_MAX, time::Instant};
 
 /// The minimum number of polls before Alertmanager settles. It polls longer while the number of
@@ -18,78 +26,80 @@ const POLL_INTERVALS: u32 = 10;
 /// The progress of settling.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Settle {
-    is_ready: bool,
     began: Instant,
     polls: u64,
 }
 
 impl Settle {
-    pub(super) fn status(self) -> Status {
-        if self.is_ready { Status::Ready } else { Status::Settling }
+    /// Starts polling every ten gossip intervals. With the defaults, settling takes at least 10 s.
+    pub(super) fn start_settling(&mut self, local: &mut Local, rejoin: &mut Rejoin, now: Instant) {
+        if local.settings.settle_timeout.is_zero() {
+            rejoin.time_out_rejoin(local);
+            return end_settling(local);
+        }
+        self.began = now;
+        let interval = poll_interval(local);
+        local.log(Event::SettleWaiting { interval });
+        local.timers.set(Timer::SettlePoll, now + interval);
+        local.timers.set(Timer::SettleEnd, now + local.settings.settle_timeout);
+    }
+
+    pub(super) fn settle_poll(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        dialer: &mut Dialer,
+        transfers: &Transfers,
+        rejoin: &mut Rejoin,
+        now: Instant,
+    ) {
+        self.polls += 1;
+        if self.polls >= POLLS_MIN && transfers.has_state() && !rejoin.is_pending() {
+            let polls = self.polls;
+            let elapsed = now.since(self.began);
+            local.log(Event::GossipSettled { polls, elapsed });
+            return end_settling(local);
+        }
+        rejoin.retry_rejoin(local, streams, dialer, now);
+        local.timers.set(Timer::SettlePoll, now + poll_interval(local));
+    }
+
+    pub(super) fn settle_end(
+        &mut self,
+        local: &mut Local,
+        transfers: &Transfers,
+        rejoin: &mut Rejoin,
+        now: Instant,
+    ) {
+        rejoin.time_out_rejoin(local);
+        let polls = self.polls;
+        let elapsed = now.since(self.began);
+        let members = transfers.missing() as u64;
+        if !transfers.has_state() {
+            let extended = match members {
+                0 => now + poll_interval(local),
+                _ => transfers.progress() + local.settings.settle_timeout,
+            };
+            let ends = extended.min(self.began + GOSSIP_STATE_WAIT_MAX);
+            if ends > now {
+                return local.timers.set(Timer::SettleEnd, ends);
+            }
+            local.log(Event::StateMissing { members, elapsed });
+            return end_settling(local);
+        }
+        local.log(Event::GossipNotSettled { polls, elapsed });
+        end_settling(local);
     }
 }
 
-impl Cluster {
-    /// Starts polling every ten gossip intervals. With the defaults, settling takes at least 10 s.
-    pub(super) fn start_settling(&mut self, now: Instant) {
-        if self.settings.settle_timeout.is_zero() {
-            self.time_out_rejoin();
-            return self.end_settling();
-        }
-        self.settle.began = now;
-        let interval = self.poll_interval();
-        self.log(Event::SettleWaiting { interval });
-        self.timers.set(Timer::SettlePoll, now + interval);
-        self.timers.set(Timer::SettleEnd, now + self.settings.settle_timeout);
-    }
+fn end_settling(local: &mut Local) {
+    local.timers.clear(Timer::SettlePoll);
+    local.timers.clear(Timer::SettleEnd);
+    local.status = Status::Ready;
+    local.effects.push_back(Effect::Settled);
+}
 
-    pub(super) fn settle_poll(&mut self, now: Instant) {
-        self.settle.polls += 1;
-        if self.settle.polls >= POLLS_MIN && self.has_state() && !self.rejoin.is_pending() {
-            let polls = self.settle.polls;
-            let elapsed = now.since(self.settle.began);
-            self.log(Event::GossipSettled { polls, elapsed });
-            return self.end_settling();
-        }
-        self.retry_rejoin(now);
-        self.timers.set(Timer::SettlePoll, now + self.poll_interval());
-    }
-
-    pub(super) fn settle_end(&mut self, now: Instant) {
-        self.time_out_rejoin();
-        let polls = self.settle.polls;
-        let elapsed = now.since(self.settle.began);
-        let members = self.states_missing() as u64;
-        if !self.has_state() {
-            let extended = match members {
-                0 => now + self.poll_interval(),
-                _ => self.transfers.progress() + self.settings.settle_timeout,
-            };
-            let ends = extended.min(self.settle.began + GOSSIP_STATE_WAIT_MAX);
-            if ends > now {
-                return self.timers.set(Timer::SettleEnd, ends);
-            }
-            self.log(Event::StateMissing { members, elapsed });
-            return self.end_settling();
-        }
-        self.log(Event::GossipNotSettled { polls, elapsed });
-        self.end_settling();
-    }
-
-    /// Returns whether no state of other members is known to be missing or unmerged.
-    pub(super) fn has_state(&self) -> bool {
-        self.states_missing() == 0 && !self.transfers.is_merging()
-    }
-
-    fn end_settling(&mut self) {
-        self.timers.clear(Timer::SettlePoll);
-        self.timers.clear(Timer::SettleEnd);
-        self.settle.is_ready = true;
-        self.effects.push_back(Effect::Settled);
-    }
-
-    fn poll_interval(&self) -> Duration {
-        // With a gossip interval of zero, polling must not become a busy loop.
-        self.settings.gossip_interval.max(Duration::from_millis(1)) * POLL_INTERVALS
-    }
+fn poll_interval(local: &Local) -> Duration {
+    // With a gossip interval of zero, polling must not become a busy loop.
+    local.settings.gossip_interval.max(Duration::from_millis(1)) * POLL_INTERVALS
 }

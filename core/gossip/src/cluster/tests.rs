@@ -14,7 +14,7 @@ use alloc::{
 use core::net::SocketAddr;
 
 use self::net::{KEY, Net, ms, s};
-use super::{Settings, Status, Timer, purpose::SyncReason};
+use super::{Cluster, Settings, Status, Timer, purpose::SyncReason};
 use crate::{
     event::Event,
     limits::GOSSIP_DIALS_MAX,
@@ -149,8 +149,8 @@ fn a_member_that_returns_by_gossip_gets_the_records_it_missed() {
     let mut net = Net::new(4, 3);
     net.run(s(15));
     for node in &mut net.nodes {
-        node.cluster.timers.clear(Timer::PushPull);
-        node.cluster.timers.clear(Timer::Reconnect);
+        node.cluster.local.timers.clear(Timer::PushPull);
+        node.cluster.local.timers.clear(Timer::Reconnect);
     }
     net.loss = 1.0;
     net.broadcast(0, "missed", 1, 100);
@@ -434,7 +434,7 @@ fn lost_peers_are_forgotten_after_the_reconnect_timeout() {
     net.run(s(100));
     assert_eq!(net.nodes[0].cluster.failed_peers(), 1);
     assert!(net.nodes[0].cluster.stats().reconnections_failed.0 > 3);
-    net.nodes[0].cluster.settings.reconnect_timeout = s(900);
+    net.nodes[0].cluster.local.settings.reconnect_timeout = s(900);
     net.run(s(900 + 300));
     assert_eq!(net.nodes[0].cluster.failed_peers(), 0);
 }
@@ -479,7 +479,7 @@ fn plain_swim_finds_a_crash_in_a_fixed_time() {
     for seed in 0..5 {
         let mut net = Net::new(8, seed);
         for node in &mut net.nodes {
-            node.cluster.settings.lifeguard = false;
+            node.cluster.local.settings.lifeguard = false;
         }
         net.run(s(20));
         let crash = net.now();
@@ -502,16 +502,17 @@ fn a_queued_reconnect_is_skipped_if_the_peer_has_returned() {
         let cluster = &mut net.nodes[0].cluster;
         let unreachable_addr = |i: usize| SocketAddr::from(([10, 9, 9, i as u8], 1));
         for i in 0..=GOSSIP_DIALS_MAX {
-            cluster.peers.on_left(now, unreachable_addr(i));
-            cluster.dial(now, unreachable_addr(i), SyncReason::Reconnect);
+            cluster.dialer.on_left(now, unreachable_addr(i));
+            let Cluster { local, streams, dialer, .. } = cluster;
+            dialer.dial(local, streams, now, unreachable_addr(i), SyncReason::Reconnect);
         }
         if is_back {
-            cluster.peers.forget(unreachable_addr(GOSSIP_DIALS_MAX));
+            cluster.dialer.forget(unreachable_addr(GOSSIP_DIALS_MAX));
         }
         net.drain(0);
         assert_eq!(net.streams, GOSSIP_DIALS_MAX as u64);
         // The first dials time out, which frees a slot for the queued one.
-        net.nodes[0].cluster.settings.reconnect_interval = s(1000);
+        net.nodes[0].cluster.local.settings.reconnect_interval = s(1000);
         let tried = |net: &Net| {
             net.nodes[0].log.iter().any(|event| {
                 matches!(event, Event::PeerUnreachable { address, .. }

@@ -5,7 +5,7 @@ use core::net::SocketAddr;
 
 use super::net::{Net, ms, s};
 use crate::{
-    cluster::Settings,
+    cluster::{Cluster, Settings},
     event::Event,
     limits::GOSSIP_ADDRESS_CHECKS_MAX,
     wire::memberlist::{Alive, Message, VSN},
@@ -150,7 +150,8 @@ fn a_member_that_a_peer_finds_waits_too() {
     let twin = net.add("n00", Vec::new());
     let address = net.nodes[twin].addr;
     let now = net.now();
-    net.nodes[1].cluster.dial(now, address, super::SyncReason::Refresh);
+    let Cluster { local, streams, dialer, .. } = &mut net.nodes[1].cluster;
+    dialer.dial(local, streams, now, address, super::SyncReason::Refresh);
     net.drain(1);
     net.run(s(20));
     assert!(net.nodes[twin].cluster.awaits_state());
@@ -175,7 +176,7 @@ fn address_checks_are_bounded() {
             net.inject(0, &alive(&format!("m{n}"), SocketAddr::from(([10, 0, 1, n as u8], port))));
         }
     }
-    assert_eq!(net.nodes[0].cluster.address_checks.len(), GOSSIP_ADDRESS_CHECKS_MAX);
+    assert_eq!(net.nodes[0].cluster.address_checks.pending.len(), GOSSIP_ADDRESS_CHECKS_MAX);
     net.run(s(2));
-    assert!(net.nodes[0].cluster.address_checks.is_empty());
+    assert!(net.nodes[0].cluster.address_checks.pending.is_empty());
 }

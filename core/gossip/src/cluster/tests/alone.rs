@@ -157,7 +157,7 @@ fn a_record_reaches_every_member_however_often_it_was_piggybacked() {
         receive(&mut cluster, NOW, &Message::Ping(ping));
     }
     assert_eq!(record_ports(&mut cluster), [1; 5]);
-    let tick = cluster.timers.get(super::super::Timer::Gossip).expect("it ticks");
+    let tick = cluster.local.timers.get(super::super::Timer::Gossip).expect("it ticks");
     cluster.on_timeout(tick);
     let mut record_ports = record_ports(&mut cluster);
     record_ports.sort_unstable();
@@ -181,9 +181,9 @@ fn gossip_to_dead_members_does_not_starve_live_ones() {
         cluster.broadcast(NOW, KEY, &seed.to_le_bytes(), vec![0; 100]);
         for _ in 0..seed {
             // Vary the RNG's state.
-            cluster.rng.next_u64();
+            cluster.local.rng.next_u64();
         }
-        let tick = cluster.timers.get(super::super::Timer::Gossip).expect("it ticks");
+        let tick = cluster.local.timers.get(super::super::Timer::Gossip).expect("it ticks");
         cluster.on_timeout(tick);
         assert!(record_ports(&mut cluster).contains(&1), "seed {seed}");
     }
@@ -217,8 +217,8 @@ fn member_churn_leaves_bounded_state() {
         effects(&mut cluster);
     }
     assert_eq!(cluster.failed_peers(), crate::limits::GOSSIP_FAILED_PEERS_MAX);
-    assert!(cluster.members.len() < 700, "{}", cluster.members.len());
-    assert!(cluster.logged_topics.len() <= crate::limits::GOSSIP_LOG_TOPICS_MAX);
+    assert!(cluster.local.members.len() < 700, "{}", cluster.local.members.len());
+    assert!(cluster.local.logged_topics.len() <= crate::limits::GOSSIP_LOG_TOPICS_MAX);
     assert_eq!(cluster.member_count(), 1);
 }
 
@@ -245,9 +245,9 @@ fn member_churn_does_not_hold_back_records() {
     let mut ticks = 0;
     while !is_sent(&mut cluster) {
         assert!(ticks < 10, "the record still waits");
-        let tick = cluster.timers.get(super::super::Timer::Gossip).expect("it ticks");
-        cluster.gossip(tick);
-        cluster.timers.set(super::super::Timer::Gossip, tick + ms(200));
+        let tick = cluster.local.timers.get(super::super::Timer::Gossip).expect("it ticks");
+        cluster.gossip.tick(&mut cluster.local, &mut cluster.streams, tick);
+        cluster.local.timers.set(super::super::Timer::Gossip, tick + ms(200));
         ticks += 1;
     }
 }
@@ -301,18 +301,18 @@ fn an_ack_at_the_deadline_counts() {
         let mut cluster = lone("a");
         receive(&mut cluster, NOW, &alive("b", 1, VSN));
         let mut seq = 0;
-        while cluster.probe.is_none() {
+        while cluster.probes.probe.is_none() {
             cluster.on_timeout(cluster.deadline().expect("a probe comes").at);
             seq = 1;
         }
-        let ends = cluster.timers.get(super::super::Timer::ProbeEnd).expect("it runs");
+        let ends = cluster.local.timers.get(super::super::Timer::ProbeEnd).expect("it runs");
         if acks {
             let ack = crate::wire::memberlist::Ack { seq_no: seq, payload: vec![] };
             receive(&mut cluster, ends, &Message::Ack(ack));
         }
         cluster.on_timeout(ends);
-        let id = cluster.members.id("b").expect("a member");
-        let state = cluster.members.get(id).expect("a member").state;
+        let id = cluster.local.members.id("b").expect("a member");
+        let state = cluster.local.members.get(id).expect("a member").state;
         assert_eq!(state == NodeState::Alive, acks);
     }
 }

@@ -74,7 +74,7 @@ impl Node {
     }
 
     pub(super) fn incarnation_of(&self, node: usize) -> u32 {
-        let members = &self.cluster.members;
+        let members = &self.cluster.local.members;
         let id = members.id(&format!("n{node:02}")).expect("a member");
         members.get(id).expect("a member").incarnation
     }

@@ -1,0 +1,111 @@
+//! Outbound full exchanges: the queue of addresses to dial, and the peers that are missing.
+
+use alloc::{
+    collections::{BTreeMap, VecDeque},
+    string::ToString as _,
+    vec::Vec,
+};
+use core::net::SocketAddr;
+
+use super::{
+    local::Local,
+    purpose::{Dial, Kind, SyncReason},
+    streams::{Exchange, Streams},
+};
+use crate::{
+    event::Event,
+    limits::{GOSSIP_DIALS_MAX, GOSSIP_FAILED_PEERS_MAX},
+    time::Instant,
+};
+
+/// The full exchanges that wait for a stream, and the peers to reconnect to.
+#[derive(Debug, Default)]
+pub(super) struct Dialer {
+    dials: VecDeque<Dial>,
+    /// Missing peers, and since when.
+    failed: BTreeMap<SocketAddr, Instant>,
+}
+
+impl Dialer {
+    /// Returns the addresses of failed peers that are still retried.
+    pub(super) fn failed_addresses(&self) -> Vec<SocketAddr> {
+        self.failed.keys().copied().collect()
+    }
+
+    pub(super) fn failed(&self) -> usize {
+        self.failed.len()
+    }
+
+    pub(super) fn is_missing(&self, addr: SocketAddr) -> bool {
+        self.failed.contains_key(&addr)
+    }
+
+    /// Stops counting an address as a missing peer.
+    pub(super) fn forget(&mut self, addr: SocketAddr) {
+        self.failed.remove(&addr);
+    }
+
+    /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
+    pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr) {
+        self.failed.insert(addr, now);
+        if self.failed.len() > GOSSIP_FAILED_PEERS_MAX {
+            let oldest = self.failed.iter().min_by_key(|(_, since)| **since).map(|(a, _)| *a);
+            oldest.and_then(|addr| self.failed.remove(&addr));
+        }
+    }
+
+    /// Queues a full exchange with an address, unless one is queued or in progress.
+    pub(super) fn dial(
+        &mut self,
+        local: &mut Local,
+        streams: &mut Streams,
+        now: Instant,
+        to: SocketAddr,
+        reason: SyncReason,
+    ) {
+        let is_known = self.dials.iter().any(|dial| dial.to == to)
+            || streams
+                .exchanges
+                .values()
+                .any(|exchange| exchange.peer == to && matches!(exchange.kind, Kind::Sync(_)));
+        if !is_known {
+            self.dials.push_back(Dial { to, reason });
+            self.start_dials(local, streams, now);
+        }
+    }
+
+    /// Returns whether an exchange of the initial join is queued or in progress.
+    pub(super) fn is_joining(&self, streams: &Streams) -> bool {
+        self.dials.iter().any(|dial| dial.reason == SyncReason::Join)
+            || streams.exchanges.values().any(|e| matches!(e.kind, Kind::Sync(SyncReason::Join)))
+    }
+
+    pub(super) fn start_dials(&mut self, local: &mut Local, streams: &mut Streams, now: Instant) {
+        let is_sync = |e: &&Exchange| matches!(e.kind, Kind::Sync(_));
+        while streams.exchanges.values().filter(is_sync).count() < GOSSIP_DIALS_MAX
+            && let Some(Dial { to, reason }) = self.dials.pop_front()
+        {
+            // The peer may have returned while this dial was queued, as all do when a partition
+            // heals.
+            if reason != SyncReason::Reconnect || self.is_missing(to) {
+                streams.open(local, now, to, Kind::Sync(reason));
+            }
+        }
+    }
+
+    /// Forgets peers that failed more than `reconnect_timeout` ago.
+    pub(super) fn forget_peers(&mut self, local: &mut Local, now: Instant) {
+        let timeout = local.settings.reconnect_timeout;
+        let is_over = |since: Instant| since + timeout < now;
+        let over: Vec<SocketAddr> = self
+            .failed
+            .iter()
+            .filter(|&(_, &since)| is_over(since))
+            .map(|(&addr, _)| addr)
+            .collect();
+        for addr in over {
+            self.failed.remove(&addr);
+            local.log(Event::PeerForgotten { address: addr.to_string() });
+        }
+    }
+}
