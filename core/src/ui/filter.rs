@@ -200,9 +200,8 @@ impl Filters {
                     holds == *is
                 }
                 AtFilter::Receiver(matcher) => {
-                    let tree = view.config.tree.iter().as_slice();
-                    // Skip routes that a reload has removed.
-                    let routes = entry.routes.iter().filter_map(|id| tree.get(id.0 as usize));
+                    let routes = view.routes(id, entry);
+                    let routes = routes.iter().map(|route| view.config.tree.route(*route));
                     let mut receivers = routes.map(|route| route.receiver.as_bytes());
                     receivers.any(|receiver| matcher.matches_value(receiver))
                 }
