@@ -472,7 +472,7 @@ impl Node {
                 if let Some(replaced) = &replaced {
                     self.report(now, &Observation::TemplatesFailed(replaced));
                 }
-                if let Some(warnings) = step.attempt.take_remarks() {
+                if let Some(warnings) = step.attempt.take_warnings() {
                     self.report(now, &Observation::ServiceWarned(&warnings));
                 }
                 if !self.receiver_tests.is_empty()

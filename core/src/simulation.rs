@@ -231,7 +231,7 @@ pub struct RecordingReceivers {
 
 impl RecordingReceivers {
     /// Processes a log event.
-    pub fn hear(&mut self, now: Now, event: Event) {
+    pub fn on_event(&mut self, now: Now, event: Event) {
         match event {
             Event::Notification {
                 receiver,
@@ -263,13 +263,19 @@ impl RecordingReceivers {
             _ => {}
         }
     }
+
+    #[deprecated(note = "renamed to `on_event`")]
+    #[doc(hidden)]
+    pub fn hear(&mut self, now: Now, event: Event) {
+        self.on_event(now, event)
+    }
 }
 
 impl World for RecordingReceivers {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
         match output {
             Output::Log(event) => {
-                self.hear(now, event);
+                self.on_event(now, event);
                 None
             }
             output => successful_result(output),

@@ -215,7 +215,7 @@ fn ask(view: &View, target: &str) -> Response {
     let traffic = Traffic::new(8);
     let side = side(&traffic);
     match site.handle(&head, b"").action {
-        Action::Query(query) => query.answer(&site, &Arc::new(view.clone()), WALL, &side),
+        Action::Query(query) => query.response(&site, &Arc::new(view.clone()), WALL, &side),
         action => panic!("{target}: {action:?}"),
     }
 }

@@ -144,7 +144,7 @@ fn run_attempt(job: &Job) -> Transcript {
         transcript.seen += &format!("{step:?}{attempt:?}");
         let replaced = attempt.take_replaced().into_iter().flat_map(|replaced| replaced.texts);
         transcript.replaced.extend(replaced.map(|text| text.field));
-        transcript.warnings.extend(attempt.take_remarks().into_iter().flat_map(|it| it.texts));
+        transcript.warnings.extend(attempt.take_warnings().into_iter().flat_map(|it| it.texts));
         fed = match step {
             Step::Read(_) => SessionInput::File(Ok("s3cret".into())),
             Step::Done(outcome) => {

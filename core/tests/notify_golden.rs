@@ -177,7 +177,7 @@ impl Case {
             loop {
                 let step = attempt.step(&job, fed);
                 write!(seen, "{step:?}{attempt:?}").unwrap();
-                for text in attempt.take_remarks().into_iter().flat_map(|it| it.texts) {
+                for text in attempt.take_warnings().into_iter().flat_map(|it| it.texts) {
                     writeln!(out, "! {text}").unwrap();
                 }
                 fed = match step {

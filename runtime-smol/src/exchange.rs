@@ -131,7 +131,7 @@ impl Client {
         exchange: &Exchange,
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let plan = exchange.way()?;
+        let plan = exchange.connection_plan()?;
         self.dialer.egress.check_target(&plan)?;
         self.send_over(exchange, &plan, at)
             .await

@@ -213,7 +213,7 @@ impl World {
                     Some(files) => query.with_history(files.clone().into_iter().collect()),
                     None => query,
                 };
-                Ok(query.answer(&host.site, &node.view(), wall, &side))
+                Ok(query.response(&host.site, &node.view(), wall, &side))
             }
             Action::Call(call) => {
                 host.calls += 1;

@@ -28,7 +28,7 @@ use crate::{
 impl Query {
     /// Builds the complete response from a view at wall-clock time `now`. Has no side effects, and
     /// is too slow for the event loop thread.
-    pub fn answer(
+    pub fn response(
         &self,
         site: &Site,
         view: &Arc<View>,
@@ -36,6 +36,18 @@ impl Query {
         query_context: &QueryContext<'_>,
     ) -> Response {
         self.begin(site, view, now, query_context, usize::MAX).0
+    }
+
+    #[deprecated(note = "renamed to `response`")]
+    #[doc(hidden)]
+    pub fn answer(
+        &self,
+        site: &Site,
+        view: &Arc<View>,
+        now: Timestamp,
+        query_context: &QueryContext<'_>,
+    ) -> Response {
+        self.response(site, view, now, query_context)
     }
 
     /// Builds the response, or only the first chunk of a long list. Once the body reaches

@@ -68,7 +68,7 @@ pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     root.fields(&KEYS, |key, at| {
         match key {
             "global" => {
-                file.global_spot = at.spot();
+                file.global_spot = at.source_location();
                 file.global.read(&at, context)?;
             }
             "templates" => {

@@ -335,13 +335,19 @@ impl Groups {
     }
 
     /// Registers a flush, which is in progress until all of its deliveries have ended.
-    pub fn take_off(&mut self, flush: FlushInProgress) -> FlushId {
+    pub fn begin_flush(&mut self, flush: FlushInProgress) -> FlushId {
         let id = FlushId(self.flush_ids.next());
         let group = self.table.get_mut(flush.group.0).expect("the caller flushes this group");
         assert!(group.flight.is_none(), "a group has at most one flush in progress");
         group.flight = Some(id);
         self.in_progress.insert(id, flush);
         id
+    }
+
+    #[deprecated(note = "renamed to `begin_flush`")]
+    #[doc(hidden)]
+    pub fn take_off(&mut self, flush: FlushInProgress) -> FlushId {
+        self.begin_flush(flush)
     }
 
     /// Records that one delivery of a flush has ended. After the last one the flush ends: see

@@ -303,7 +303,7 @@ impl Node {
         };
         if !is_busy {
             let (flush_id, notification) =
-                (self.state.lend(now).groups.take_off(in_progress), &submission.notification);
+                (self.state.lend(now).groups.begin_flush(in_progress), &submission.notification);
             self.report(now, &Observation::FlushStarted { flush_id, flush: &flush, notification });
             submission.flush_id = flush_id;
         }

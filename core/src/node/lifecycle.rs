@@ -417,7 +417,7 @@ impl Node {
             held: false,
             overdue: false,
         };
-        submission.flush_id = cx.state.groups.take_off(in_progress);
+        submission.flush_id = cx.state.groups.begin_flush(in_progress);
         for integration in due {
             notifier.resubmit(&mut cx, &submission, integration);
         }

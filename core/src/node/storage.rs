@@ -257,7 +257,7 @@ impl Storage {
     /// does not have to wait.
     fn defer(&mut self, now: Instant, ack: Ack) -> Option<Ack> {
         let is_alerts = matches!(ack, Ack::Reply(_, Reply::AlertsPosted(_), _));
-        match self.journal.promise(is_alerts) {
+        match self.journal.ack_condition(is_alerts) {
             AckCondition::Kept => return Some(ack),
             awaited @ (AckCondition::After(append) | AckCondition::Written(append))
                 if is_alerts =>

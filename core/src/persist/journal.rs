@@ -202,7 +202,7 @@ impl Journal {
 
     /// Returns the condition for durably acknowledging the changes noted so far. Alerts are fsynced
     /// before their acknowledgement only with [`Sync::Always`].
-    pub fn promise(&self, about_alerts: bool) -> AckCondition {
+    pub fn ack_condition(&self, about_alerts: bool) -> AckCondition {
         if let Health::Failed { err, .. } = &self.health {
             return AckCondition::Broken(err.clone());
         }
@@ -219,6 +219,12 @@ impl Journal {
         // Another request may have noted the same change just before.
         let in_flight = self.in_flight.as_ref().filter(|in_flight| in_flight.sync);
         in_flight.map_or(AckCondition::Kept, |in_flight| AckCondition::After(in_flight.number))
+    }
+
+    #[deprecated(note = "renamed to `ack_condition`")]
+    #[doc(hidden)]
+    pub fn promise(&self, about_alerts: bool) -> AckCondition {
+        self.ack_condition(about_alerts)
     }
 
     /// Returns the number of the append that completes writing all urgent changes, or `None` if

@@ -20,7 +20,7 @@ pub fn groups(view: &View) -> Vec<&Group> {
     let mut scratch = Scratch::default();
     let mut muting = view.mutings(now, &mut scratch);
     let is_pending = |group: &&Group| {
-        let log = view.told(group);
+        let log = view.log_entries(group);
         let is_unsent = |alert: &Entry| {
             let hash = alert.nflog_hash;
             log.iter().any(|(_, it)| it.is_none_or(|it| it.firing.binary_search(&hash).is_err()))

@@ -349,7 +349,7 @@ fn steps(
     let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
     for (group, _) in &why.groups {
         let receiver = &cx.view.config.tree.route(group.route).receiver;
-        for (integration, _) in cx.view.told(group) {
+        for (integration, _) in cx.view.log_entries(group) {
             let slot = IntegrationKey { receiver: receiver.clone(), integration };
             if let Some(at) = cx.view.health.get(&slot).and_then(|health| health.paused(cx.now)) {
                 let text = format!("{receiver} is rate limited until then (Retry-After)");

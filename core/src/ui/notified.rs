@@ -101,7 +101,7 @@ pub(super) fn delivery_status(
 ) -> Option<DeliveryStatus> {
     let view = cx.view;
     let route = view.config.tree.route(group.route);
-    let entries = view.told(group);
+    let entries = view.log_entries(group);
     if entries.is_empty() {
         return None;
     }

@@ -197,7 +197,7 @@ fn names(view: &View, routes: &[RouteId]) -> Names {
 pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a> {
     let mut out = Gathered::default();
     let mut ranks = Ranks::default();
-    let summaries = cx.view.glance(query.filter, cx.now, |labels| ranks.of(labels));
+    let summaries = cx.view.summarize(query.filter, cx.now, |labels| ranks.of(labels));
     let muted = Muted::of(cx);
     let mut all: Vec<Problem<'a>> = Vec::new();
     let add =

@@ -75,7 +75,7 @@ pub(crate) fn explain(
                 json.number("flushes", group.flushes);
                 json.number("alerts", group.members.len());
                 json.key("told");
-                json.list(view.told(group), |json, (who, entry)| {
+                json.list(view.log_entries(group), |json, (who, entry)| {
                     json.object(|json| {
                         json.text("integration", &who.to_string());
                         let at = entry.and_then(notified::last_notified_at).map(utc_millis);

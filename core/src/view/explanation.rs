@@ -71,7 +71,10 @@ impl View {
     }
 
     /// Returns the notification log entry of each integration of a group's receiver.
-    pub fn told<'a>(&'a self, group: &Group) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
+    pub fn log_entries<'a>(
+        &'a self,
+        group: &Group,
+    ) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
         let route = self.config.tree.route(group.route);
         let receiver = self.config.receiver(&route.receiver);
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
@@ -80,6 +83,12 @@ impl View {
             (who, self.nflog.get(&integration.log_key(&group.key, &route.receiver)))
         });
         entries.collect()
+    }
+
+    #[deprecated(note = "renamed to `log_entries`")]
+    #[doc(hidden)]
+    pub fn told<'a>(&'a self, group: &Group) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
+        self.log_entries(group)
     }
 
     /// Returns when a group next sends a notification that contains the alert, if nothing changes.
@@ -111,7 +120,7 @@ impl View {
     pub fn next_due(&self, group: &Group) -> Option<Timestamp> {
         let next = self.wall_at(group.next_flush);
         let route = self.config.tree.route(group.route);
-        let times = self.told(group).into_iter().filter_map(|(_, entry)| entry);
+        let times = self.log_entries(group).into_iter().filter_map(|(_, entry)| entry);
         let Some(first) = times.map(|entry| entry.timestamp).min() else {
             return Some(next).filter(|_| group.flushes == 0);
         };

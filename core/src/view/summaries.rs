@@ -51,7 +51,7 @@ impl AlertSummary {
 impl View {
     /// Summarizes the unresolved alerts that match the filter's matchers and have a route that it
     /// selects, in one pass in memory order. `class` must return a number below 32.
-    pub fn glance<'a>(
+    pub fn summarize<'a>(
         &'a self,
         filter: &AlertFilter,
         now: Timestamp,
@@ -83,6 +83,17 @@ impl View {
             );
         }
         AlertSummaries(bytes)
+    }
+
+    #[deprecated(note = "renamed to `summarize`")]
+    #[doc(hidden)]
+    pub fn glance<'a>(
+        &'a self,
+        filter: &AlertFilter,
+        now: Timestamp,
+        class: impl FnMut(&'a Labels) -> u8,
+    ) -> AlertSummaries {
+        self.summarize(filter, now, class)
     }
 
     /// Returns for each route, by index, whether the filter selects its receiver.

@@ -358,7 +358,7 @@ impl Reader<'_, '_> {
                 text.to_owned()
             }
         };
-        let name = format!("{}:{}", self.context.path, value.spot().line);
+        let name = format!("{}:{}", self.context.path, value.source_location().line);
         self.load(value, &name, &self.resolve("config"), text)
     }
 

@@ -356,6 +356,6 @@ fn get(target: &'static str) -> Box<dyn FnMut()> {
             give_way: || (),
             foresee: forecast::make_forecast,
         };
-        black_box(query.answer(&site, &view, now, &side));
+        black_box(query.response(&site, &view, now, &side));
     })
 }

@@ -65,7 +65,7 @@ fuzz_target!(|input: (u8, Vec<Raw<'_>>)| {
                 ];
                 let answer = HttpResponse { status, headers, body: body.to_vec() };
                 if let Some(Ok(next)) = exchange.redirected(&exchange, &answer) {
-                    let _ = next.way();
+                    let _ = next.connection_plan();
                 }
                 SessionInput::Sent(Ok(answer))
             }

@@ -72,9 +72,9 @@ fuzz_target!(|request: (u8, &str, &str)| {
                 process,
                 packets_dropped: 0,
                 give_way: || (),
-                foresee: forecast::look,
+                foresee: forecast::make_forecast,
             };
-            let answer = query.answer(&site, &VIEW, NOW, &side);
+            let answer = query.response(&site, &VIEW, NOW, &side);
             assert!(std::str::from_utf8(&answer.body).is_ok());
         }
     }

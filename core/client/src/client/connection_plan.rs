@@ -47,10 +47,16 @@ impl Exchange {
     ///
     /// # Errors
     /// The URL cannot be used. The error never quotes it.
-    pub fn way(&self) -> Result<ConnectionPlan, SendError> {
+    pub fn connection_plan(&self) -> Result<ConnectionPlan, SendError> {
         let mut plan = ConnectionPlan::new(self.url.expose(), None)?;
         plan.proxy = self.proxies.of(plan.https, &plan.host, plan.port).cloned();
         Ok(plan)
+    }
+
+    #[deprecated(note = "renamed to `connection_plan`")]
+    #[doc(hidden)]
+    pub fn way(&self) -> Result<ConnectionPlan, SendError> {
+        self.connection_plan()
     }
 }
 

@@ -54,7 +54,7 @@ pub struct Attempt {
     replaced: Option<FallbackReport>,
     /// Whether template failures have already been recorded in this attempt.
     has_reported_fallback: bool,
-    /// Warnings to report; see [`Attempt::take_remarks`].
+    /// Warnings to report; see [`Attempt::take_warnings`].
     warnings: Option<AttemptWarnings>,
     /// All warnings of this attempt so far, for deduplication.
     seen_warnings: Vec<String>,
@@ -194,8 +194,14 @@ impl Attempt {
     }
 
     /// Returns new warnings for the operator. Each is returned once per attempt.
-    pub fn take_remarks(&mut self) -> Option<AttemptWarnings> {
+    pub fn take_warnings(&mut self) -> Option<AttemptWarnings> {
         self.warnings.take()
+    }
+
+    #[deprecated(note = "renamed to `take_warnings`")]
+    #[doc(hidden)]
+    pub fn take_remarks(&mut self) -> Option<AttemptWarnings> {
+        self.take_warnings()
     }
 
     /// Returns the wall clock of the attempt.

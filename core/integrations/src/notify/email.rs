@@ -388,7 +388,7 @@ fn conclude(context: &AttemptContext<'_>, response: &HttpResponse) -> NextAction
         return retry(String::from_utf8_lossy(&response.body)).into();
     }
     for refused in values(smtp::REFUSED) {
-        context.remark(format!("the mail server rejected a recipient: {refused}"));
+        context.warn(format!("the mail server rejected a recipient: {refused}"));
     }
     let mut store = context.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {

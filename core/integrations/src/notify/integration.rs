@@ -217,7 +217,11 @@ macro_rules! kinds {
             }
 
             /// Returns the cache for later attempts, if a transport error changes it.
-            pub fn learn(&self, context: &AttemptContext<'_>, error: &SendError) -> Option<SecretCache> {
+            pub fn learn(
+                &self,
+                context: &AttemptContext<'_>,
+                error: &SendError,
+            ) -> Option<SecretCache> {
                 match self {
                     $( Self::$kind(config) => config.learn(context, error), )*
                 }

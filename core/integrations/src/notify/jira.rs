@@ -191,7 +191,7 @@ impl JiraConfig {
         let refused = errors.into_iter().flatten().map(|(key, why)| {
             let why =
                 shorten(context.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
-            context.remark(format!("Jira refused the field {key}: {why}; omitted"));
+            context.warn(format!("Jira refused the field {key}: {why}; omitted"));
             key.clone()
         });
         refused.collect()

@@ -125,7 +125,7 @@ impl<'a> SampleRenderer<'a> {
             // One alert of each state, so that no list is empty.
             let job = job(receiver, integration, templates, [false, true]);
             let data = Value::Data(Arc::new(template_data(&Data::new(&job, 0))));
-            templates.flaws(template, is_html, &data)
+            templates.static_errors(template, is_html, &data)
         })
     }
 }

@@ -220,8 +220,14 @@ impl<'a> AttemptContext<'a> {
     }
 
     /// Logs a warning for the operator about the notification being sent.
-    pub fn remark(&self, text: impl Into<String>) {
+    pub fn warn(&self, text: impl Into<String>) {
         self.diagnostics.add_warning(text.into());
+    }
+
+    #[deprecated(note = "renamed to `warn`")]
+    #[doc(hidden)]
+    pub fn remark(&self, text: impl Into<String>) {
+        self.warn(text)
     }
 
     /// Returns a digest that is unique to the notification and the same for all of its attempts, so

@@ -184,7 +184,7 @@ impl Service for TelegramConfig {
         for response in context.answers {
             match RecoverableError::read(response) {
                 Some(RecoverableError::Moved(to)) if to != chat => {
-                    context.remark(format!(
+                    context.warn(format!(
                         "the chat {chat} was migrated to {to}, where messages are now sent; set \
                          chat_id: {to}"
                     ));
@@ -193,7 +193,7 @@ impl Service for TelegramConfig {
                     chat = to;
                 }
                 Some(RecoverableError::Markup(why)) if !is_plain && !self.parse_mode.is_empty() => {
-                    context.remark(format!(
+                    context.warn(format!(
                         "Telegram rejected the message as invalid {}, so it is sent without \
                          markup: {}",
                         self.parse_mode,

@@ -235,7 +235,7 @@ fn warn_of_invalid_recipients(context: &AttemptContext<'_>, json: &Json) {
     for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
         if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
             let names = shorten(context.hide(names), ERROR_DETAIL_BYTES_MAX);
-            context.remark(format!("WeChat did not notify some recipients: {key}: {names}"));
+            context.warn(format!("WeChat did not notify some recipients: {key}: {names}"));
         }
     }
 }

@@ -38,7 +38,8 @@ pub fn read_all(
 ) -> Result<Vec<Interval>, Abort> {
     let mut intervals = Vec::new();
     at.items(|_, item| {
-        let mut interval = Interval { spot: item.spot(), name: String::new(), specs: Vec::new() };
+        let mut interval =
+            Interval { spot: item.source_location(), name: String::new(), specs: Vec::new() };
         let before = item.complaints();
         item.fields(&["name", "time_intervals"], |key, at| {
             if key == "name" {

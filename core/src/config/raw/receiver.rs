@@ -60,7 +60,7 @@ pub struct Entry {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
-    let mut receiver = Receiver { spot: at.spot(), ..Receiver::default() };
+    let mut receiver = Receiver { spot: at.source_location(), ..Receiver::default() };
     if at.node.is_null() {
         context.warn(at, "this receiver is null, so it has no name and cannot be used");
         return Ok(receiver);
@@ -95,7 +95,7 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
 }
 
 fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
-    let mut on_failure = OnFailure { spot: at.spot(), ..OnFailure::default() };
+    let mut on_failure = OnFailure { spot: at.source_location(), ..OnFailure::default() };
     let before = at.complaints();
     at.fields(&["receiver", "after"], |key, at| {
         if key == "receiver" {
@@ -125,7 +125,7 @@ fn read_entry(
     }
     let before = at.complaints();
     match Kind::read(list, at, context) {
-        Some(Ok(kind)) => entries.push(Entry { spot: at.spot(), kind }),
+        Some(Ok(kind)) => entries.push(Entry { spot: at.source_location(), kind }),
         // Validation may have failed only because a value had the wrong type, which is logged.
         Some(Err(_)) if at.complaints() > before => {}
         Some(Err(abort)) => return Err(abort),

@@ -72,7 +72,7 @@ const KEYS: [&str; 13] = [
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Route, Abort> {
-    let mut route = Route { spot: at.spot(), ..Route::default() };
+    let mut route = Route { spot: at.source_location(), ..Route::default() };
     at.fields(&KEYS, |key, at| {
         match key {
             "receiver" => {
@@ -139,7 +139,7 @@ fn group_by(at: &Cursor<'_>, context: &Context<'_>) -> Result<Option<Vec<String>
 
 fn interval_names(at: &Cursor<'_>) -> Vec<(String, SourceLocation)> {
     let items = at.texts().unwrap_or_default();
-    items.iter().map(|i| (i.text().unwrap_or_default().to_owned(), i.spot())).collect()
+    items.iter().map(|i| (i.text().unwrap_or_default().to_owned(), i.source_location())).collect()
 }
 
 fn labels(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<(String, String)>, Abort> {

@@ -21,7 +21,7 @@ type Sample = Option<Value>;
 impl Set {
     /// Returns the static errors of a template string, with the messages that rendering would give;
     /// empty if none is certain. No list in `data` may be empty.
-    pub fn flaws(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
+    pub fn static_errors(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
         if text.is_empty() {
             return Vec::new();
         }
@@ -42,6 +42,12 @@ impl Set {
             return [format!("{error}")].into();
         }
         found
+    }
+
+    #[deprecated(note = "renamed to `static_errors`")]
+    #[doc(hidden)]
+    pub fn flaws(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
+        self.static_errors(text, is_html, data)
     }
 }
 
@@ -304,7 +310,7 @@ mod tests {
         );
         for text in texts {
             for is_html in [false, true] {
-                let found = set.flaws(&text, is_html, &data());
+                let found = set.static_errors(&text, is_html, &data());
                 assert_eq!(found, Vec::<String>::new(), "{text}");
             }
         }
@@ -327,7 +333,7 @@ mod tests {
                 vec!["f.tmpl:4:64: executing \"of an alert\" at <.GroupLabels.x>: can't"],
             ),
         ] {
-            let found = set.flaws(text, false, &data());
+            let found = set.static_errors(text, false, &data());
             assert_eq!(found.len(), whys.len(), "{text}: {found:?}");
             for (found, why) in found.iter().zip(whys) {
                 assert!(found.contains(why), "{text}: {found}");
@@ -342,7 +348,7 @@ mod tests {
         let set = set();
         let text = r#"{{ template "deep" . }}"#;
         assert_eq!(set.render(text, &data(), &Env::default()).as_deref(), Ok(""));
-        let found = set.flaws(text, false, &data());
+        let found = set.static_errors(text, false, &data());
         assert_eq!(found.len(), 1, "{found:?}");
         assert!(found[0].contains("f.tmpl:6:") && found[0].ends_with(r#""nowhere" not defined"#));
     }
@@ -350,8 +356,8 @@ mod tests {
     #[test]
     fn html_that_cannot_be_escaped_is_found() {
         let text = "<a href='{{ .Status }}";
-        assert_eq!(set().flaws(text, false, &data()), Vec::<String>::new());
-        let found = set().flaws(text, true, &data());
+        assert_eq!(set().static_errors(text, false, &data()), Vec::<String>::new());
+        let found = set().static_errors(text, true, &data());
         assert!(found.len() == 1 && found[0].contains("non-text context"), "{found:?}");
     }
 }

@@ -112,9 +112,15 @@ impl<'a> Cursor<'a> {
     }
 
     /// Returns the location of the value, with its own path.
-    pub fn spot(&self) -> SourceLocation {
+    pub fn source_location(&self) -> SourceLocation {
         let (line, column) = self.location();
         SourceLocation { line, column, path: Arc::from(self.path()) }
+    }
+
+    #[deprecated(note = "renamed to `source_location`")]
+    #[doc(hidden)]
+    pub fn spot(&self) -> SourceLocation {
+        self.source_location()
     }
 
     /// Creates an error for this value.

@@ -73,7 +73,7 @@ impl Client {
         request: &Exchange,
         deadline: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let plan = request.way()?;
+        let plan = request.connection_plan()?;
         self.egress.check_target(&plan)?;
         self.send_over(request, &plan, deadline)
             .map_err(|e| send_error::at(&plan.host, plan.port, e))

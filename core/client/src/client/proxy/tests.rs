@@ -31,17 +31,24 @@ fn exchange(url: &str, proxies: Proxies) -> Exchange {
 
 /// Whether a URL is reached through the proxy.
 fn is_proxied(no_proxy: &str, url: &str) -> bool {
-    exchange(url, proxies("http://proxy:3128", no_proxy)).way().expect("usable").proxy.is_some()
+    exchange(url, proxies("http://proxy:3128", no_proxy))
+        .connection_plan()
+        .expect("usable")
+        .proxy
+        .is_some()
 }
 
 #[test]
 fn without_no_proxy_everything_is_proxied() {
     let all = proxies("http://proxy", "");
     for url in ["http://127.0.0.1/", "https://localhost:1/", "http://h/"] {
-        assert!(exchange(url, all.clone()).way().expect("usable").proxy.is_some(), "{url}");
+        assert!(
+            exchange(url, all.clone()).connection_plan().expect("usable").proxy.is_some(),
+            "{url}"
+        );
     }
     for none in [Proxies::default(), proxies("", "")] {
-        assert!(exchange("http://h/", none).way().expect("usable").proxy.is_none());
+        assert!(exchange("http://h/", none).connection_plan().expect("usable").proxy.is_none());
     }
 }
 
@@ -131,7 +138,9 @@ fn invalid_proxy_urls_are_rejected_without_being_quoted() {
 
 #[test]
 fn direct_forwarded_and_tunnelled_requests_are_planned() {
-    let plan = |url: &str, proxy: &str| exchange(url, proxies(proxy, "")).way().expect("usable");
+    let plan = |url: &str, proxy: &str| {
+        exchange(url, proxies(proxy, "")).connection_plan().expect("usable")
+    };
     let direct = plan("HTTPS://h:8443?q#f", "");
     assert_eq!((direct.dial(), &*direct.target(), direct.needs_tls()), (("h", 8443), "/?q", true));
     assert!(direct.tunnel().is_none() && direct.proxy_authorization().is_none());
@@ -152,13 +161,13 @@ fn direct_forwarded_and_tunnelled_requests_are_planned() {
     assert!(plan("http://h/", "socks5://proxy").tunnel().is_some());
     assert_eq!(plan("http://h/", "socks5h://proxy").dial(), ("proxy", 1080));
     for bad in ["", "h/p", "ftp://h/", "http:///p", "http://h:99999/"] {
-        assert!(exchange(bad, Proxies::default()).way().is_err(), "{bad}");
+        assert!(exchange(bad, Proxies::default()).connection_plan().is_err(), "{bad}");
     }
 }
 
 fn tunnel(proxy: &ProxyConfig, url: &str) -> Tunnel {
     let proxies = Proxies::new(proxy, &Environment::new()).expect("usable");
-    exchange(url, proxies).way().expect("usable").tunnel().expect("one is needed")
+    exchange(url, proxies).connection_plan().expect("usable").tunnel().expect("one is needed")
 }
 
 /// Feeds each chunk to the tunnel and returns the resulting steps.

@@ -535,7 +535,8 @@ proptest! {
         let mut session = Session::new(settings, mail());
         let mut script = script.into_iter();
         let mut accepted = false;
-        let is_accepted = |result: &Result<HttpResponse, _>| matches!(result, Ok(it) if it.status == 250);
+        let is_accepted =
+            |result: &Result<HttpResponse, _>| matches!(result, Ok(it) if it.status == 250);
         for _ in 0..1000 {
             match session.next() {
                 IoRequest::Done(result) => {

@@ -70,7 +70,7 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
     Run {
         outcome,
         store: attempt.kept().store.clone(),
-        warnings: attempt.take_remarks().map_or_else(Vec::new, |warnings| warnings.texts),
+        warnings: attempt.take_warnings().map_or_else(Vec::new, |warnings| warnings.texts),
         recipients,
         content: session.mail().content.clone(),
         is_outage,
