@@ -1,9 +1,9 @@
 //! The configuration file: parsed as written, then resolved.
 //!
-//! [`load`] reads Alertmanager's file format in two phases. The first ([`raw`]) parses each section
-//! separately and records source locations; the second resolves names across sections and builds
-//! the configuration that the node runs on. A file that needs a feature which this version lacks is
-//! rejected, never partly applied.
+//! [`load()`] reads Alertmanager's file format in two phases. The first ([`raw`]) parses each
+//! section separately and records source locations; the second resolves names across sections and
+//! builds the configuration that the node runs on. A file that needs a feature which this version
+//! lacks is rejected, never partly applied.
 
 mod client;
 mod declarations;

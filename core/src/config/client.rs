@@ -13,7 +13,7 @@ use crate::{
 /// Parses HTTP client settings. An empty file gives the defaults.
 ///
 /// # Errors
-/// The file is invalid; see [`load`](super::load).
+/// The file is invalid; see [`load`](super::load()).
 pub fn http_client(text: &[u8], origin: &Origin<'_>) -> Result<HttpConfig, ConfigError> {
     invisible::read(text, |text| read(text, origin))
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })

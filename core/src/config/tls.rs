@@ -120,7 +120,7 @@ impl ServerTls {
 /// Reads the TLS settings of gossip.
 ///
 /// # Errors
-/// The file is invalid (see [`load`](super::load)), lacks a section, or requires a feature that
+/// The file is invalid (see [`load`](super::load())), lacks a section, or requires a feature that
 /// this version does not support.
 pub fn gossip_tls(text: &[u8], origin: &Origin<'_>) -> Result<GossipTls, ConfigError> {
     invisible::read(text, |text| read(text, origin))

@@ -61,7 +61,7 @@ const HEADERS: [(&str, &[&str]); 5] = [
 /// Parses the file of `--web.config.file`.
 ///
 /// # Errors
-/// The file is invalid; see [`load`](super::load).
+/// The file is invalid; see [`load`](super::load()).
 pub fn web(text: &[u8], origin: &Origin<'_>) -> Result<Web, ConfigError> {
     invisible::read(text, |text| read(text, origin))
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })

@@ -252,7 +252,7 @@ impl<'a> AttemptContext<'a> {
         request::classify_response(self.now, response, self.redactor, also_retry, detail)
     }
 
-    /// As [`classify_response`](Self::classify_response), with the whole body as the detail.
+    /// As [`judge`](Self::judge), with the whole body as the detail.
     pub fn judge_body(&self, response: &HttpResponse, also_retry: &[u16]) -> Outcome {
         self.judge(response, also_retry, &String::from_utf8_lossy(&response.body))
     }
