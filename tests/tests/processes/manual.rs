@@ -7,10 +7,14 @@ use std::{
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
+    thread,
     time::{Duration, Instant},
 };
 
-use campana_core::cli::{self, Invocation};
+use campana_core::{
+    cli::{self, Invocation},
+    limits::REPLAY_TOLERANCE,
+};
 use campana_tests::{
     drivers::{Program, built_program},
     sink::Sink,
@@ -306,10 +310,17 @@ impl World {
         let program = start(home, "campana", &flags);
         write(".config/amtool/config.yml", &format!("alertmanager.url: {}\n", program.url()));
         let world = Self { directory, program, sink };
-        world.run("campanactl alert add DiskFull instance=db1 team=db");
-        let until = Instant::now() + TIMEOUT;
-        while !world.run("campanactl history DiskFull").1.contains("delivered") {
-            assert!(Instant::now() < until, "{:#?}", world.program.log());
+        // A replay compares no notification at the edges of history.
+        for (command, event) in [
+            ("campanactl alert add DiskFull instance=db1 team=db", "notification"),
+            ("campanactl silence add Unrelated -c 'a later record'", "silence"),
+        ] {
+            thread::sleep(REPLAY_TOLERANCE);
+            world.run(command);
+            let (until, event) = (Instant::now() + TIMEOUT, format!("\"kind\":\"{event}\""));
+            while !world.run("campanactl history export").1.contains(&event) {
+                assert!(Instant::now() < until, "{:#?}", world.program.log());
+            }
         }
         world
     }

@@ -208,7 +208,7 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     for number in 0..500 {
         recording.fire(&[("alertname", "A"), ("long", &long), ("number", &number.to_string())]);
     }
-    recording.at(590);
+    recording.fire(&[("alertname", "B")]).at(590);
     let directory = recording.stop();
     let config = directory.path().join("c.yml");
     fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
@@ -232,12 +232,12 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     assert!(error.contains("replay's groups would exceed the budget"), "{error}");
     let error = failure(json!({"receiver": "a", "group_by": ["..."]}), 1);
     assert!(error.contains("replay's notifications exceed the budget"), "{error}");
-    // With fewer groups, it takes a mistyped interval.
+    // 350 such groups stay just within the budget, so a mistyped interval soon exceeds it.
     let with_interval = |interval: &str| {
-        let routes = json!([{
-            "matchers": ["number=~[0-2]?[0-9]?[0-9]"], "group_by": ["..."],
-            "group_interval": interval, "repeat_interval": interval,
-        }]);
+        let routes = json!([
+            {"matchers": ["number=~[0-2]?[0-9]?[0-9]|3[0-4][0-9]"], "group_by": ["..."]},
+            {"matchers": ["alertname=B"], "group_interval": interval, "repeat_interval": interval},
+        ]);
         failure(json!({"receiver": "a", "routes": routes}), 1)
     };
     let (state, error) = (with_interval("1h"), with_interval("1ms"));
