@@ -74,7 +74,7 @@ fn main() -> ExitCode {
     if alertmanager.is_none() {
         println!("the oracle is skipped: {PEERS} does not name the folder of the real programs");
     }
-    let mut tests = Vec::new();
+    let (mut tests, mut oracle_tests) = (Vec::new(), Vec::new());
     for Scenario { name, run, differs_on_oracle } in all() {
         for program in PROGRAMS {
             tests.push(Test::new(format!("{program}::{name}"), move || {
@@ -83,7 +83,7 @@ fn main() -> ExitCode {
             }));
         }
         if let Some(alertmanager) = alertmanager.clone() {
-            tests.push(Test::new(format!("oracle::{name}"), move || {
+            oracle_tests.push(Test::new(format!("oracle::{name}"), move || {
                 if differs_on_oracle.is_none() {
                     run(&alertmanager);
                 }
@@ -91,5 +91,8 @@ fn main() -> ExitCode {
             }));
         }
     }
-    runner::run(tests, THREADS)
+    // Alertmanager reports that it is ready even if its state transfer timed out, so it must not
+    // compete with the debug builds for the CPU.
+    let results = [tests, oracle_tests].map(|tests| runner::run(tests, THREADS));
+    if results == [ExitCode::SUCCESS; 2] { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
