@@ -115,6 +115,10 @@ fn a_flush_ends_at_its_deadline_and_the_next_begins(s: Scenario) -> Scenario {
         // The first flush may retry once more, before or after the recovery. The next is at 11 s.
         .expect("default", between(10.0, 11.1), firing(["A"]))
         .times(1, 2)
+        // Exactly one of those requests succeeded.
+        .at(12.0)
+        .get("/api/v2/receivers/health", json!([{"waiting": 0, "deliveredInLastDay": 1}]))
+        .ours()
         .until(16.0)
 }
 

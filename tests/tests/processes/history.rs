@@ -96,6 +96,7 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
             thread::sleep(Duration::from_millis(100));
         }
     };
+    let until = Instant::now() + TIMEOUT;
     let notified = recorded("notification");
     assert_eq!(notified[0]["receiver"], "team");
     assert_eq!(notified[0]["alerts"][0]["labels"]["team"], "db");
@@ -141,13 +142,12 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     let (status, body) = ask("POST", "/api/v2/what-if?since=1h", &json!({"config": changed}));
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&body));
     let path = format!("/api/v2/what-if/{}", json_of(&body)["id"].as_str().expect("an id"));
-    let until = Instant::now() + 2 * TIMEOUT;
     let response = loop {
         let state = json_of(&ask("GET", &path, &Value::Null).1);
         if state["state"] != "running" {
             break state;
         }
-        assert!(Instant::now() < until, "{state}");
+        assert!(Instant::now() < until + TIMEOUT, "{state}");
         thread::sleep(Duration::from_millis(50));
     };
     assert_eq!((&response["state"], &response["answer"]["lost"]), (&json!("done"), &json!(1)));
