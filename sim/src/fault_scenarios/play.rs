@@ -251,11 +251,11 @@ impl Player {
             for received in receivers.received(name) {
                 let notification = Notification::read(received);
                 delivered += usize::from(notification.accepted);
-                let taken = if notification.accepted { "tells" } else { "says in vain to" };
+                let verb = if notification.accepted { "notifies" } else { "fails to notify" };
                 timeline.push((
                     notification.at,
                     format!(
-                        "    {:?} {taken} {name}: firing {:?}, resolved {:?} ({})",
+                        "    {:?} {verb} {name}: firing {:?}, resolved {:?} ({})",
                         notification.from,
                         notification.firing,
                         notification.resolved,

@@ -12,11 +12,11 @@ pub(in super::super) fn timeline_lines(runner: &Runner) -> Vec<(Instant, String)
         let server = &integration.server;
         for received in receivers.received(server) {
             let notification = Notification::read(received);
-            let taken = if notification.accepted { "told" } else { "said in vain to" };
+            let verb = if notification.accepted { "notified" } else { "failed to notify" };
             lines.push((
                 notification.at,
                 format!(
-                    "  {:?} {taken} {server}: {}: firing {:?}, resolved {:?} ({})",
+                    "  {:?} {verb} {server}: {}: firing {:?}, resolved {:?} ({})",
                     notification.from,
                     notification.group,
                     notification.firing,
