@@ -27,6 +27,7 @@ mod size;
 mod state;
 #[cfg(test)]
 mod tests;
+mod wildcard;
 
 /// A compiled expression. Clones share it.
 #[derive(Clone)]
@@ -89,21 +90,28 @@ impl Regex {
             })));
         }
         let whole = format!("^(?:{pattern})$");
-        let parsed = parse::parse(&whole, false)?;
-        let analysis = literal::analyze(&parsed.hir);
+        let (analysis, min_len, parsed) = match wildcard::analyze(pattern) {
+            Some((analysis, min_len)) => (analysis, min_len, None),
+            None => {
+                let parsed = parse::parse(&whole, false)?;
+                let min_len = parsed.hir.properties().minimum_len().unwrap_or(0);
+                (literal::analyze(&parsed.hir), min_len, Some(parsed))
+            }
+        };
         let matching = match analysis.plan {
             Plan::Words(words) => Matching::Words(words.into_iter().map(Arc::from).collect()),
             Plan::Open { min_len, newline } => Matching::Open { min_len, newline },
-            Plan::Engine => match Names::read(pattern) {
-                Some(names) => Matching::Names(names),
-                None => Matching::Engine(engine(whole, &parsed, false)?),
+            Plan::Engine => match (Names::read(pattern), &parsed) {
+                (Some(names), _) => Matching::Names(names),
+                (None, Some(parsed)) => Matching::Engine(engine(whole, parsed, false)?),
+                (None, None) => Matching::Engine(lazy_engine(whole, false)),
             },
         };
         Ok(Self(Arc::new(Inner {
             pattern: pattern.into(),
-            groups: parsed.groups.into(),
+            groups: parsed.map_or_else(|| [None].into(), |parsed| parsed.groups.into()),
             prefix: analysis.prefix.map(Box::from),
-            min_len: parsed.hir.properties().minimum_len().unwrap_or(0),
+            min_len,
             matching,
         })))
     }
@@ -208,10 +216,15 @@ fn engine(whole: String, parsed: &Parsed, is_search: bool) -> Result<Lazy, Regex
         };
         return Ok(Lazy::new(Box::new(move || engine.clone())));
     }
-    Ok(Lazy::new(Box::new(move || {
-        let parsed = parse::parse(&whole, is_search).expect("the pattern was parsed before");
+    Ok(lazy_engine(whole, is_search))
+}
+
+/// Prepares the engine for a pattern that is known to be valid and within the limits.
+fn lazy_engine(whole: String, is_search: bool) -> Lazy {
+    Lazy::new(Box::new(move || {
+        let parsed = parse::parse(&whole, is_search).expect("the pattern was checked before");
         build(&parsed, is_search).expect("the size bound is below the limit")
-    })))
+    }))
 }
 
 /// Builds an engine; `None` if it is too large.

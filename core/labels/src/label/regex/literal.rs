@@ -11,6 +11,7 @@ use crate::limits::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX, REGEX_WORDS_MA
 const DEPTH: u32 = 32;
 
 /// The matching strategy.
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Plan {
     /// The value is one of these, sorted.
     Words(Vec<String>),
@@ -21,6 +22,7 @@ pub(super) enum Plan {
 }
 
 /// The result of analysing an expression.
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct Analysis {
     pub plan: Plan,
     /// The common prefix of all matches; never empty.

@@ -1,0 +1,89 @@
+//! Short patterns of literal text and the wildcards `.`, `.*` and `.+`, such as `10.1.2.3:.*`.
+//!
+//! Most silences have this form. It is always valid, and parsing it would be most of the cost of
+//! loading a silence.
+
+use alloc::{string::String, vec};
+
+use super::literal::{Analysis, Plan};
+use crate::limits::REGEX_PREFIX_BYTES_MAX;
+
+/// Returns what parsing and analysing the anchored pattern would: its analysis, and the minimum
+/// length of a match in bytes. Returns `None` for a pattern of another form.
+pub(super) fn analyze(pattern: &str) -> Option<(Analysis, usize)> {
+    // A pattern of this length cannot reach any other limit either.
+    if pattern.len() > REGEX_PREFIX_BYTES_MAX {
+        return None;
+    }
+    let mut prefix = String::new();
+    let mut min_len = 0;
+    // `None` until the first wildcard.
+    let mut plan = None;
+    let mut chars = pattern.chars().peekable();
+    while let Some(c) = chars.next() {
+        let literal = match c {
+            '.' => {
+                let repeat = chars.next_if(|next| matches!(next, '*' | '+'));
+                let length = usize::from(repeat != Some('*'));
+                min_len += length;
+                let is_open = plan.is_none() && repeat.is_some() && chars.peek().is_none();
+                let open = Plan::Open { min_len: length, newline: false };
+                plan = Some(if is_open { open } else { Plan::Engine });
+                continue;
+            }
+            '\\' => chars.next_if_eq(&'.')?,
+            '^' | '$' | '*' | '+' | '?' | '(' | ')' | '[' | ']' | '{' | '}' | '|' => return None,
+            c => c,
+        };
+        min_len += literal.len_utf8();
+        if plan.is_none() {
+            prefix.push(literal);
+        }
+    }
+    let plan = plan.unwrap_or_else(|| Plan::Words(vec![prefix.clone()]));
+    Some((Analysis { plan, prefix: Some(prefix).filter(|text| !text.is_empty()) }, min_len))
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::format;
+
+    use proptest::prelude::*;
+
+    use super::{
+        super::{literal, parse, size},
+        *,
+    };
+    use crate::limits::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX};
+
+    /// Returns whether the pattern has the form, after comparing the result with the parser's.
+    fn agrees_with_the_parser(pattern: &str) -> bool {
+        let Some(found) = analyze(pattern) else { return false };
+        let parsed = parse::parse(&format!("^(?:{pattern})$"), false).expect("a valid pattern");
+        let min_len = parsed.hir.properties().minimum_len().unwrap_or(0);
+        assert_eq!(found, (literal::analyze(&parsed.hir), min_len), "{pattern:?}");
+        assert_eq!(parsed.groups, [None]);
+        assert!(parsed.height <= REGEX_ENGINE_DEPTH_MAX);
+        assert!(size::bound(&parsed.hir) <= REGEX_NFA_BYTES_MAX);
+        true
+    }
+
+    #[test]
+    fn usual_and_longest_patterns_need_no_parser() {
+        for pattern in ["", "api", ".*", "api-.+", "10.1.2.3:.*", r"db\.example\..*", ".*ü.*"] {
+            assert!(agrees_with_the_parser(pattern), "{pattern}");
+        }
+        for part in ["a", ".", ".+"] {
+            assert!(agrees_with_the_parser(&part.repeat(REGEX_PREFIX_BYTES_MAX / part.len())));
+        }
+        assert!(!agrees_with_the_parser(&"a".repeat(REGEX_PREFIX_BYTES_MAX + 1)));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(2000))]
+        #[test]
+        fn the_result_equals_the_parsers(pattern in r"([aü\n]|\.[*+]?|\\\.|[ -~]){0,6}") {
+            agrees_with_the_parser(&pattern);
+        }
+    }
+}
