@@ -6,7 +6,7 @@ mod store;
 
 pub use campana_labels::alert::Alert;
 
-pub(crate) use self::store::Restored;
+pub(crate) use self::store::{Restored, fingerprints};
 pub use self::{
     batch::{AlertBatch, Posted, PostedRef},
     store::{Change, Entry, Mark, Rejected, RouteLists, Store, Upserted, times},

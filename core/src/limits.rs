@@ -289,6 +289,10 @@ pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
 /// file length.
 pub const JOURNAL_SCAN_FACTOR: usize = 64;
 
+/// Bytes of the checkpoint that are read at a time at startup, few enough for the CPU's cache. The
+/// buffer grows for a larger record.
+pub(crate) const CHECKPOINT_READ_BYTES: usize = 64 << 10;
+
 /// How long a shutdown waits for in-flight notifications before it abandons them. Alertmanager's
 /// value.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);

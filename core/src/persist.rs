@@ -24,6 +24,7 @@ mod record;
 mod recover;
 mod replay;
 mod schedule;
+mod stream;
 #[cfg(test)]
 mod tests;
 
@@ -36,8 +37,9 @@ pub use self::{
     import::{Exported, export},
     journal::{AckCondition, Append, Journal, Sync, Urgency},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{is_state, recover},
+    recover::{is_state, recover, recover_after},
     schedule::{Round, Schedule},
+    stream::decode_stream,
 };
 use crate::{
     alert::{Alert, Entry},
@@ -181,13 +183,20 @@ fn file(state: &impl Serialize, records: usize, health: &[health::StoredHealth])
     if !health.is_empty() {
         file = postcard::to_extend(health, file).expect("plain data encodes");
     }
-    let (header, body) = file.split_at_mut(HEADER);
+    let (start, body) = file.split_at_mut(HEADER);
+    start.copy_from_slice(&header(body.len(), crc32fast::hash(body)));
+    file
+}
+
+/// Returns the header for a body of `length` bytes.
+fn header(length: usize, checksum: u32) -> [u8; HEADER] {
+    let mut header = [0; HEADER];
     let (magic, rest) = header.split_at_mut(MAGIC.len());
     magic.copy_from_slice(MAGIC);
     rest[..4].copy_from_slice(&VERSION.to_le_bytes());
-    rest[4..12].copy_from_slice(&(body.len() as u64).to_le_bytes());
-    rest[12..].copy_from_slice(&crc32fast::hash(body).to_le_bytes());
-    file
+    rest[4..12].copy_from_slice(&(length as u64).to_le_bytes());
+    rest[12..].copy_from_slice(&checksum.to_le_bytes());
+    header
 }
 
 /// A borrowed form of the state that a checkpoint holds.

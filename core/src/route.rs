@@ -8,7 +8,7 @@
 mod tests;
 
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
-use core::{fmt::Write as _, time::Duration};
+use core::time::Duration;
 
 use crate::{
     id::RouteId,
@@ -136,7 +136,9 @@ impl Route {
     /// fixed. It is not unique if siblings have equal matchers.
     pub fn group_key(&self, group_labels: &Labels) -> String {
         let mut key = String::with_capacity(self.key.len() + 2 * group_labels.as_bytes().len() + 3);
-        write!(key, "{}:{group_labels}", self.key).expect("writing to a String cannot fail");
+        key.push_str(&self.key);
+        key.push(':');
+        group_labels.print_into(&mut key);
         key
     }
 }

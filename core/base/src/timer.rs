@@ -27,6 +27,12 @@ impl<K: Copy + Ord + core::hash::Hash> Timers<K> {
         Self::default()
     }
 
+    /// Reserves capacity for `count` timers. Does nothing if one is armed.
+    #[doc(hidden)]
+    pub fn reserve(&mut self, count: usize) {
+        self.by_key.reserve(count);
+    }
+
     /// Arms the key's timer, or moves it when it is armed already.
     pub fn set(&mut self, key: K, at: Instant) {
         if let Some(before) = self.by_key.insert(key, at) {

@@ -412,7 +412,7 @@ impl Store {
 }
 
 /// Computes the fingerprints of alerts, several at a time.
-fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
+pub(crate) fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     let mut out = Vec::with_capacity(alerts.len());
     let (blocks, rest) = alerts.as_chunks::<HASH_LANES>();
     for block in blocks {

@@ -66,6 +66,15 @@ impl Groups {
         Self { start_at, delay_until, warm_until, began, ..Self::default() }
     }
 
+    /// Reserves capacity for `count` groups in the indexes of an empty table.
+    pub(crate) fn reserve(&mut self, count: usize) {
+        if count > 0 {
+            self.by_labels.reserve(count);
+            self.by_key.reserve(count);
+            self.timers.reserve(count);
+        }
+    }
+
     /// Fills an empty table from a snapshot, with the same ids. A flush that was in progress is
     /// dropped, and its group is due again.
     #[must_use]

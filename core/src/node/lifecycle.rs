@@ -158,6 +158,7 @@ impl Node {
             self.state.alerts().get(*id).is_some_and(|entry| entry.alert.is_resolved(now.wall))
         };
         let (ended, firing): (Vec<AlertId>, Vec<AlertId>) = restored.into_iter().partition(is_over);
+        self.state.reserve_groups(saved.groups.len().min(firing.len()));
         for id in firing {
             self.state.place(now, id, &mut self.effects, |_, _| {});
         }
@@ -166,9 +167,8 @@ impl Node {
         self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
         self.publish_log(now);
         let abandoned = self.move_owed(now, true);
-        self.state.resume_groups(now, saved.groups);
-        for (_, group) in self.state.groups().iter() {
-            self.storage.note_group(now, group, &self.state.config().tree);
+        for timer in self.state.resume_groups(now, saved.groups) {
+            self.storage.note_timer(now.instant, timer);
         }
         for (part, entries) in counts.into_iter().filter(|(_, entries)| *entries > 0) {
             let duration = Duration::ZERO;

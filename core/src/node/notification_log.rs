@@ -21,7 +21,7 @@ use core::{cell::Cell, time::Duration};
 use self::order::next;
 pub(super) use self::{
     data::Resolutions,
-    inherit::{GroupKeys, is_outside, is_same_integration},
+    inherit::{EntryGroups, is_outside, is_same_integration},
     order::has,
 };
 use crate::{

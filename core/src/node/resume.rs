@@ -39,11 +39,15 @@ impl Checkpoint {
 
 /// Returns the persistent state of a group.
 pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupState) {
+    (mark(tree.route(group.route), &group.labels), timer(now, group))
+}
+
+/// Returns the persistent state of a group, without its identifier.
+pub(super) fn timer(now: Now, group: &Group) -> GroupState {
     // A late tick counts as due. An unfinished flush is due again, because its progress is unknown.
     let wait = group.next_flush.since(now.instant);
     let next_flush = if group.flight.is_some() { now.wall } else { now.wall + wait };
-    let mark = mark(tree.route(group.route), &group.labels);
-    (mark, GroupState { next_flush, flushes: group.flushes })
+    GroupState { next_flush, flushes: group.flushes }
 }
 
 /// Returns an identifier of a group that is stable across restarts.

@@ -41,10 +41,27 @@ pub fn is_state(name: &str) -> bool {
 /// # Errors
 /// A message that describes the corruption, with the file, the offset and the remedy.
 pub fn recover(found: Vec<DataFile>, repair: bool) -> Result<Recovery, String> {
-    recover_files(found, repair).map_err(|error| error.to_string())
+    recover_after(None, found, repair)
 }
 
-fn recover_files(found: Vec<DataFile>, repair: bool) -> Result<Recovery, RecoveryError> {
+/// As [`recover`], with the checkpoint's state if it is `decoded` already and not among the files.
+///
+/// # Errors
+/// As [`recover`].
+#[doc(hidden)]
+pub fn recover_after(
+    decoded: Option<Saved>,
+    found: Vec<DataFile>,
+    repair: bool,
+) -> Result<Recovery, String> {
+    recover_files(decoded, found, repair).map_err(|error| error.to_string())
+}
+
+fn recover_files(
+    decoded: Option<Saved>,
+    found: Vec<DataFile>,
+    repair: bool,
+) -> Result<Recovery, RecoveryError> {
     let mut recoverer = Recoverer { repair, ..Recoverer::default() };
     let mut checkpoint = None;
     let mut journals = BTreeMap::new();
@@ -58,12 +75,12 @@ fn recover_files(found: Vec<DataFile>, repair: bool) -> Result<Recovery, Recover
             alertmanager_files.push(file);
         }
     }
-    if checkpoint.is_none() && journals.is_empty() {
+    if decoded.is_none() && checkpoint.is_none() && journals.is_empty() {
         return import::import(&alertmanager_files, repair);
     }
     let saved = match checkpoint {
         Some(file) => recoverer.checkpoint(file)?,
-        None => Saved::default(),
+        None => decoded.unwrap_or_default(),
     };
     recoverer.journals(saved, journals)
 }

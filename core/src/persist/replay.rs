@@ -7,7 +7,7 @@ use super::{
     record::{GroupMark, GroupState, Record, Refreshed},
 };
 use crate::{
-    alert::Alert,
+    alert::{Alert, fingerprints},
     hash::{Fingerprint, xxh64},
     health,
     map::Map,
@@ -22,19 +22,28 @@ pub(super) struct Replay {
     /// The index of each alert; built when the first record needs it.
     by_hash: Option<AlertIndex>,
     silences: BTreeMap<silence::Id, Silence>,
-    nflog: BTreeMap<nflog::Key, nflog::Entry>,
-    groups: BTreeMap<GroupMark, GroupState>,
+    /// The checkpoint's log entries, ascending, and those with other keys.
+    nflog: Vec<(nflog::Key, nflog::Entry)>,
+    added: BTreeMap<nflog::Key, nflog::Entry>,
+    /// Every state of every group, oldest first.
+    groups: Vec<(GroupMark, GroupState)>,
     health: Vec<health::StoredHealth>,
 }
 
 impl Replay {
     pub(super) fn new(saved: Saved) -> Self {
+        let (nflog, added) = if saved.nflog.is_sorted_by(|(a, _), (b, _)| a < b) {
+            (saved.nflog, BTreeMap::new())
+        } else {
+            (Vec::new(), saved.nflog.into_iter().collect())
+        };
         let mut replay = Self {
             alerts: saved.alerts,
             by_hash: None,
             silences: BTreeMap::new(),
-            nflog: saved.nflog.into_iter().collect(),
-            groups: saved.groups.into_iter().collect(),
+            nflog,
+            added,
+            groups: saved.groups,
             health: saved.health,
         };
         saved.silences.into_iter().for_each(|silence| replay.put_silence(silence));
@@ -46,27 +55,27 @@ impl Replay {
             Record::Alert(alert) => self.put_alert(alert.into_owned()),
             Record::Refreshed(refreshed) => self.refresh(refreshed),
             Record::Silence(silence) => self.put_silence(silence.into_owned()),
-            Record::Log(key, entry) => {
-                let key = key.into_owned();
-                let entry = entry.into_owned();
-                let known = self.nflog.get(&key).map(|known| known.timestamp);
-                if known.is_none_or(|known| known <= entry.timestamp) {
-                    self.nflog.insert(key, entry);
-                }
-            }
-            Record::Group(mark, state) => {
-                self.groups.insert(mark, state);
-            }
+            Record::Log(key, entry) => self.put_entry(key.into_owned(), entry.into_owned()),
+            Record::Group(mark, state) => self.groups.push((mark, state)),
         }
     }
 
     /// Returns the state. The caller fills in which files it came from.
-    pub(super) fn finish(self) -> Saved {
+    pub(super) fn finish(mut self) -> Saved {
+        if !self.added.is_empty() {
+            self.nflog.extend(self.added);
+            // The stable sort merges the two ascending runs.
+            self.nflog.sort_by(|(a, _), (b, _)| a.cmp(b));
+        }
+        // Keep the newest state of each group.
+        self.groups.reverse();
+        self.groups.sort_by_key(|(mark, _)| *mark);
+        self.groups.dedup_by_key(|(mark, _)| *mark);
         Saved {
             alerts: self.alerts,
             silences: self.silences.into_values().collect(),
-            nflog: self.nflog.into_iter().collect(),
-            groups: self.groups.into_iter().collect(),
+            nflog: self.nflog,
+            groups: self.groups,
             health: self.health,
             ..Saved::default()
         }
@@ -94,6 +103,16 @@ impl Replay {
         alert.updated_at = refreshed.updated_at;
     }
 
+    fn put_entry(&mut self, key: nflog::Key, entry: nflog::Entry) {
+        let known = match self.nflog.binary_search_by(|(known, _)| known.cmp(&key)) {
+            Ok(index) => &mut self.nflog[index].1,
+            Err(_) => self.added.entry(key).or_insert_with(|| entry.clone()),
+        };
+        if known.timestamp <= entry.timestamp {
+            *known = entry;
+        }
+    }
+
     fn put_silence(&mut self, silence: Silence) {
         let known = self.silences.get(&silence.id);
         if known.is_none_or(|known| silence.cmp_version(known).is_ge()) {
@@ -109,8 +128,9 @@ fn index<'a>(positions: &'a mut Option<AlertIndex>, alerts: &[Alert]) -> &'a mut
     positions.get_or_insert_with(|| {
         let mut positions = AlertIndex::new();
         positions.reserve(alerts.len());
-        for (index, alert) in alerts.iter().enumerate() {
-            positions.get_or_insert_with(hashes(alert), || index);
+        let log_hashes: Vec<u64> = alerts.iter().map(|it| it.labels.nflog_hash()).collect();
+        for (index, hashes) in fingerprints(alerts).into_iter().zip(log_hashes).enumerate() {
+            positions.get_or_insert_with(hashes, || index);
         }
         positions
     })

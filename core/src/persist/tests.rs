@@ -9,7 +9,7 @@ use crate::{
     alert::Store,
     event::Event,
     label::Labels,
-    limits::{JOURNAL_APPEND_BYTES, JOURNAL_SYNC_INTERVAL},
+    limits::{CHECKPOINT_READ_BYTES, JOURNAL_APPEND_BYTES, JOURNAL_SYNC_INTERVAL},
     time::{Instant, Stamp, Timestamp},
 };
 
@@ -52,6 +52,61 @@ proptest! {
         file[at] ^= 1 << bit;
         prop_assert!(decode(&file).is_err());
     }
+}
+
+fn streamed(mut file: &[u8]) -> Option<Saved> {
+    decode_stream(file.len(), &mut |buffer| {
+        file.split_off(..buffer.len()).map(|bytes| buffer.copy_from_slice(bytes)).is_some()
+    })
+}
+
+/// Returns a state with `count` items in each of its lists.
+fn state_of(count: i64) -> Saved {
+    let mut state = Saved { journal: 7, ..Saved::default() };
+    for n in 0..count {
+        let (name, at) = (format!("a{n}"), Timestamp::from_parts(n, 0));
+        state.alerts.push(Alert {
+            labels: Labels::from_pairs([("alertname", &name)]),
+            annotations: Labels::from_pairs([("summary", format!("{}", n / 3))]),
+            generator_url: format!("http://p/{}", n / 2).into(),
+            ..saved().alerts.remove(0)
+        });
+        state.silences.push(silence::Silence { id: (*name).into(), ..silence() });
+        let Record::Log(key, logged) = entry(n) else { panic!("an entry") };
+        let resolved = [n as u64 / 2].into();
+        state.nflog.push((key.into_owned(), nflog::Entry { resolved, ..logged.into_owned() }));
+        state.groups.push((GroupMark(n as u64), GroupState { next_flush: at, flushes: 1 }));
+    }
+    state
+}
+
+#[test]
+fn a_checkpoint_is_decoded_while_it_is_read() {
+    for count in [0, 1, 3000] {
+        assert!(streamed(&encode(&state_of(count))) == Some(state_of(count)), "{count} items");
+    }
+    let mut state = state_of(3);
+    state.silences[1].comment = "x".repeat(5 * CHECKPOINT_READ_BYTES).into();
+    let receiver = "r".repeat(9 * CHECKPOINT_READ_BYTES);
+    let health = (receiver, "webhook[0]", 0u8, None::<Timestamp>, 5i64, vec![1u32]);
+    let health = postcard::to_allocvec(&health).expect("encodes");
+    state.health = vec![postcard::from_bytes(&health).expect("the fields of a health record")];
+    assert!(streamed(&encode(&state)) == Some(state), "records larger than the buffer");
+}
+
+#[test]
+fn a_damaged_or_unreadable_checkpoint_is_not_decoded_while_it_is_read() {
+    let good = encode(&state_of(2));
+    for at in 0..good.len() {
+        assert_eq!(streamed(&good[..at]), None, "cut at {at}");
+        for bit in 0..8 {
+            let mut file = good.clone();
+            file[at] ^= 1 << bit;
+            assert_eq!(streamed(&file), None, "bit {bit} of byte {at}");
+        }
+    }
+    assert_eq!(streamed(&[&good[..], &[0]].concat()), None);
+    assert_eq!(decode_stream(good.len(), &mut |_| false), None);
 }
 
 /// Writes a journal file as a node does: block by block, synced up to where `synced` says.
@@ -136,6 +191,26 @@ fn a_checkpoint_from_before_the_journal_is_read() {
     file.extend_from_slice(&crc32fast::hash(&body).to_le_bytes());
     file.extend_from_slice(&body);
     assert_eq!(decode(&file), Ok(saved()));
+    assert_eq!(streamed(&file), None);
+}
+
+#[test]
+fn the_newest_log_entry_of_each_key_is_recovered() {
+    let logged = |(n, secs, hash): (i64, i64, u64)| {
+        let Record::Log(key, logged) = entry(n) else { panic!("an entry") };
+        let (timestamp, firing) = (Timestamp::from_parts(secs, 0), [hash].into());
+        (key.into_owned(), nflog::Entry { timestamp, firing, ..logged.into_owned() })
+    };
+    let changes = [(4, 5, 1), (2, 4, 1), (3, 5, 1), (3, 4, 2), (1, 5, 1), (1, 5, 2)].map(logged);
+    let records = changes.map(|(key, entry)| Record::Log(Cow::Owned(key), Cow::Owned(entry)));
+    let file = journal(1, 0, &[(&records, true)]);
+    for keys in [[2, 4, 6], [6, 4, 2]] {
+        let nflog = keys.map(|n| logged((n, 5, 0))).into();
+        let checkpoint = Saved { nflog, journal: 1, ..Saved::default() };
+        let recovery = recover_after(Some(checkpoint), vec![found(FIRST, &file)], false);
+        let expected = [(1, 5, 2), (2, 5, 0), (3, 5, 1), (4, 5, 1), (6, 5, 0)].map(logged);
+        assert_eq!(recovery.expect("readable").saved.nflog, expected);
+    }
 }
 
 #[test]
@@ -275,6 +350,8 @@ fn alertmanagers_files_are_exported_and_imported_once() {
     // Once a checkpoint exists, they are ignored.
     let mut later = all;
     later[0].bytes.clear();
+    let decoded = recover_after(streamed(&checkpoint.bytes), later.clone(), false).expect("read");
+    assert_eq!(decoded.saved.silences, state.silences);
     later.push(checkpoint.clone());
     let again = recover(later, false).expect("read");
     assert_eq!(again.saved.silences, state.silences);

@@ -3,7 +3,7 @@
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
-    io,
+    io::{self, Read as _},
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     sync::{
@@ -94,23 +94,40 @@ fn lock(directory: &Path) -> Result<Lock, String> {
 
 fn recover(options: &Options) -> Result<Recovery, Event> {
     let directory = options.storage_path.trim_end_matches('/');
-    let found = read_all(Path::new(directory)).map_err(failed)?;
-    persist::recover(found, options.storage_repair)
+    let (checkpoint, found) = read_all(Path::new(directory)).map_err(failed)?;
+    persist::recover_after(checkpoint, found, options.storage_repair)
         .map_err(|text| failed(format!("{directory}/{text}")))
 }
 
-fn read_all(directory: &Path) -> Result<Vec<DataFile>, String> {
-    let mut found = Vec::new();
+/// Returns the checkpoint's state if it can be decoded while it is read, and the remaining files.
+fn read_all(directory: &Path) -> Result<(Option<Saved>, Vec<DataFile>), String> {
+    let read = |name: String| -> Result<DataFile, String> {
+        let path = directory.join(&name);
+        let bytes = fs::read(&path).map_err(|e| format!("{}: {e}", path.display()))?;
+        Ok(DataFile { name, bytes })
+    };
+    let (mut checkpoint, mut found) = (None, Vec::new());
     for entry in fs::read_dir(directory).map_err(|e| format!("{}: {e}", directory.display()))? {
         let entry = entry.map_err(|e| format!("{}: {e}", directory.display()))?;
         let Ok(name) = entry.file_name().into_string() else { continue };
-        if persist::is_state(&name) {
-            let path = entry.path();
-            let bytes = fs::read(&path).map_err(|e| format!("{}: {e}", path.display()))?;
-            found.push(DataFile { name, bytes });
+        if name == persist::CHECKPOINT_FILE {
+            checkpoint = Some(name);
+        } else if persist::is_state(&name) {
+            found.push(read(name)?);
         }
     }
-    Ok(found)
+    let Some(name) = checkpoint else { return Ok((None, found)) };
+    let saved = decode_checkpoint(&directory.join(&name));
+    if saved.is_none() {
+        found.push(read(name)?);
+    }
+    Ok((saved, found))
+}
+
+fn decode_checkpoint(path: &Path) -> Option<Saved> {
+    let mut file = File::open(path).ok()?;
+    let size = usize::try_from(file.metadata().ok()?.len()).ok()?;
+    persist::decode_stream(size, &mut |buffer| file.read_exact(buffer).is_ok())
 }
 
 fn apply_step(directory: &Path, step: &Step) -> Result<(), String> {

@@ -118,6 +118,21 @@ impl Labels {
         }
     }
 
+    /// Appends the set in its [`Display`](fmt::Display) form.
+    #[doc(hidden)]
+    pub fn print_into(&self, out: &mut String) {
+        out.push('{');
+        for (i, (name, value)) in self.iter().enumerate() {
+            if i > 0 {
+                out.push_str(", ");
+            }
+            out.push_str(name);
+            out.push('=');
+            quote_into(out, value);
+        }
+        out.push('}');
+    }
+
     /// Returns the pairs whose names satisfy `keep`.
     pub fn filter(&self, mut keep: impl FnMut(&str) -> bool) -> Self {
         let mut bytes = Vec::new();
@@ -186,16 +201,7 @@ impl Default for Labels {
 impl fmt::Display for Labels {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut out = String::with_capacity(2 * self.0.len() + 2);
-        out.push('{');
-        for (i, (name, value)) in self.iter().enumerate() {
-            if i > 0 {
-                out.push_str(", ");
-            }
-            out.push_str(name);
-            out.push('=');
-            quote_into(&mut out, value);
-        }
-        out.push('}');
+        self.print_into(&mut out);
         f.write_str(&out)
     }
 }
@@ -369,7 +375,8 @@ fn unpack(bytes: &[u8]) -> Option<Labels> {
             core::str::from_utf8(name).ok()?;
             core::str::from_utf8(value).ok()?;
         }
-        if last.is_some_and(|last| last >= name) {
+        // The first bytes differ most of the time.
+        if last.is_some_and(|last| last.first() >= name.first() && last >= name) {
             return None;
         }
         last = Some(name);

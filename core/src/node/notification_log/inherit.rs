@@ -13,42 +13,59 @@ use crate::{
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     map::Map,
-    nflog::{Entry, Key, notified},
+    nflog::{Entry, Key, Log, notified},
     node::{digest::is_digest, state::StateRef},
     notify::{Integration, NotificationAlert},
     route::Route,
     time::Timestamp,
 };
 
-/// The groups by their keys and receivers.
-pub(in crate::node) struct GroupKeys(Map<(Arc<str>, Arc<str>), GroupId>);
+/// The group of each log entry: the one with its group key and receiver.
+pub(in crate::node) struct EntryGroups {
+    /// In the order of the entries.
+    ids: Vec<Option<GroupId>>,
+    group_count: usize,
+}
 
 /// Owed alerts that no integration can get any more, by their keys.
 type Orphans = Vec<(Key, Arc<[NotificationAlert]>)>;
 
-impl GroupKeys {
-    pub(in crate::node) fn of(state: &StateRef<'_>) -> Self {
-        let mut keys = Map::new();
-        keys.reserve(state.groups.len());
+impl EntryGroups {
+    pub(in crate::node) fn of(state: &StateRef<'_>, log: &NotificationLog) -> Self {
+        let mut by_key: Map<(&str, &str), GroupId> = Map::new();
+        by_key.reserve(state.groups.len());
         for (id, group) in state.groups.iter() {
             let receiver = &state.config.tree.route(group.route).receiver;
-            keys.insert((group.key.clone(), receiver.clone()), id);
+            by_key.insert((&group.key, receiver), id);
             for step in state.config.extensions().step_receivers(receiver) {
-                keys.get_or_insert_with((group.key.clone(), step.clone()), || id);
+                by_key.get_or_insert_with((&group.key, step), || id);
             }
         }
-        Self(keys)
+        let group_of = |key: &Key| by_key.get(&(&*key.group_key, &*key.receiver)).copied();
+        let mut ids = Vec::with_capacity(log.entries.len());
+        ids.extend(log.entries.iter().map(|(key, _)| group_of(key)));
+        Self { ids, group_count: state.groups.len() }
     }
 
-    /// Adds the groups that were created in the meantime.
-    pub(in crate::node) fn update(&mut self, state: &StateRef<'_>) {
-        if self.0.len() != state.groups.len() {
-            *self = Self::of(state);
+    /// Includes the groups and entries that were added in the meantime. None may have been removed.
+    pub(in crate::node) fn update(&mut self, state: &StateRef<'_>, log: &NotificationLog) {
+        if (self.ids.len(), self.group_count) != (log.entries.len(), state.groups.len()) {
+            *self = Self::of(state, log);
         }
     }
 
-    fn get(&self, key: &Key) -> Option<GroupId> {
-        self.0.get(&(key.group_key.clone(), key.receiver.clone())).copied()
+    /// Returns the entries of the log with their groups.
+    fn entries<'a>(
+        &self,
+        log: &'a Log,
+    ) -> impl Iterator<Item = ((&'a Key, &'a Entry), Option<GroupId>)> {
+        assert_eq!(self.ids.len(), log.len(), "the caller updates the groups after new entries");
+        log.iter().zip(self.ids.iter().copied())
+    }
+
+    /// Returns the entries of the log that have no group.
+    fn without_group<'a>(&self, log: &'a Log) -> impl Iterator<Item = (&'a Key, &'a Entry)> {
+        self.entries(log).filter(|(_, group)| group.is_none()).map(|(entry, _)| entry)
     }
 }
 
@@ -189,7 +206,7 @@ impl NotificationLog {
         &mut self,
         state: &StateRef<'_>,
         ended: &[AlertId],
-        groups: &GroupKeys,
+        groups: &EntryGroups,
     ) {
         let mut returning: BTreeMap<(Arc<str>, Arc<str>), Vec<u64>> = BTreeMap::new();
         for entry in ended.iter().map(|&id| state.alert(id)) {
@@ -202,7 +219,7 @@ impl NotificationLog {
         }
         // The entries without a group, by receiver and labels.
         let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Entry)>> = BTreeMap::new();
-        for (key, entry) in self.entries.iter().filter(|(key, _)| groups.get(key).is_none()) {
+        for (key, entry) in groups.without_group(&self.entries) {
             if !returning.contains_key(&(key.group_key.clone(), key.receiver.clone()))
                 && let Some(labels) = labels_of(&key.group_key)
             {
@@ -248,13 +265,11 @@ impl NotificationLog {
     pub(in crate::node) fn adopt_regrouped(
         &mut self,
         state: &StateRef<'_>,
-        groups: &GroupKeys,
+        groups: &EntryGroups,
     ) -> Vec<AlertId> {
         let mut open: BTreeMap<u64, Vec<(&Key, Timestamp)>> = BTreeMap::new();
-        let left = self
-            .entries
-            .iter()
-            .filter(|(key, _)| groups.get(key).is_none() && !is_digest(&key.group_key));
+        let left =
+            groups.without_group(&self.entries).filter(|(key, _)| !is_digest(&key.group_key));
         for (key, entry) in left {
             for hash in entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry)) {
                 open.entry(hash).or_default().push((key, entry.timestamp));
@@ -286,7 +301,7 @@ impl NotificationLog {
     pub(in crate::node) fn mark_absent_unconfirmed(
         &mut self,
         state: &StateRef<'_>,
-        groups: &GroupKeys,
+        groups: &EntryGroups,
     ) {
         let has_route = |key: &Key| {
             state.config.tree.iter().any(|route| {
@@ -295,8 +310,9 @@ impl NotificationLog {
             })
         };
         let mut absent = Vec::new();
-        for (key, entry) in self.entries.iter().filter(|(_, entry)| !entry.firing.is_empty()) {
-            let members = match groups.get(key) {
+        for ((key, entry), group) in groups.entries(&self.entries) {
+            let members = match group {
+                _ if entry.firing.is_empty() => continue,
                 Some(id) if state.groups.get(id).is_some_and(|group| group.flushes > 0) => continue,
                 Some(id) => member_hashes(state, id),
                 None if has_route(key) => Vec::new(),

@@ -12,7 +12,7 @@ use crate::{
     inhibit::Inhibitor,
     node::{
         effects::Effects,
-        notification_log::{GroupKeys, NotificationLog, is_outside},
+        notification_log::{EntryGroups, NotificationLog, is_outside},
     },
     route::Tree,
     time::{Now, Timestamp},
@@ -43,12 +43,11 @@ impl State {
         mut on_created: impl FnMut(&Group, &Tree),
     ) {
         let entry = self.alerts.get(id).expect("the caller stored it");
-        let routes = entry.routes.clone();
-        let labels = entry.alert.labels.clone();
         let (starts_at, fires) = (entry.alert.starts_at.at, !entry.alert.is_resolved(now.wall));
-        for &route in &*routes {
+        let mut joined = 0;
+        for &route in &*entry.routes {
             let route = self.config.tree.route(route);
-            match self.groups.place(now, route, id, &labels, starts_at) {
+            match self.groups.place(now, route, id, &entry.alert.labels, starts_at) {
                 Placed::Stayed(_) => continue,
                 Placed::Joined(group) if fires => {
                     self.groups.align(now, group, route, starts_at, true)
@@ -60,7 +59,10 @@ impl State {
                     on_created(group, &self.config.tree);
                 }
             }
-            self.alerts.get_mut(id).expect("seen above").groups += 1;
+            joined += 1;
+        }
+        if joined > 0 {
+            self.alerts.get_mut(id).expect("seen above").groups += joined;
         }
     }
 
@@ -243,19 +245,21 @@ impl State {
         checks_absent: bool,
         fx: &mut Effects,
     ) {
-        let mut keys = GroupKeys::of(&self.lend(now));
-        log.adopt_moved(&self.lend(now), ended, &keys);
+        let mut groups = EntryGroups::of(&self.lend(now), log);
+        log.adopt_moved(&self.lend(now), ended, &groups);
         for &id in ended {
             if self.alerts.get(id).is_some_and(|it| log.is_open_anywhere(&self.config, it)) {
                 self.place(now, id, fx, |_, _| {});
             }
         }
-        keys.update(&self.lend(now));
-        for id in log.adopt_regrouped(&self.lend(now), &keys) {
+        groups.update(&self.lend(now), log);
+        let unconfirmed = log.adopt_regrouped(&self.lend(now), &groups);
+        groups.update(&self.lend(now), log);
+        for id in unconfirmed {
             self.place(now, id, fx, |_, _| {});
         }
         if checks_absent {
-            log.mark_absent_unconfirmed(&self.lend(now), &keys);
+            log.mark_absent_unconfirmed(&self.lend(now), &groups);
         }
     }
 }

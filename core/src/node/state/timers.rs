@@ -56,20 +56,31 @@ impl State {
         self.groups.iter().filter(|(_, group)| !is_known(group)).map(|(id, _)| id).collect()
     }
 
-    /// Continues the timers of the groups from the saved state.
-    pub(in crate::node) fn resume_groups(&mut self, now: Now, saved: Vec<(GroupMark, GroupState)>) {
+    /// Reserves capacity for the groups that are about to be restored.
+    pub(in crate::node) fn reserve_groups(&mut self, count: usize) {
+        self.groups.reserve(count);
+    }
+
+    /// Continues the timers of the groups from the saved state, and returns their new states.
+    pub(in crate::node) fn resume_groups(
+        &mut self,
+        now: Now,
+        saved: Vec<(GroupMark, GroupState)>,
+    ) -> Vec<(GroupMark, GroupState)> {
         let mut states = Map::new();
         states.reserve(saved.len());
         for (mark, state) in saved {
             states.insert(mark, state);
         }
-        let ids: Vec<GroupId> = self.groups.iter().map(|(id, _)| id).collect();
-        for id in ids {
+        // Each lookup is a cache miss. In a short loop of its own, the CPU overlaps several.
+        let mark = |it: &Group| resume::mark(self.config.tree.route(it.route), &it.labels);
+        let marks: Vec<_> = self.groups.iter().map(|(id, group)| (id, mark(group))).collect();
+        let found: Vec<_> = marks.iter().map(|(_, mark)| states.get(mark).copied()).collect();
+        let mut resumed = Vec::with_capacity(marks.len());
+        for ((id, mark), state) in marks.into_iter().zip(found) {
             let group = self.groups.get(id).expect("just listed");
             let route = self.config.tree.route(group.route);
-            if let Some(&GroupState { next_flush, flushes }) =
-                states.get(&resume::mark(route, &group.labels))
-            {
+            if let Some(GroupState { next_flush, flushes }) = state {
                 // A wall clock that was set back must not delay a flush indefinitely.
                 let longest = route.group_interval.max(route.group_wait);
                 let wait = next_flush.since(now.wall).min(longest);
@@ -78,6 +89,8 @@ impl State {
             } else {
                 self.groups.restore(now.instant, id, group.next_flush, 0);
             }
+            resumed.push((mark, resume::timer(now, self.groups.get(id).expect("just listed"))));
         }
+        resumed
     }
 }
