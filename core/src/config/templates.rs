@@ -83,17 +83,17 @@ impl Config {
                 ConfigError { file: file.path.clone(), problems: Vec::from([problem]) }
             })?;
         }
-        self.check_templates(&set, files);
+        let mut renderer = SampleRenderer::new(&set);
+        self.check_templates(&mut renderer, files);
         self.relocate_warnings();
-        self.templates = Some(set);
+        self.templates = Some(renderer.prepared_set());
         Ok(self)
     }
 
     /// Warns about failing templates of the receivers in use.
-    fn check_templates(&mut self, set: &Set, files: &[TemplateFile]) {
+    fn check_templates(&mut self, renderer: &mut SampleRenderer<'_>, files: &[TemplateFile]) {
         let document = self.document.take();
         let unmatched_hint = self.unmatched_hint(files);
-        let mut renderer = SampleRenderer::new(set);
         let others = self.untold.len();
         for (i, receiver) in self.receivers.iter().enumerate().filter(|(_, it)| it.used) {
             for integration in &receiver.integrations {

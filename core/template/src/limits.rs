@@ -29,6 +29,14 @@ pub const TEMPLATE_ERRORS_MAX: usize = 10;
 /// recurses.
 pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
 
+/// Maximum text template strings of a configuration that are compiled in advance; further ones are
+/// parsed for each notification. Receivers share most of their strings.
+pub(crate) const TEMPLATES_PREPARED_TEXT_MAX: usize = 2000;
+
+/// As [`TEMPLATES_PREPARED_TEXT_MAX`], for HTML. Each holds an escaped copy of the templates that
+/// it calls, which is tens of kilobytes for an email.
+pub(crate) const TEMPLATES_PREPARED_HTML_MAX: usize = 100;
+
 // Released names, which new code does not use.
 #[deprecated(note = "renamed")]
 #[doc(hidden)]

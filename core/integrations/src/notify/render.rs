@@ -8,7 +8,6 @@
 //! During an attempt, the first two also repair values that the service would refuse.
 
 use alloc::{
-    borrow::ToOwned as _,
     collections::BTreeMap,
     format,
     string::{String, ToString as _},
@@ -549,7 +548,7 @@ fn template_alert(entry: &NotificationAlert) -> template::Alert {
 }
 
 fn kv(labels: &Labels) -> Kv {
-    Kv::new(labels.iter().map(|(name, value)| (name.to_owned(), value.to_owned())))
+    Kv::new(labels.iter())
 }
 
 // Released names, which new code does not use.

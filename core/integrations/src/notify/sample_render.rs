@@ -113,6 +113,19 @@ impl<'a> SampleRenderer<'a> {
         defects
     }
 
+    /// Returns the set with the template strings of all sample renders so far compiled in advance.
+    #[doc(hidden)]
+    pub fn prepared_set(&self) -> Set {
+        let mut set = self.templates.clone();
+        for (template, is_html) in self.known.keys() {
+            // Text without actions is not rendered.
+            if *is_html || template.contains("{{") {
+                set.prepare(template, *is_html);
+            }
+        }
+        set
+    }
+
     fn static_errors(
         &mut self,
         receiver: &Arc<str>,

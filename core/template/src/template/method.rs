@@ -77,7 +77,7 @@ fn kv(name: &str) -> Option<Method> {
 
 fn pairs(value: &Value) -> Value {
     match value {
-        Value::Kv(kv) => Value::Pairs(kv.sorted_pairs().into()),
+        Value::Kv(kv) => Value::Pairs(kv.shared_sorted_pairs()),
         other => other.clone(),
     }
 }

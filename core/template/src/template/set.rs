@@ -1,22 +1,42 @@
 //! Sets of named templates, and rendering against them.
 
-use alloc::{format, string::String, sync::Arc};
+use alloc::{collections::BTreeMap, format, string::String, sync::Arc};
+use core::fmt;
 
 use super::{
-    ast::{self, Templates},
+    ast::{self, Templates, Tree},
     defaults,
     env::Env,
     error::{ExecError, ParseError},
     exec, func, html, parse,
     value::Value,
 };
-use crate::{limits::TEMPLATE_BYTES_MAX, time::zone::LocalZone};
+use crate::{
+    limits::{TEMPLATE_BYTES_MAX, TEMPLATES_PREPARED_HTML_MAX, TEMPLATES_PREPARED_TEXT_MAX},
+    time::zone::LocalZone,
+};
 
 /// Named templates. A clone shares them.
 #[derive(Clone, Debug, Default)]
 pub struct Set {
     pub(super) templates: Arc<Templates>,
+    prepared: Arc<Prepared>,
     local: LocalZone,
+}
+
+/// The template strings that were [compiled in advance](Set::prepare), by their source.
+#[derive(Clone, Default)]
+struct Prepared {
+    text: BTreeMap<String, Program>,
+    html: BTreeMap<String, Program>,
+}
+
+/// A template string that is ready to run: parsed and, for HTML, given its escapers.
+#[derive(Clone)]
+struct Program {
+    root: Tree,
+    /// The templates that `root` can call.
+    templates: Arc<Templates>,
 }
 
 impl Set {
@@ -59,6 +79,8 @@ impl Set {
     pub fn parse(&mut self, name: &str, text: &str) -> Result<(), ParseError> {
         check_length(name, text)?;
         let trees = parse::parse(name, text)?;
+        // Prepared strings refer to the old definitions.
+        self.prepared = Arc::default();
         let templates = Arc::make_mut(&mut self.templates);
         for tree in trees {
             let keep = ast::is_empty(&tree.root) && templates.contains_key(&tree.name);
@@ -67,6 +89,19 @@ impl Set {
             }
         }
         Ok(())
+    }
+
+    /// Compiles a template string in advance, so that rendering it needs no parsing or escaping
+    /// analysis. No result changes: a string with an error is skipped, and fails when rendered.
+    #[doc(hidden)]
+    pub fn prepare(&mut self, text: &str, is_html: bool) {
+        if is_html && self.prepared.html.len() < TEMPLATES_PREPARED_HTML_MAX {
+            let Ok(Some(program)) = self.compile_html(text) else { return };
+            Arc::make_mut(&mut self.prepared).html.insert(text.into(), program);
+        } else if !is_html && self.prepared.text.len() < TEMPLATES_PREPARED_TEXT_MAX {
+            let Ok(Some(program)) = self.compile(text) else { return };
+            Arc::make_mut(&mut self.prepared).text.insert(text.into(), program);
+        }
     }
 
     /// Returns the names of the templates in the set.
@@ -79,20 +114,10 @@ impl Set {
     /// # Errors
     /// The template has a syntax error, fails, or exceeds a limit.
     pub fn render(&self, text: &str, data: &Value, env: &Env<'_>) -> Result<String, ExecError> {
-        if text.is_empty() {
-            return Ok(String::new());
+        match self.prepared.text.get(text) {
+            Some(program) => self.run(Some(program), data, env),
+            None => self.run(self.compile(text)?.as_ref(), data, env),
         }
-        check_length("", text)?;
-        let trees = parse::parse("", text)?;
-        if let [tree] = &trees[..]
-            && tree.name.is_empty()
-        {
-            // The string defines no other templates, so the set need not be copied.
-            return exec::run(&self.templates, tree, data, env, &self.local);
-        }
-        let Some(set) = self.with_text(text)? else { return Ok(String::new()) };
-        let Some(tree) = set.templates.get("") else { return Ok(String::new()) };
-        exec::run(&set.templates, tree, data, env, &self.local)
     }
 
     /// Renders a template string as HTML, escaping the output of each action for its context.
@@ -105,10 +130,41 @@ impl Set {
         data: &Value,
         env: &Env<'_>,
     ) -> Result<String, ExecError> {
-        let Some(set) = self.with_text(text)? else { return Ok(String::new()) };
-        let escaped = html::escape::escape(&set.templates, "")?;
-        let Some(tree) = escaped.get("") else { return Ok(String::new()) };
-        exec::run(&escaped, tree, data, env, &self.local)
+        match self.prepared.html.get(text) {
+            Some(program) => self.run(Some(program), data, env),
+            None => self.run(self.compile_html(text)?.as_ref(), data, env),
+        }
+    }
+
+    fn run(
+        &self,
+        program: Option<&Program>,
+        data: &Value,
+        env: &Env<'_>,
+    ) -> Result<String, ExecError> {
+        let Some(Program { root, templates }) = program else { return Ok(String::new()) };
+        exec::run(templates, root, data, env, &self.local)
+    }
+
+    /// Parses a template string. Returns `None` if it has nothing to run.
+    fn compile(&self, text: &str) -> Result<Option<Program>, ExecError> {
+        if text.is_empty() {
+            return Ok(None);
+        }
+        check_length("", text)?;
+        if let Ok([root]) = <[Tree; 1]>::try_from(parse::parse("", text)?)
+            && root.name.is_empty()
+        {
+            // The string defines no other templates, so the set need not be copied.
+            return Ok(Some(Program { root, templates: self.templates.clone() }));
+        }
+        Ok(self.with_text(text)?.and_then(|set| Program::unnamed(set.templates)))
+    }
+
+    /// As [`Set::compile`], with the escapers for HTML.
+    fn compile_html(&self, text: &str) -> Result<Option<Program>, ExecError> {
+        let Some(set) = self.with_text(text)? else { return Ok(None) };
+        Ok(Program::unnamed(Arc::new(html::escape::escape(&set.templates, "")?)))
     }
 
     /// Returns a copy of the set with `text` as the unnamed template.
@@ -123,10 +179,57 @@ impl Set {
     }
 }
 
+/// Omits the strings, since a URL or a key can be a template.
+impl fmt::Debug for Prepared {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Prepared").finish_non_exhaustive()
+    }
+}
+
+impl Program {
+    /// Returns the program that starts at the unnamed template, if there is one.
+    fn unnamed(templates: Arc<Templates>) -> Option<Self> {
+        let root = templates.get("")?.clone();
+        Some(Self { root, templates })
+    }
+}
+
 pub(super) fn check_length(name: &str, text: &str) -> Result<(), ParseError> {
     if text.len() > TEMPLATE_BYTES_MAX {
         let why = format!("template: {name}:1: longer than {TEMPLATE_BYTES_MAX} bytes");
         return Err(ParseError(why));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prepared_string_follows_new_definitions() {
+        let text = r#"{{ template "a" . }}"#;
+        let mut set = Set::new();
+        set.parse("", r#"{{ define "a" }}old {{ . }}{{ end }}"#).unwrap();
+        set.prepare(text, false);
+        set.prepare(text, true);
+        let render = |set: &Set| {
+            let (data, env) = (Value::text("<"), Env::default());
+            [set.render(text, &data, &env).unwrap(), set.render_html(text, &data, &env).unwrap()]
+        };
+        assert_eq!(render(&set), ["old <", "old &lt;"]);
+        set.parse("", r#"{{ define "a" }}new {{ . }}{{ end }}"#).unwrap();
+        assert_eq!(render(&set), ["new <", "new &lt;"]);
+    }
+
+    #[test]
+    fn the_number_of_prepared_strings_is_limited() {
+        let mut set = Set::new();
+        for n in 0..=TEMPLATES_PREPARED_TEXT_MAX {
+            set.prepare(&format!("{{{{ {n} }}}}"), false);
+            set.prepare(&format!("{{{{ {n} }}}}"), true);
+        }
+        assert_eq!(set.prepared.text.len(), TEMPLATES_PREPARED_TEXT_MAX);
+        assert_eq!(set.prepared.html.len(), TEMPLATES_PREPARED_HTML_MAX);
+    }
 }

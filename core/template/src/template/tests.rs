@@ -18,8 +18,13 @@ const DATA: &str = include_str!("../../testdata/template/data.json");
 fn render(set: &Set, case: &Json, data: &Value, html: bool) -> Result<String, String> {
     let text = case["text"].as_str().expect("a text");
     let env = Env::default();
-    let result =
-        if html { set.render_html(text, data, &env) } else { set.render(text, data, &env) };
+    let render = |set: &Set| {
+        if html { set.render_html(text, data, &env) } else { set.render(text, data, &env) }
+    };
+    let result = render(set);
+    let mut prepared = set.clone();
+    prepared.prepare(text, html);
+    assert_eq!(render(&prepared), result, "{text} differs when it is prepared");
     result.map_err(|error| error.to_string())
 }
 

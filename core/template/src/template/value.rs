@@ -108,8 +108,14 @@ pub struct Pair {
 impl Kv {
     /// Creates a set; for a repeated name the last value wins.
     pub fn new<N: Into<Text>, V: Into<Text>>(pairs: impl IntoIterator<Item = (N, V)>) -> Self {
+        let pair = |(name, value): (N, V)| Pair { name: name.into(), value: value.into() };
+        let pairs: Vec<Pair> = pairs.into_iter().map(pair).collect();
+        // Label sets are already in order.
+        if pairs.is_sorted_by(|a, b| a.name < b.name) {
+            return Self(Some(pairs.into()));
+        }
         let map: BTreeMap<Text, Text> =
-            pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+            pairs.into_iter().map(|pair| (pair.name, pair.value)).collect();
         Self(Some(map.into_iter().map(|(name, value)| Pair { name, value }).collect()))
     }
 
@@ -135,6 +141,16 @@ impl Kv {
         let is_name = |pair: &&Pair| &*pair.name == "alertname";
         let first = self.pairs().iter().filter(is_name);
         first.chain(self.pairs().iter().filter(|pair| !is_name(pair))).cloned().collect()
+    }
+
+    /// As [`Kv::sorted_pairs`], without a copy if `alertname` is absent or already first.
+    pub(super) fn shared_sorted_pairs(&self) -> Arc<[Pair]> {
+        match &self.0 {
+            Some(pairs) if pairs.iter().skip(1).all(|pair| &*pair.name != "alertname") => {
+                pairs.clone()
+            }
+            _ => self.sorted_pairs().into(),
+        }
     }
 
     /// Returns the set without the given names.
@@ -334,33 +350,28 @@ impl Value {
 
     /// Returns the fields of a struct in order.
     pub(super) fn fields(&self) -> Option<Vec<(&'static str, Self)>> {
-        let text = |text: &Text| Self::Str(text.clone());
-        Some(match self {
-            Self::Pair(pair) => [("Name", text(&pair.name)), ("Value", text(&pair.value))].into(),
-            Self::Alert(alert) => [
-                ("Status", text(&alert.status)),
-                ("Labels", Self::Kv(alert.labels.clone())),
-                ("Annotations", Self::Kv(alert.annotations.clone())),
-                ("StartsAt", Self::Time(alert.starts_at.clone())),
-                ("EndsAt", Self::Time(alert.ends_at.clone())),
-                ("GeneratorURL", text(&alert.generator_url)),
-                ("Fingerprint", text(&alert.fingerprint)),
-            ]
-            .into(),
-            Self::Data(data) => [
-                ("Receiver", text(&data.receiver)),
-                ("Status", text(&data.status)),
-                ("Alerts", Self::Alerts(data.alerts.clone(), true)),
-                ("NotificationReason", text(&data.notification_reason)),
-                ("GroupLabels", Self::Kv(data.group_labels.clone())),
-                ("CommonLabels", Self::Kv(data.common_labels.clone())),
-                ("CommonAnnotations", Self::Kv(data.common_annotations.clone())),
-                ("RouteLabels", Self::Kv(data.route_labels.clone())),
-                ("ExternalURL", text(&data.external_url)),
-            ]
-            .into(),
-            _ => return None,
-        })
+        fn all<T>(fields: &[Field<T>], of: &T) -> Vec<(&'static str, Value)> {
+            fields.iter().map(|(name, read)| (*name, read(of))).collect()
+        }
+        match self {
+            Self::Pair(pair) => Some(all(&PAIR_FIELDS, pair)),
+            Self::Alert(alert) => Some(all(&ALERT_FIELDS, alert)),
+            Self::Data(data) => Some(all(&DATA_FIELDS, data)),
+            _ => None,
+        }
+    }
+
+    /// Returns one field of a struct.
+    pub(super) fn field(&self, name: &str) -> Option<Self> {
+        fn find<T>(fields: &[Field<T>], of: &T, name: &str) -> Option<Value> {
+            fields.iter().find(|(known, _)| *known == name).map(|(_, read)| read(of))
+        }
+        match self {
+            Self::Pair(pair) => find(&PAIR_FIELDS, pair, name),
+            Self::Alert(alert) => find(&ALERT_FIELDS, alert, name),
+            Self::Data(data) => find(&DATA_FIELDS, data, name),
+            _ => None,
+        }
     }
 
     /// Returns the result of the value's `String` method, if its type is a `fmt.Stringer`.
@@ -375,6 +386,36 @@ impl Value {
         }
     }
 }
+
+/// A field of a struct: its name in templates, and its getter.
+type Field<T> = (&'static str, fn(&T) -> Value);
+
+const PAIR_FIELDS: [Field<Pair>; 2] = [
+    ("Name", |pair| Value::Str(pair.name.clone())),
+    ("Value", |pair| Value::Str(pair.value.clone())),
+];
+
+const ALERT_FIELDS: [Field<Alert>; 7] = [
+    ("Status", |alert| Value::Str(alert.status.clone())),
+    ("Labels", |alert| Value::Kv(alert.labels.clone())),
+    ("Annotations", |alert| Value::Kv(alert.annotations.clone())),
+    ("StartsAt", |alert| Value::Time(alert.starts_at.clone())),
+    ("EndsAt", |alert| Value::Time(alert.ends_at.clone())),
+    ("GeneratorURL", |alert| Value::Str(alert.generator_url.clone())),
+    ("Fingerprint", |alert| Value::Str(alert.fingerprint.clone())),
+];
+
+const DATA_FIELDS: [Field<Data>; 9] = [
+    ("Receiver", |data| Value::Str(data.receiver.clone())),
+    ("Status", |data| Value::Str(data.status.clone())),
+    ("Alerts", |data| Value::Alerts(data.alerts.clone(), true)),
+    ("NotificationReason", |data| Value::Str(data.notification_reason.clone())),
+    ("GroupLabels", |data| Value::Kv(data.group_labels.clone())),
+    ("CommonLabels", |data| Value::Kv(data.common_labels.clone())),
+    ("CommonAnnotations", |data| Value::Kv(data.common_annotations.clone())),
+    ("RouteLabels", |data| Value::Kv(data.route_labels.clone())),
+    ("ExternalURL", |data| Value::Str(data.external_url.clone())),
+];
 
 fn pairs_text(pairs: &[Pair]) -> String {
     let mut out = String::new();

@@ -1,6 +1,6 @@
 //! Evaluation of pipelines: commands, field chains, calls and arguments.
 
-use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
+use alloc::{borrow::Cow, format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     super::{
@@ -81,7 +81,7 @@ impl<'a> Exec<'a> {
     ) -> Result<Val> {
         self.at = At::Operand(operand);
         let (mut receiver, fields) = match &operand.kind {
-            OperandKind::Field(fields) => (dot.clone(), &fields[..]),
+            OperandKind::Field(fields) => (Cow::Borrowed(dot), &fields[..]),
             OperandKind::Variable(names) => {
                 let value = self.variable(&names[0])?;
                 if names.len() == 1 {
@@ -90,21 +90,21 @@ impl<'a> Exec<'a> {
                     }
                     return Ok(value);
                 }
-                (value, &names[1..])
+                (Cow::Owned(value), &names[1..])
             }
             OperandKind::Chain(head, fields) => {
                 if matches!(head.kind, OperandKind::Nil) {
                     return self.error(format!("indirection through explicit nil in {operand}"));
                 }
-                (self.arg(dot, Param::Any, head)?, &fields[..])
+                (Cow::Owned(self.arg(dot, Param::Any, head)?), &fields[..])
             }
             _ => return self.constant(operand),
         };
-        let Some((end, before)) = fields.split_last() else { return Ok(receiver) };
+        let Some((end, before)) = fields.split_last() else { return Ok(receiver.into_owned()) };
         for name in before {
-            receiver = self.field(dot, name, operand, &[], None, receiver)?;
+            receiver = Cow::Owned(self.field(dot, name, operand, &[], None, &receiver)?);
         }
-        self.field(dot, end, operand, args, last, receiver)
+        self.field(dot, end, operand, args, last, &receiver)
     }
 
     fn field(
@@ -114,33 +114,31 @@ impl<'a> Exec<'a> {
         operand: &'a Operand,
         args: &'a [Operand],
         last: Option<Val>,
-        receiver: Val,
+        receiver: &Val,
     ) -> Result<Val> {
         if receiver.is_missing() {
             return Ok(Val::default());
         }
         let type_name = receiver.type_name();
-        let value = receiver.value;
+        let value = &receiver.value;
         if matches!(value, Value::Nil) {
             return self.error(format!("nil pointer evaluating {type_name}.{name}"));
         }
-        if let Some(method) = method::lookup(&value, name) {
-            return self.method(dot, method, &value, name, At::Operand(operand), args, last);
+        if let Some(method) = method::lookup(value, name) {
+            return self.method(dot, method, value, name, At::Operand(operand), args, last);
         }
         let has_args = args.len() > 1 || last.is_some();
-        if let Some((_, field)) =
-            value.fields().and_then(|f| f.into_iter().find(|(known, _)| *known == &**name))
-        {
+        if let Some(field) = value.field(name) {
             if has_args {
                 return self
                     .error(format!("{name} has arguments but cannot be invoked as function"));
             }
             return Ok(field.into());
         }
-        let found = match &value {
+        let found = match value {
             Value::Map(map, _) => Val::dynamic(map.get(name).cloned().unwrap_or_default()),
             Value::Kv(kv) => Value::Str(kv.value_of(name).cloned().unwrap_or_default()).into(),
-            _ => match acknowledge::field(&value, name, self.data) {
+            _ => match acknowledge::field(value, name, self.data) {
                 Some(link) => link.into(),
                 None => {
                     return self.error(format!("can't evaluate field {name} in type {type_name}"));

@@ -1,6 +1,7 @@
 //! The escapers, each of which makes a value safe for one kind of context.
 
 use alloc::{
+    borrow::Cow,
     format,
     string::{String, ToString as _},
     vec::Vec,
@@ -28,7 +29,7 @@ impl Escaper {
         let is_html = safe == Some(Safe::Html);
         match self {
             Self::Attr if is_html => replace(&strip_tags(&text), |c| plain_html(c, false), true),
-            Self::Html if is_html => text,
+            Self::Html if is_html => text.into_owned(),
             Self::RcData if is_html => replace(&text, |c| plain_html(c, false), true),
             Self::Attr | Self::Html | Self::RcData => replace(&text, |c| plain_html(c, true), true),
             Self::NoSpace if text.is_empty() => FAILSAFE.into(),
@@ -46,7 +47,7 @@ impl Escaper {
             Self::Srcset => srcset(&text, safe),
             Self::UrlEscape => url(&text, safe == Some(Safe::Url)),
             Self::UrlNormalize => url(&text, true),
-            Self::UrlFilter if safe == Some(Safe::Url) || is_safe_url(&text) => text,
+            Self::UrlFilter if safe == Some(Safe::Url) || is_safe_url(&text) => text.into_owned(),
             Self::UrlFilter => format!("#{FAILSAFE}"),
             Self::AuthorHtml => escape_html(&text),
             Self::AuthorUrlQuery => escape_query(&text),
@@ -55,12 +56,12 @@ impl Escaper {
 }
 
 /// Returns a value as a string, with the content type it is trusted as. Nil is the empty string.
-fn stringify(value: &Value, max: usize) -> (String, Option<Safe>) {
+fn stringify(value: &Value, max: usize) -> (Cow<'_, str>, Option<Safe>) {
     match value {
-        Value::Nil => (String::new(), None),
-        Value::Str(text) => (text.to_string(), None),
-        Value::Safe(safe, text) => (text.to_string(), Some(*safe)),
-        value => (sprint(core::slice::from_ref(value), max), None),
+        Value::Nil => ("".into(), None),
+        Value::Str(text) => (Cow::Borrowed(text), None),
+        Value::Safe(safe, text) => (Cow::Borrowed(text), Some(*safe)),
+        value => (sprint(core::slice::from_ref(value), max).into(), None),
     }
 }
 
@@ -86,6 +87,11 @@ fn replace(
     entity: impl Fn(char) -> Option<&'static str>,
     all_characters: bool,
 ) -> String {
+    // Most values need no escaping. All characters with an entity are ASCII.
+    let is_plain = |byte: u8| entity(char::from(byte)).is_none();
+    if (all_characters || text.is_ascii()) && text.bytes().all(is_plain) {
+        return text.into();
+    }
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match entity(c) {

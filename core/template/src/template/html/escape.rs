@@ -34,7 +34,7 @@ struct EscapeError {
 
 type Result<T> = core::result::Result<T, EscapeError>;
 
-/// Passes a value through escapers.
+/// Passes a value through one or more escapers.
 ///
 /// # Errors
 /// The result exceeds the output limit.
@@ -43,15 +43,19 @@ pub(in super::super) fn apply(
     value: &Value,
     env: &Env<'_>,
 ) -> core::result::Result<String, CallError> {
-    let mut value = value.clone();
+    let max = env.limits.output;
+    let mut text: Option<String> = None;
     for escaper in escapers {
-        let text = escaper.apply(&value, env.limits.output);
-        if text.len() > env.limits.output {
+        let escaped = match text {
+            Some(text) => escaper.apply(&Value::text(text), max),
+            None => escaper.apply(value, max),
+        };
+        if escaped.len() > max {
             return Err(CallError::TooLarge);
         }
-        value = Value::text(text);
+        text = Some(escaped);
     }
-    Ok(value.as_text().map(ToString::to_string).unwrap_or_default())
+    Ok(text.unwrap_or_default())
 }
 
 /// Returns the templates with escapers, for a run of the template `name`.
