@@ -33,7 +33,8 @@ pub(super) fn message(
     text: &str,
     html: &str,
 ) -> Vec<u8> {
-    let mut out = String::new();
+    // Typical headers and escapes fit without growing the buffer.
+    let mut out = String::with_capacity(1024 + (text.len() + html.len()) * 9 / 8);
     let mut line = |name: &str, value: &str| {
         out.push_str(&folded(format!("{name}: {value}")));
         out.push_str("\r\n");
@@ -154,32 +155,48 @@ fn encoded_words(text: &str, needs_no_escape: fn(char) -> bool) -> String {
 /// Encodes text as quoted-printable. All line breaks become CR LF, and whitespace before them is
 /// escaped.
 fn quoted_printable(text: &str, out: &mut String) {
-    let mut bytes = text.bytes().peekable();
+    let bytes = text.as_bytes();
+    let mut at = 0;
     let mut column = 0;
-    while let Some(byte) = bytes.next() {
+    while let Some(&byte) = bytes.get(at) {
         if matches!(byte, b'\r' | b'\n') {
-            if byte == b'\r' {
-                bytes.next_if_eq(&b'\n');
-            }
+            at += if bytes[at..].starts_with(b"\r\n") { 2 } else { 1 };
             escape_last_blank(column, out);
             out.push_str("\r\n");
             column = 0;
             continue;
         }
-        let is_plain = matches!(byte, b' '..=b'~' | b'\t') && byte != b'=';
-        let width = if is_plain { 1 } else { 3 };
+        let width = if is_literal(byte) { 1 } else { 3 };
         if column + width > LINE_MAX - 1 {
             out.push_str("=\r\n");
             column = 0;
         }
-        column += width;
-        if is_plain {
-            out.push(char::from(byte));
+        if is_literal(byte) {
+            let line_end = bytes.len().min(at + LINE_MAX - 1 - column);
+            let length = literal_prefix(&bytes[at..line_end]);
+            out.push_str(&text[at..at + length]);
+            at += length;
+            column += length;
         } else {
             escape(byte, out);
+            at += 1;
+            column += width;
         }
     }
     escape_last_blank(column, out);
+}
+
+/// Returns whether quoted-printable has no escape for a byte within a line.
+const fn is_literal(byte: u8) -> bool {
+    matches!(byte, b' '..=b'~' | b'\t') & (byte != b'=')
+}
+
+/// Returns the number of leading bytes that are literal.
+fn literal_prefix(bytes: &[u8]) -> usize {
+    // Without an early exit, a block is checked with vector instructions.
+    let is_all_literal = |block: &&[u8; 16]| block.iter().fold(true, |all, b| all & is_literal(*b));
+    let in_blocks = 16 * bytes.as_chunks().0.iter().take_while(is_all_literal).count();
+    in_blocks + bytes[in_blocks..].iter().take_while(|byte| is_literal(**byte)).count()
 }
 
 /// Escapes whitespace at the end of a line, which mail servers may strip.
@@ -195,7 +212,8 @@ fn escape_last_blank(column: usize, out: &mut String) {
 }
 
 fn escape(byte: u8, out: &mut String) {
-    write!(out, "={byte:02X}").expect("writing to a String cannot fail");
+    let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
+    out.extend(['=', digit(byte >> 4), digit(byte & 15)]);
 }
 
 /// Formats a time for the `Date` header, in UTC.
