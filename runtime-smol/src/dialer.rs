@@ -12,6 +12,7 @@ use std::{
 use async_io::{Async, Timer};
 use campana_core::{
     client::{SendError, egress::Egress, http::TlsConfig},
+    event::Event,
     limits::CONNECT_WAIT,
 };
 use campana_host::{
@@ -59,7 +60,11 @@ impl Dialer {
         protocols: Vec<&'static [u8]>,
     ) -> Result<Arc<ClientConfig>, String> {
         let log = self.log;
-        smol::unblock(move || trust::client(&tls, &protocols, &|event| log.write(event))).await
+        let report = move |event: &Event| log.write(event);
+        match trust::client_from_memory(&tls, &protocols, &report) {
+            Some(config) => config,
+            None => smol::unblock(move || trust::client(&tls, &protocols, &report)).await,
+        }
     }
 }
 

@@ -53,12 +53,38 @@ pub fn client(
     protocols: &[&[u8]],
     report: Report<'_>,
 ) -> Result<Arc<ClientConfig>, String> {
-    let versions = versions(tls.min_version, tls.max_version)?;
-    let is_verified = !tls.insecure_skip_verify;
-    let mut parts = Parts::current(tls.ca.as_ref().filter(|_| is_verified), pair(tls), report)?;
-    if is_verified && parts.roots.is_none() {
-        parts.roots = Some(system::roots(report));
+    let system_roots = uses_system_roots(tls).then(|| system::roots(report));
+    client_with(system_roots, tls, protocols, report)
+}
+
+/// As [`client`], but returns `None` instead of reading a file.
+pub fn client_from_memory(
+    tls: &TlsConfig,
+    protocols: &[&[u8]],
+    report: Report<'_>,
+) -> Option<Result<Arc<ClientConfig>, String>> {
+    let is_file = |source: &Option<TextSource>| matches!(source, Some(TextSource::File(_)));
+    if is_file(&tls.ca) || is_file(&tls.cert) || matches!(tls.key, Some(SecretSource::File(_))) {
+        return None;
     }
+    let system_roots = if uses_system_roots(tls) { Some(system::recent_roots()?) } else { None };
+    Some(client_with(system_roots, tls, protocols, report))
+}
+
+const fn uses_system_roots(tls: &TlsConfig) -> bool {
+    !tls.insecure_skip_verify && tls.ca.is_none()
+}
+
+fn client_with(
+    system_roots: Option<Arc<Roots>>,
+    tls: &TlsConfig,
+    protocols: &[&[u8]],
+    report: Report<'_>,
+) -> Result<Arc<ClientConfig>, String> {
+    let versions = versions(tls.min_version, tls.max_version)?;
+    let ca = tls.ca.as_ref().filter(|_| !tls.insecure_skip_verify);
+    let mut parts = Parts::current(ca, pair(tls), report)?;
+    parts.roots = parts.roots.or(system_roots);
     let protocols: Vec<_> = protocols.iter().map(|name| name.to_vec()).collect();
     let key = (tls.clone(), protocols.clone());
     let build = |parts: &Parts| {

@@ -46,8 +46,8 @@ type Stamp = (u64, u64, i64, i64);
 /// Returns the trusted certificates, as the same `Arc` until they change. May block.
 pub(super) fn roots(report: Report<'_>) -> Arc<Roots> {
     let mut store = STORE.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(store) = store.as_ref().filter(|it| it.checked_at.elapsed() < TLS_RELOAD_INTERVAL) {
-        return store.roots.clone();
+    if let Some(roots) = store.as_ref().and_then(Store::recent_roots) {
+        return roots;
     }
     let (mut old, roots) = store.take().map(|it| (it.files, Some(it.roots))).unwrap_or_default();
     let mut is_changed = false;
@@ -69,6 +69,17 @@ pub(super) fn roots(report: Report<'_>) -> Arc<Roots> {
     });
     *store = Some(Store { checked_at: Instant::now(), files, roots: roots.clone() });
     roots
+}
+
+/// As [`roots`], if that needs neither a check of the files nor waiting for one.
+pub(super) fn recent_roots() -> Option<Arc<Roots>> {
+    STORE.try_lock().ok()?.as_ref()?.recent_roots()
+}
+
+impl Store {
+    fn recent_roots(&self) -> Option<Arc<Roots>> {
+        (self.checked_at.elapsed() < TLS_RELOAD_INTERVAL).then(|| self.roots.clone())
+    }
 }
 
 /// Reads the certificates of a file. If it had some and now has none, the previous ones stay.
