@@ -7,6 +7,7 @@ mod exchange;
 mod gossip;
 mod listen;
 mod mailbox;
+mod mailer;
 mod node;
 mod pace;
 mod resolver;
@@ -43,8 +44,8 @@ use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
     body::BufferPool, connections::Connections, dialer::Dialer, exchange::Client, gossip::Gossip,
-    listen::Listeners, mailbox::Mailbox, node::Runtime, resolver::Resolver, serve::Server,
-    stream_protocol::Mailer,
+    listen::Listeners, mailbox::Mailbox, mailer::Mailer, node::Runtime, resolver::Resolver,
+    serve::Server, stream_protocol::Driver,
 };
 
 #[cfg(target_env = "musl")]
@@ -116,12 +117,14 @@ fn serve(started: Started) -> Result<(), Event> {
     let journal = journal.map_err(|e| startup_failed("threads", &e))?;
     let storage = options.storage_path.as_str().into();
     let resources = Resources { clock, log, journal, storage, access: started.access };
+    let driver = leak(Driver::new(dialer));
     let runtime = Runtime {
         senders,
         compute,
         mailbox,
         client: leak(Client::new(senders, dialer)),
-        mailer: leak(Mailer::new(dialer)),
+        driver,
+        mailer: leak(Mailer::new(senders, driver)),
         gossip,
         clock,
     };

@@ -7,7 +7,7 @@ use std::{
 
 use campana_core::{
     api::Reply,
-    client::{Exchange, stream_protocol::StreamProtocol},
+    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     id::{ResolveId, SendId, StreamId},
     node::{Input, Node},
@@ -20,7 +20,9 @@ use campana_host::{
 };
 use smol::{Executor, Task, channel};
 
-use crate::{exchange::Client, gossip::Gossip, mailbox::Mailbox, stream_protocol::Mailer};
+use crate::{
+    exchange::Client, gossip::Gossip, mailbox::Mailbox, mailer::Mailer, stream_protocol::Driver,
+};
 
 /// The executors and clients that execute the node's outputs.
 pub(crate) struct Runtime {
@@ -30,6 +32,7 @@ pub(crate) struct Runtime {
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) mailbox: &'static Mailbox,
     pub(crate) client: &'static Client,
+    pub(crate) driver: &'static Driver,
     pub(crate) mailer: &'static Mailer,
     /// The gossip sockets; `None` without clustering.
     pub(crate) gossip: Option<&'static Gossip>,
@@ -91,12 +94,20 @@ impl Backend for Runtime {
     fn start_stream_protocol(
         &self,
         id: SendId,
-        protocol: Box<dyn StreamProtocol>,
+        mut protocol: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Task<()> {
+        let &Self { senders, mailbox, driver, clock, .. } = self;
+        senders.spawn(async move {
+            driver.run(&mut *protocol, None, clock.system(deadline)).await;
+            mailbox.push(Input::Sent(id, protocol.result()));
+        })
+    }
+
+    fn start_mail(&self, id: SendId, session: Box<Session>, deadline: Instant) -> Task<()> {
         let &Self { senders, mailbox, mailer, clock, .. } = self;
         senders.spawn(async move {
-            let result = mailer.deliver(protocol, clock.system(deadline)).await;
+            let result = mailer.deliver(session, clock.system(deadline)).await;
             mailbox.push(Input::Sent(id, result));
         })
     }

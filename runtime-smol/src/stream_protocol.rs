@@ -1,14 +1,11 @@
-//! Runs stream protocols such as SMTP, each on a dedicated connection: connects to the server and
-//! performs the I/O that the [`StreamProtocol`] requests.
+//! Runs stream protocols such as SMTP: connects to the server and performs the I/O that the
+//! [`StreamProtocol`] requests.
 
-use std::{
-    future::Future,
-    time::{Duration, Instant},
-};
+use std::time::Instant;
 
 use async_io::Timer;
 use campana_core::client::{
-    HttpResponse, SendError,
+    SendError,
     http::TlsConfig,
     stream_protocol::{IoRequest, StreamProtocol},
 };
@@ -26,52 +23,60 @@ use crate::dialer::{self, Dialer, Stream};
 /// The read buffer size; most server replies are shorter.
 const READ_BYTES: usize = 2048;
 
-/// Runs stream protocols, each on a dedicated connection.
-pub(crate) struct Mailer {
+/// Runs stream protocols, each with a connection to itself.
+pub(crate) struct Driver {
     dialer: &'static Dialer,
 }
 
-impl Mailer {
-    /// Makes a mailer.
+impl Driver {
+    /// Makes a driver.
     pub(crate) fn new(dialer: &'static Dialer) -> Self {
         Self { dialer }
     }
 
-    /// Runs a session until it completes or the deadline `at` passes (`None`: no deadline).
-    pub(crate) async fn deliver(
-        &'static self,
-        mut session: Box<dyn StreamProtocol>,
+    /// Runs a session on `stream`, or else on a new connection, until it has its result or the
+    /// deadline `at` passes (`None`: no deadline). Returns the connection unless it failed.
+    pub(crate) async fn run(
+        &self,
+        session: &mut dyn StreamProtocol,
+        stream: Option<Box<dyn Stream>>,
         at: Option<Instant>,
-    ) -> Result<HttpResponse, SendError> {
+    ) -> Option<Box<dyn Stream>> {
         let over = async {
-            match at {
-                Some(at) => Timer::at(at).await,
-                None => future::pending().await,
-            };
-            send_error::deadline_exceeded()
+            at.map_or_else(Timer::never, Timer::at).await;
+            Err(send_error::deadline_exceeded())
         };
-        let broken = future::or(self.run_session(&mut *session), async { Err(over.await) }).await;
-        if let Err(broken) = broken {
-            let (host, port) = session.place();
-            session.broken(&send_error::at(host, port, broken));
+        match future::or(self.perform_io(session, stream), over).await {
+            Ok(stream) => Some(stream),
+            Err(broken) => {
+                let (host, port) = session.place();
+                session.broken(&send_error::at(host, port, broken));
+                None
+            }
         }
-        session.result()
     }
 
     /// Performs the session's I/O until it is done or an operation fails.
-    async fn run_session(&'static self, session: &mut dyn StreamProtocol) -> Result<(), SendError> {
+    async fn perform_io(
+        &self,
+        session: &mut dyn StreamProtocol,
+        stream: Option<Box<dyn Stream>>,
+    ) -> Result<Box<dyn Stream>, SendError> {
         let (host, port) = session.place();
-        let mut stream: Box<dyn Stream> = Box::new(self.dialer.connect(host, port).await?);
+        let mut stream = match stream {
+            Some(stream) => stream,
+            None => Box::new(self.dialer.connect(host, port).await?),
+        };
         let mut buffer = [0; READ_BYTES];
+        let mut timeout = ReadTimeout { timer: Timer::never(), fires_at: None };
         loop {
             match session.next() {
-                IoRequest::Done(_) => return Ok(()),
+                IoRequest::Done(_) => return Ok(stream),
                 IoRequest::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
                 IoRequest::Read(within) => {
-                    let read = stream.read(&mut buffer);
-                    let count =
-                        with_timeout(read, within).await.map_err(|e| connection(io_message(&e)))?;
-                    session.feed(&buffer[..count]);
+                    let late = timeout.expire(Instant::now() + within);
+                    let read = future::or(stream.read(&mut buffer), late).await;
+                    session.feed(&buffer[..read.map_err(|e| connection(io_message(&e)))?]);
                 }
                 IoRequest::StartTls => {
                     let secured = self.secure(session.tls(), session.protocol(), stream);
@@ -89,7 +94,7 @@ impl Mailer {
     }
 
     async fn secure(
-        &'static self,
+        &self,
         wanted: TlsConfig,
         protocol: Option<&'static [u8]>,
         stream: Box<dyn Stream>,
@@ -101,13 +106,43 @@ impl Mailer {
     }
 }
 
-async fn with_timeout<T>(
-    work: impl Future<Output = io::Result<T>>,
-    within: Duration,
-) -> io::Result<T> {
-    future::or(work, async {
-        Timer::after(within).await;
+/// The timeouts of a session's reads. Setting a timer wakes the reactor, so they share one that is
+/// set again only if it would fire too late, or has fired too early.
+struct ReadTimeout {
+    timer: Timer,
+    fires_at: Option<Instant>,
+}
+
+impl ReadTimeout {
+    /// Fails at the time `due`.
+    async fn expire(&mut self, due: Instant) -> io::Result<usize> {
+        while Instant::now() < due {
+            if self.fires_at.is_none_or(|at| at > due) {
+                self.timer = Timer::at(due);
+                self.fires_at = Some(due);
+            }
+            (&mut self.timer).await;
+            self.fires_at = None;
+        }
         Err(io::Error::new(io::ErrorKind::TimedOut, "i/o timeout"))
-    })
-    .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn each_read_has_its_own_timeout() {
+        let mut timeout = ReadTimeout { timer: Timer::never(), fires_at: None };
+        let after = |millis| Instant::now() + Duration::from_millis(millis);
+        for earlier_read in [10, 60_000] {
+            future::block_on(future::poll_once(timeout.expire(after(earlier_read))));
+            let due = after(50);
+            future::block_on(timeout.expire(due)).expect_err("it only fails");
+            assert!((due..due + Duration::from_secs(30)).contains(&Instant::now()));
+        }
+    }
 }

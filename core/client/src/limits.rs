@@ -54,6 +54,19 @@ pub const SMTP_ACCEPT_WAIT: Duration = Duration::from_secs(600);
 /// Timeout for the reply to `QUIT` after a message was accepted; the result does not depend on it.
 pub const SMTP_QUIT_WAIT: Duration = Duration::from_secs(2);
 
+/// How long an SMTP connection waits for another email before it is closed. The emails of a burst
+/// follow each other within milliseconds, and mail servers limit the connections per client.
+#[doc(hidden)]
+pub const SMTP_IDLE_AGE: Duration = Duration::from_millis(250);
+
+/// Maximum emails on one SMTP connection; the next one opens a new connection. Changed
+/// certificates and DNS records therefore take effect in a long burst too.
+pub(crate) const SMTP_MAILS_PER_CONNECTION_MAX: usize = 100;
+
+/// Timeout for the first reply on a reused SMTP connection, which may have been dropped silently.
+/// The email is then sent on a new connection.
+pub(crate) const SMTP_REUSE_WAIT: Duration = Duration::from_secs(2);
+
 /// Maximum bytes received during one gRPC call, whose response is empty on success; more aborts the
 /// call.
 pub const GRPC_RESPONSE_MAX: usize = 1 << 20;

@@ -7,7 +7,7 @@ use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time
 
 use campana_core::{
     api::{Call, Reply},
-    client::{Exchange, stream_protocol::StreamProtocol},
+    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     drive::{self, Execute},
     id::{CallId, ResolveId, SendId, StreamId},
@@ -89,6 +89,11 @@ pub trait Backend {
         protocol: Box<dyn StreamProtocol>,
         deadline: Instant,
     ) -> Self::Delivery;
+
+    /// Starts an SMTP session. A backend that reuses SMTP connections overrides this.
+    fn start_mail(&self, id: SendId, session: Box<Session>, deadline: Instant) -> Self::Delivery {
+        self.start_stream_protocol(id, session, deadline)
+    }
 
     /// Cancels a delivery, if that is still possible.
     fn cancel(delivery: Self::Delivery);
@@ -263,7 +268,7 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             }
             Output::Log(event) => log.write(&event),
             Output::Mail(id, session, at) => {
-                pending.deliveries.insert(id, backend.start_stream_protocol(id, session, at));
+                pending.deliveries.insert(id, backend.start_mail(id, session, at));
             }
             Output::Read(id, path) => {
                 backend.spawn_disk_io(move || Input::Read(id, files::read(&path)));

@@ -3,6 +3,7 @@
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 mod accounts;
+mod reuse;
 
 use std::{
     env, fs,
@@ -484,6 +485,8 @@ fn a_mail_is_sent_although_its_template_fails(executable: &Path) {
     let keys = format!("headers: {{Subject: '{broken}'}}, html: '{broken}', {}", script.keys());
     let sender = Sender::start(executable, &keys);
     sender.wait_log("Notify success");
+    // The mock records the mail when the connection ends.
+    assert!(wait(|| !script.mails().is_empty()));
     let mails = script.mails();
     let mail = mails[0].replace("=\r\n", "");
     for text in [

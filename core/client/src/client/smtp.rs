@@ -12,6 +12,7 @@
 
 mod auth;
 mod reply;
+mod reuse;
 #[cfg(test)]
 mod tests;
 
@@ -26,6 +27,7 @@ pub use self::auth::{Login, Mechanism};
 use self::{
     auth::AuthExchange,
     reply::{Buffer, Reply},
+    reuse::Reuse,
 };
 pub use super::stream_protocol::IoRequest;
 use super::{
@@ -37,7 +39,7 @@ use super::{
 use crate::limits::{ERROR_DETAIL_BYTES_MAX, SMTP_ACCEPT_WAIT, SMTP_QUIT_WAIT, SMTP_REPLY_WAIT};
 
 /// The settings of an SMTP session.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
     /// The server's name or address, without brackets.
     pub host: String,
@@ -90,6 +92,7 @@ pub struct Session {
     refused: Vec<Refused>,
     /// Whether other recipients got the mail in an earlier session.
     is_follow_up: bool,
+    reuse: Reuse,
     result: Option<Result<HttpResponse, SendError>>,
 }
 
@@ -225,6 +228,7 @@ impl Session {
             accepted: Vec::new(),
             refused: Vec::new(),
             is_follow_up: false,
+            reuse: Reuse::default(),
             result: None,
         }
     }
@@ -298,7 +302,7 @@ impl Session {
                 }
                 State::Reading(stage) => match self.buffer.take() {
                     Ok(None) => {
-                        let timeout = stage.timeout();
+                        let timeout = self.reuse.timeout(&stage);
                         self.state = State::Reading(stage);
                         return IoRequest::Read(timeout);
                     }
@@ -368,6 +372,9 @@ impl Session {
             return self.end(&stage, "the server sent an unexpected reply");
         }
         let code = reply.code;
+        if self.reuse.gives_up(&stage, code) {
+            return self.send("QUIT", Stage::Quit);
+        }
         match stage {
             Stage::Greeting if code == 220 => self.greet(),
             Stage::Ehlo if code == 250 => {
@@ -404,7 +411,7 @@ impl Session {
                 let left = self.refused.iter().filter(|it| it.code == TOO_MANY_RECIPIENTS);
                 let left: Vec<String> = left.map(|it| it.address.clone()).collect();
                 if left.is_empty() {
-                    self.send("QUIT", Stage::Quit);
+                    self.quit_or_keep_open();
                 } else {
                     self.mail.to = left;
                     self.send_mail_from();
@@ -594,12 +601,14 @@ impl Session {
 /// Returns the content as sent after DATA: dot-stuffed, and terminated by a line with a single dot.
 fn dot_stuffed(content: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(content.len() + content.len() / 64 + 5);
-    for line in content.split_inclusive(|byte| *byte == b'\n') {
-        if line.starts_with(b".") {
-            out.push(b'.');
-        }
-        out.extend_from_slice(line);
+    let mut copied = 0;
+    let after_line_feeds = memchr::memmem::find_iter(content, b"\n.").map(|at| at + 1);
+    for dot in content.starts_with(b".").then_some(0).into_iter().chain(after_line_feeds) {
+        out.extend_from_slice(&content[copied..dot]);
+        out.push(b'.');
+        copied = dot;
     }
+    out.extend_from_slice(&content[copied..]);
     if !out.ends_with(b"\r\n") {
         out.extend_from_slice(b"\r\n");
     }

@@ -14,7 +14,7 @@ use md5::Md5;
 use crate::client::{Secret, redactor::Redactor};
 
 /// An account at a mail server.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Login {
     /// The user.
     pub username: String,

@@ -1,3 +1,5 @@
+mod reuse;
+
 use alloc::{
     borrow::ToOwned as _,
     format,
@@ -47,6 +49,14 @@ fn mail() -> Mail {
 /// commands and the result. When the script ends, the server closes the connection.
 fn run_session(
     mut session: Session,
+    script: &[&str],
+) -> (Vec<String>, Result<HttpResponse, SendError>) {
+    advance(&mut session, script)
+}
+
+/// As [`run_session`], for a session that is inspected afterwards.
+fn advance(
+    session: &mut Session,
     script: &[&str],
 ) -> (Vec<String>, Result<HttpResponse, SendError>) {
     let mut script = script.iter();
