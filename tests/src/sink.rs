@@ -1,13 +1,18 @@
 //! Webhook receivers on real sockets, which record requests and respond as configured.
 
 use std::{
-    io::{self, BufRead as _, BufReader, Read as _, Write as _},
+    io::{self, BufRead, BufReader, Read, Write},
     net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Mutex, MutexGuard},
     thread,
     time::{Duration, Instant},
 };
 
+use rustls::{
+    ServerConfig, ServerConnection, StreamOwned,
+    crypto::aws_lc_rs,
+    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
+};
 use socket2::{Domain, Socket, Type};
 
 use crate::scenario::Behaviour;
@@ -17,6 +22,9 @@ use crate::scenario::Behaviour;
 const POLL: Duration = Duration::from_millis(3);
 /// The body size limit, which is larger than any notification of a scenario.
 const BODY_MAX: usize = 64 << 20;
+
+/// The CA of the certificate of [`Sink::open_slack`], which is for `localhost`, in PEM.
+pub const CA: &str = include_str!("../testdata/tls/ca.pem");
 
 /// A received request.
 #[derive(Clone, Debug)]
@@ -43,6 +51,8 @@ pub struct Sink {
 
 #[derive(Debug)]
 struct Shared {
+    tls: Option<Arc<ServerConfig>>,
+    response_body: &'static str,
     behaviour: Behaviour,
     received: Vec<Received>,
     connections: Vec<TcpStream>,
@@ -55,6 +65,18 @@ impl Sink {
     /// # Errors
     /// If no port is free.
     pub fn open() -> io::Result<Self> {
+        Self::open_with(None, "")
+    }
+
+    /// Opens a sink that responds like an incoming webhook of Slack: over TLS, and with `ok`.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_slack() -> io::Result<Self> {
+        Self::open_with(Some(Arc::new(tls_config())), "ok")
+    }
+
+    fn open_with(tls: Option<Arc<ServerConfig>>, response_body: &'static str) -> io::Result<Self> {
         let port = Socket::new(Domain::IPV4, Type::STREAM, None)?;
         // The listener shares the port and sets the same option.
         port.set_reuse_address(true)?;
@@ -62,6 +84,8 @@ impl Sink {
         let address = port.local_addr()?.as_socket().expect("it was bound to one");
         let listener = TcpListener::bind(address)?;
         let shared = Arc::new(Mutex::new(Shared {
+            tls,
+            response_body,
             behaviour: Behaviour::Responds(200),
             received: Vec::new(),
             connections: Vec::new(),
@@ -74,7 +98,8 @@ impl Sink {
 
     /// Returns the webhook URL.
     pub fn url(&self) -> String {
-        format!("http://{}/hook", self.address)
+        let scheme = if lock(&self.shared).tls.is_some() { "https" } else { "http" };
+        format!("{scheme}://{}/hook", self.address)
     }
 
     /// Changes how the sink responds from now on.
@@ -119,6 +144,17 @@ impl Shared {
     }
 }
 
+fn tls_config() -> ServerConfig {
+    let cert = CertificateDer::from_pem_slice(include_bytes!("../testdata/tls/server.pem"));
+    let key = PrivateKeyDer::from_pem_slice(include_bytes!("../testdata/tls/server.key"));
+    ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("the provider supports them")
+        .with_no_client_auth()
+        .with_single_cert(vec![cert.expect("it is PEM")], key.expect("it is PEM"))
+        .expect("the key belongs to the certificate")
+}
+
 fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
     shared.lock().expect("no thread panics with the lock held")
 }
@@ -141,7 +177,11 @@ fn accept(address: SocketAddr, listener: TcpListener, shared: &Arc<Mutex<Shared>
             let mut state = lock(shared);
             state.connections.extend(stream.try_clone());
             let shared = shared.clone();
-            thread::spawn(move || serve(stream, &shared));
+            let tls = state.tls.clone().map(ServerConnection::new);
+            thread::spawn(move || match tls {
+                Some(tls) => serve(StreamOwned::new(tls.expect("valid settings"), stream), &shared),
+                None => serve(stream, &shared),
+            });
         }
         thread::sleep(POLL);
     }
@@ -156,8 +196,8 @@ fn take(listener: &TcpListener) -> Option<TcpStream> {
 }
 
 /// Serves the requests of one connection until either side closes it.
-fn serve(stream: TcpStream, shared: &Mutex<Shared>) {
-    let Ok(mut writer) = stream.try_clone() else { return };
+fn serve(stream: impl Read + Write, shared: &Mutex<Shared>) {
+    let response_body = lock(shared).response_body;
     let mut reader = BufReader::new(stream);
     while let Ok(Some((line, body))) = read_request(&mut reader) {
         let behaviour = lock(shared).behaviour.clone();
@@ -177,14 +217,17 @@ fn serve(stream: TcpStream, shared: &Mutex<Shared>) {
             // Keep reading, to notice when the client disconnects.
             Behaviour::Hangs | Behaviour::Refuses => continue,
         };
-        let text = format!("HTTP/1.1 {status} Told\r\n{header}Content-Length: 0\r\n\r\n");
-        if writer.write_all(text.as_bytes()).is_err() {
+        let length = response_body.len();
+        let text = format!(
+            "HTTP/1.1 {status} Told\r\n{header}Content-Length: {length}\r\n\r\n{response_body}"
+        );
+        if reader.get_mut().write_all(text.as_bytes()).is_err() {
             return;
         }
     }
 }
 
-fn read_request(reader: &mut BufReader<TcpStream>) -> io::Result<Option<(String, Vec<u8>)>> {
+fn read_request(reader: &mut impl BufRead) -> io::Result<Option<(String, Vec<u8>)>> {
     let mut first = String::new();
     if reader.read_line(&mut first)? == 0 {
         return Ok(None);
@@ -207,13 +250,13 @@ fn read_request(reader: &mut BufReader<TcpStream>) -> io::Result<Option<(String,
     Ok(Some((line, body)))
 }
 
-fn read_exactly(reader: &mut BufReader<TcpStream>, length: usize) -> io::Result<Vec<u8>> {
+fn read_exactly(reader: &mut impl BufRead, length: usize) -> io::Result<Vec<u8>> {
     let mut body = vec![0; length];
     reader.read_exact(&mut body)?;
     Ok(body)
 }
 
-fn read_chunks(reader: &mut BufReader<TcpStream>) -> io::Result<Vec<u8>> {
+fn read_chunks(reader: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut body = Vec::new();
     loop {
         let mut line = String::new();

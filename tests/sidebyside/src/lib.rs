@@ -80,7 +80,10 @@ impl Bench {
         mut work: impl FnMut(&mut Self, Implementation) -> Result<(), String>,
     ) -> Result<(), String> {
         let rounds = self.plan.rounds;
-        let servers: Vec<Implementation> = self.plan.programs.keys().copied().collect();
+        let mut servers: Vec<Implementation> = self.plan.programs.keys().copied().collect();
+        if !scenarios::WITH_STATIC.contains(&self.scenario) {
+            servers.retain(|which| *which != Implementation::CampanaStatic);
+        }
         for round in 1..=rounds {
             for &which in &servers {
                 self.say(&format!("{what}, round {round} of {rounds}, {which}"));

@@ -14,6 +14,9 @@ use campana_core::{
 /// The number of alerts per POST, as in Prometheus.
 pub(super) const BATCH: usize = 64;
 
+/// The start of the label `pod`, which the alert's number follows in eight digits.
+pub(super) const POD_PREFIX: &str = "frontend-7d9c5b8f4-";
+
 /// How alerts are spread over groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Groups {
@@ -61,7 +64,7 @@ pub(super) fn texts(n: usize, groups: Groups) -> (Pairs<10>, Pairs<2>) {
         ("instance", format!("10.{}.{}.{}:9100", n >> 16 & 255, n >> 8 & 255, n & 255)),
         ("job", "kubernetes-pods".into()),
         ("namespace", "checkout".into()),
-        ("pod", format!("frontend-7d9c5b8f4-{n:08}")),
+        ("pod", format!("{POD_PREFIX}{n:08}")),
         ("service", format!("service-{:04}", group % 500)),
         ("severity", "warning".into()),
     ];

@@ -31,6 +31,7 @@ options: --rounds N    rounds per scenario (5)
          --size-max N  skip larger sizes (1000000) and keep their stored results
          --only NAME   measure only alertmanager, campana or campana-std; may be repeated
          --small FILE  also measure this small-profile campana-std (.ci/size) in idle
+         --static FILE also measure this static campana in ingest, memory, notify and templates
          --dry         print the page instead of writing files
          --page        regenerate the page from the stored results, without measuring
          --floor       measure the cost of JSON and HTTP alone on this machine
@@ -46,6 +47,7 @@ struct Arguments {
     sizes: RangeInclusive<usize>,
     only: Vec<Implementation>,
     small: Option<PathBuf>,
+    static_build: Option<PathBuf>,
     more: bool,
     dry: bool,
     page: bool,
@@ -69,6 +71,7 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
         sizes: SIZES,
         only: Vec::new(),
         small: None,
+        static_build: None,
         more: false,
         dry: false,
         page: false,
@@ -113,6 +116,7 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
             }
             "--more" => arguments.more = true,
             "--small" => arguments.small = Some(value()?.into()),
+            "--static" => arguments.static_build = Some(value()?.into()),
             "--dry" => arguments.dry = true,
             "--page" => arguments.page = true,
             name if find(name).is_some() => arguments.scenarios.push(name.into()),
@@ -144,7 +148,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let plan = Plan {
         rounds: arguments.rounds,
         sizes: arguments.sizes.clone(),
-        programs: programs(&arguments.only)?,
+        programs: programs(arguments)?,
         small: arguments.small.clone(),
     };
     let mut bench = Bench::new(plan);
@@ -168,7 +172,8 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     Ok(())
 }
 
-fn programs(only: &[Implementation]) -> Result<BTreeMap<Implementation, PathBuf>, String> {
+fn programs(arguments: &Arguments) -> Result<BTreeMap<Implementation, PathBuf>, String> {
+    let only = &arguments.only;
     let wanted = |which: &Implementation| only.is_empty() || only.contains(which);
     let mut programs = BTreeMap::new();
     for which in Implementation::ALL.into_iter().filter(wanted) {
@@ -179,6 +184,9 @@ fn programs(only: &[Implementation]) -> Result<BTreeMap<Implementation, PathBuf>
             _ => built_program(which.name()),
         };
         programs.insert(which, path);
+    }
+    if let Some(path) = &arguments.static_build {
+        programs.insert(Implementation::CampanaStatic, path.clone());
     }
     Ok(programs)
 }

@@ -171,22 +171,25 @@ pub fn write_page(figures: &Figures) -> String {
                 .expect("writing to a string cannot fail");
         }
     }
-    let mut scenario = "";
-    for row in &figures.rows {
-        if row.scenario != scenario {
-            scenario = &row.scenario;
-            let about = scenarios::find(scenario).map_or("", |scenario| scenario.about);
-            write!(
-                text,
-                "\n## {scenario}\n\n{about}\n\n\
-                 | Measurement | Unit | Rounds | Alertmanager | campana | Ratio | campana-std \
-                 | Ratio | Commit | Machine |\n\
-                 |---|---|--:|--:|--:|--:|--:|--:|---|--:|\n"
-            )
-            .expect("writing to a string cannot fail");
+    for rows in figures.rows.chunk_by(|a, b| a.scenario == b.scenario) {
+        let scenario = &rows[0].scenario;
+        let about = scenarios::find(scenario).map_or("", |scenario| scenario.about);
+        let has_static =
+            rows.iter().any(|row| row.values.contains_key(&Implementation::CampanaStatic));
+        let (static_titles, static_rule) =
+            if has_static { (" campana, static | Ratio |", "--:|--:|") } else { ("", "") };
+        write!(
+            text,
+            "\n## {scenario}\n\n{about}\n\n\
+             | Measurement | Unit | Rounds | Alertmanager | campana | Ratio | campana-std \
+             | Ratio |{static_titles} Commit | Machine |\n\
+             |---|---|--:|--:|--:|--:|--:|--:|{static_rule}---|--:|\n"
+        )
+        .expect("writing to a string cannot fail");
+        for row in rows {
+            let place = machines.iter().position(|machine| **machine == row.origin.machine);
+            write_row(&mut text, row, has_static, place.expect("all were listed") + 1);
         }
-        let place = machines.iter().position(|machine| **machine == row.origin.machine);
-        write_row(&mut text, row, place.expect("all were listed") + 1);
     }
     text + OTHER_MEASUREMENTS
 }
@@ -201,7 +204,7 @@ fn write_headline(text: &mut String, label: &str, row: &Row) {
         .expect("writing to a string cannot fail");
 }
 
-fn write_row(text: &mut String, row: &Row, machine: usize) {
+fn write_row(text: &mut String, row: &Row, has_static: bool, machine: usize) {
     let value = |which| {
         row.spread(which).map_or_else(
             || "–".into(),
@@ -215,17 +218,17 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
         )
     };
     let ratio = |which| row.ratios(which).map_or_else(|| "–".into(), |[median, ..]| short(median));
+    let servers = [Implementation::Campana, Implementation::CampanaStd].into_iter();
+    let servers = servers.chain(has_static.then_some(Implementation::CampanaStatic));
+    let cells: Vec<String> = servers.flat_map(|which| [value(which), ratio(which)]).collect();
     writeln!(
         text,
-        "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {machine} |",
+        "| {} | {} | {} | {} | {} | {} | {machine} |",
         row.what,
         row.unit,
         row.values.values().map(Vec::len).max().unwrap_or_default(),
         value(Implementation::Alertmanager),
-        value(Implementation::Campana),
-        ratio(Implementation::Campana),
-        value(Implementation::CampanaStd),
-        ratio(Implementation::CampanaStd),
+        cells.join(" | "),
         row.origin.commit
     )
     .expect("writing to a string cannot fail");
@@ -235,6 +238,19 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
 mod tests {
     use super::*;
     use crate::Origin;
+
+    #[test]
+    fn only_scenarios_that_measured_the_static_build_have_its_columns() {
+        let mut figures = Figures::default();
+        figures.note("a", "x", "µs", Implementation::Alertmanager, 8.0);
+        figures.note("a", "x", "µs", Implementation::CampanaStatic, 2.0);
+        figures.note("b", "y", "µs", Implementation::Alertmanager, 8.0);
+        let stored = Figures::from_json(&figures.to_json()).expect("it was just written");
+        let page = write_page(&stored);
+        assert_eq!(page.matches("| Ratio | campana, static | Ratio | Commit |").count(), 1);
+        assert!(page.contains("| x | µs | 1 | 8.00 | – | – | – | – | 2.00 | 4.00 |  | 1 |\n"));
+        assert!(page.contains("| y | µs | 1 | 8.00 | – | – | – | – |  | 1 |\n"));
+    }
 
     #[test]
     fn each_row_names_the_machine_that_it_was_measured_on() {

@@ -10,6 +10,7 @@ mod pauses;
 mod query;
 mod restart;
 mod silences;
+mod templates;
 
 use super::Bench;
 
@@ -24,7 +25,7 @@ pub struct Scenario {
     pub play: fn(&mut Bench) -> Result<(), String>,
 }
 
-const ALL: [Scenario; 16] = [
+const ALL: [Scenario; 17] = [
     Scenario {
         name: "idle",
         about: "A server with one route and no alerts, two seconds after startup. Most of \
@@ -84,6 +85,15 @@ const ALL: [Scenario; 16] = [
         play: notify::notify,
     },
     Scenario {
+        name: "templates",
+        about: "1,500 groups of 5 alerts with 10 labels are due at once. Slack gets a template \
+                that ranges over the alerts and their labels, over TLS and HTTP/1.1. Email has \
+                the default HTML template, and uses SMTP without TLS or a login. The CPU time \
+                covers the flush and the delivery, but not receiving the alerts. Only `campana` \
+                reuses SMTP connections.",
+        play: templates::templates,
+    },
+    Scenario {
         name: "latency",
         about: "The time from posting an alert until its webhook arrives, one alert at a time, \
                 with `group_wait: 0s`.",
@@ -139,6 +149,9 @@ const ALL: [Scenario; 16] = [
         play: pauses::pauses,
     },
 ];
+
+/// The scenarios that also measure the static build, if the plan has one.
+pub(super) const WITH_STATIC: [&str; 4] = ["ingest", "memory", "notify", "templates"];
 
 /// Returns a scenario by its name.
 pub fn find(name: &str) -> Option<Scenario> {

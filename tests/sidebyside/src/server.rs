@@ -32,24 +32,27 @@ pub enum Implementation {
     Campana,
     /// campana on threads.
     CampanaStd,
+    /// campana on smol, linked statically with musl. Only some scenarios measure it.
+    CampanaStatic,
 }
 
 impl Implementation {
-    /// All implementations.
+    /// The implementations that every scenario measures.
     pub const ALL: [Self; 3] = [Self::Alertmanager, Self::Campana, Self::CampanaStd];
 
-    /// Returns the name of the binary.
+    /// Returns the name in results, which is that of the binary for [`Self::ALL`].
     pub fn name(self) -> &'static str {
         match self {
             Self::Alertmanager => "alertmanager",
             Self::Campana => "campana",
             Self::CampanaStd => "campana-std",
+            Self::CampanaStatic => "campana-static",
         }
     }
 
-    /// Returns the implementation with this binary name.
+    /// Returns the implementation with this name.
     pub fn find(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|which| which.name() == name)
+        Self::ALL.into_iter().chain([Self::CampanaStatic]).find(|which| which.name() == name)
     }
 }
 

@@ -26,10 +26,19 @@ const ALERTS: &str = "/api/v2/alerts";
 /// # Errors
 /// On timeout.
 pub(super) fn wait_for(sink: &Sink, count: usize, timeout: Duration) -> Result<(), String> {
+    wait_for_count(|| sink.count(), count, timeout)
+}
+
+/// As [`wait_for`], with a function that returns the number of notifications so far.
+pub(super) fn wait_for_count(
+    received: impl Fn() -> usize,
+    count: usize,
+    timeout: Duration,
+) -> Result<(), String> {
     let end = Instant::now() + timeout;
-    while sink.count() < count {
+    while received() < count {
         if Instant::now() > end {
-            return Err(format!("{} of {count} webhooks after {timeout:?}", sink.count()));
+            return Err(format!("{} of {count} notifications after {timeout:?}", received()));
         }
         thread::sleep(Duration::from_millis(2));
     }
