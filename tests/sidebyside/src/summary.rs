@@ -4,13 +4,15 @@ use super::{Figures, Row};
 
 /// Label, scenario and row name of each headline measurement. Results that favour Alertmanager
 /// belong here too.
-const HEADLINES: [(&str, &str, &str); 15] = [
+const HEADLINES: [(&str, &str, &str); 17] = [
     ("Memory, idle", "idle", "memory"),
     ("Memory, 100,000 alerts", "ingest", "100000 new: memory"),
     ("Memory, 1,000,000 alerts", "ingest", "1000000 new: memory"),
     ("CPU time per new alert", "ingest", "100000 new: CPU per alert"),
     ("CPU time per repeated alert", "refresh", "100000 existing: CPU per alert"),
     ("CPU time per notification", "notify", "10000: CPU per notification"),
+    ("CPU time per Slack message", "templates", "Slack over TLS: CPU per notification"),
+    ("CPU time per HTML email", "templates", "HTML email: CPU per notification"),
     ("Latency from alert to webhook, p99", "latency", "p99"),
     ("Notifying 10,000 groups at once", "notify", "10000: time until all notified"),
     ("Listing 10,000 alerts, p50", "query", "10000, all: latency p50"),
