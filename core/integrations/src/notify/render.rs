@@ -519,8 +519,10 @@ fn render_json(
 
 /// Returns the data as templates see it.
 pub fn template_data(data: &Data<'_>) -> template::Data {
-    let alerts: Vec<Arc<template::Alert>> =
-        data.alerts.iter().map(|entry| Arc::new(template_alert(entry))).collect();
+    let mut alerts: Vec<Arc<template::Alert>> = Vec::with_capacity(data.alerts.len());
+    for entry in &data.alerts {
+        alerts.push(Arc::new(template_alert(entry, alerts.last().map(Arc::as_ref))));
+    }
     template::Data {
         receiver: data.receiver.as_str().into(),
         status: data.status().into(),
@@ -534,12 +536,15 @@ pub fn template_data(data: &Data<'_>) -> template::Data {
     }
 }
 
-fn template_alert(entry: &NotificationAlert) -> template::Alert {
+fn template_alert(
+    entry: &NotificationAlert,
+    previous: Option<&template::Alert>,
+) -> template::Alert {
     let alert = &entry.alert;
     template::Alert {
         status: status(entry.resolved).into(),
-        labels: kv(&alert.labels),
-        annotations: kv(&alert.annotations),
+        labels: kv_like(&alert.labels, previous.map(|it| &it.labels)),
+        annotations: kv_like(&alert.annotations, previous.map(|it| &it.annotations)),
         starts_at: Time::from(alert.starts_at),
         ends_at: Time::from(alert.ends_at),
         generator_url: Text::from(&*alert.generator_url),
@@ -549,6 +554,18 @@ fn template_alert(entry: &NotificationAlert) -> template::Alert {
 
 fn kv(labels: &Labels) -> Kv {
     Kv::new(labels.iter())
+}
+
+/// As [`kv`], sharing the strings that `similar` has at the same positions. The alerts of a group
+/// differ in few labels.
+fn kv_like(labels: &Labels, similar: Option<&Kv>) -> Kv {
+    let share =
+        |text: &str, known: &Text| if **known == *text { known.clone() } else { text.into() };
+    let mut known = similar.map(Kv::pairs).unwrap_or_default().iter();
+    Kv::new(labels.iter().map(|(name, value)| match known.next() {
+        Some(pair) => (share(name, &pair.name), share(value, &pair.value)),
+        None => (name.into(), value.into()),
+    }))
 }
 
 // Released names, which new code does not use.

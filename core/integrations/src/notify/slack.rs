@@ -321,6 +321,14 @@ impl Service for SlackConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
+        // Most attempts end with their first response, which needs no template data.
+        if let [response] = context.answers
+            && !self.reuses_message()
+            && content_error(response).is_none()
+            && self.classify(context, response).0 == Outcome::Delivered
+        {
+            return Ok(Outcome::Delivered.into());
+        }
         let mut render = context.render(0);
         // The first request whose content was refused is repeated, so its response does not count.
         let mut responses: Vec<&HttpResponse> = context.answers.iter().collect();
