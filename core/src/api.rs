@@ -335,7 +335,7 @@ impl Site {
                     target.endpoint,
                     Endpoint::Reload
                         | Endpoint::AskWhatIf
-                        | Endpoint::V2(Operation::Beat)
+                        | Endpoint::V2(Operation::Beat | Operation::TestReceiver)
                         | Endpoint::AcknowledgeForm
                 ) && self.origins.is_foreign(head) =>
             {

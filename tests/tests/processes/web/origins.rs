@@ -59,8 +59,11 @@ pub(super) fn cross_origin_requests_change_nothing(name: &'static str) {
             assert_eq!((response.status, permits(&response)), (415, false), "{path} {kind}");
         }
     }
-    let response = ask(&program, "POST /-/reload", FOREIGN, "");
-    assert_eq!((response.status, permits(&response)), (403, false), "{}", response.text());
+    // These need no body, so no content type protects them.
+    for path in ["/-/reload", "/api/v2/receivers/test?receiver=a"] {
+        let response = ask(&program, &format!("POST {path}"), FOREIGN, "");
+        assert_eq!((response.status, permits(&response)), (403, false), "{}", response.text());
+    }
     for path in ["/api/v2/silences", "/api/v2/alerts"] {
         let response = ask(&program, &format!("GET {path}"), FOREIGN, "");
         assert_eq!((response.text().trim(), permits(&response)), ("[]", false));
