@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use crate::label::{Matchers, Op, quote::quote};
+use crate::label::{Labels, Matchers, Op, quote::quote};
 
 /// Label names, each with its allowed values. An alert is within the scope if every one of these
 /// labels has an allowed value. There is at least one label, and no value is empty.
@@ -22,6 +22,11 @@ impl Scope {
         let missing: Vec<_> =
             self.0.iter().filter(|(name, values)| !is_present(name, values)).collect();
         (!missing.is_empty()).then(|| describe(&missing))
+    }
+
+    /// Returns whether an alert is within the scope.
+    pub(crate) fn contains(&self, labels: &Labels) -> bool {
+        self.0.iter().all(|(name, values)| values.iter().any(|it| labels.get(name) == Some(it)))
     }
 
     /// Returns the matchers that the scope requires, such as `team="db" or team="storage"`.

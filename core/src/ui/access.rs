@@ -5,7 +5,10 @@ use alloc::{string::String, vec::Vec};
 use maud::{Markup, html};
 
 use super::{context::Context, formatting::short};
-use crate::access::{Actor, Permission, Scope};
+use crate::{
+    access::{Actor, Permission, Scope},
+    label::Labels,
+};
 
 impl<'a> Context<'a> {
     /// Returns the name of the signed-in user.
@@ -16,6 +19,12 @@ impl<'a> Context<'a> {
     /// Returns whether the user has a permission. Without access rules everybody has all.
     pub(super) fn may(self, permission: Permission) -> bool {
         self.actor.is_none_or(|actor| actor.may(permission))
+    }
+
+    /// Returns whether an alert is within one of the scopes of a permission, or there are none.
+    pub(super) fn is_in_scope(self, permission: Permission, labels: &Labels) -> bool {
+        let mut scopes = self.actor.into_iter().flat_map(|it| it.scopes(permission)).peekable();
+        scopes.peek().is_none() || scopes.any(|it| it.contains(labels))
     }
 }
 

@@ -125,16 +125,25 @@ pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[Al
         return frame(cx, &main);
     }
     let action = acknowledge_link(cx.about, query, false);
-    let is_open = firing.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
+    let mut allowed = firing.clone();
+    allowed.retain(|it| cx.is_in_scope(Permission::Acknowledge, &it.alert.labels));
+    let outside = firing.len() - allowed.len();
+    let is_open = allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
     let main = html! {
         @if query.iter().any(|(name, _)| name == LATE) {
             p.error role="alert" { "Nothing was acknowledged: the alerts had resolved. These fire now." }
         }
         (access::limits(cx, Permission::Acknowledge))
+        @if outside > 0 {
+            p {
+                (plural(outside, "alert")) (if outside == 1 { " is" } else { " are" })
+                " outside your scope, and cannot be acknowledged by you."
+            }
+        }
         (acknowledgements(cx, &firing, &action))
         div.split {
             div { (list(cx, &firing, ids)) }
-            @if is_open { div { (form(cx, filter, &firing, &action)) } }
+            @if is_open { div { (form(cx, filter, &allowed, &action)) } }
         }
     };
     frame(cx, &main)
@@ -151,7 +160,8 @@ fn frame(cx: Context<'_>, main: &Markup) -> Markup {
 
 /// Shows the active acknowledgements of some alerts, each with a form that expires it.
 fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup {
-    let all = firing.iter().filter_map(|it| cx.view.acknowledgement(it, cx.now));
+    let known = cx.view.acknowledgements();
+    let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, &it.alert, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
     html! {
         @for it in all.values().take(PREVIEW_ALERTS_MAX) {
@@ -201,7 +211,7 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
     }
 }
 
-/// Renders the form, with the matcher sets that select exactly the alerts of the page. The script
+/// Renders the form, with the matcher sets that select exactly the alerts in `firing`. The script
 /// reads them from `data-covers`.
 fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) -> Markup {
     let shown: BTreeSet<u64> = firing.iter().map(|it| it.nflog_hash).collect();

@@ -291,8 +291,8 @@ fn explanations_and_forecasts_follow_steps_and_acknowledgements() {
     ]);
     assert_eq!(explained["escalation"], steps);
     assert_eq!(explained["groups"][0]["nextNotification"], "2027-01-15T08:46:00.000Z");
-    let told = explained["groups"][0]["told"].as_array().expect("a list").iter();
-    assert!(told.map(|it| it["receiver"].as_str()).eq([None, Some("phone")]), "{explained}");
+    let decided = explained["groups"][0]["told"].as_array().expect("a list").iter();
+    assert!(decided.map(|it| it["receiver"].as_str()).eq([None, Some("phone")]), "{explained}");
     assert_eq!(server.skipped("chat"), "nothing changed and repeat_interval has not elapsed");
 
     server.acknowledge("alertname", "Disk");
@@ -370,6 +370,28 @@ fn the_form_acknowledges_only_the_alerts_that_its_page_shows() {
     assert_eq!(server.json(LIST), json!([]));
     let damaged = server.get("/acknowledge?filter=%7Ba");
     assert!(damaged.contains("The link is damaged") && !damaged.contains("<form"), "{damaged}");
+}
+
+#[test]
+fn the_page_lists_every_acknowledgement_of_an_alert() {
+    let mut server = Server::start();
+    let link = "/acknowledge?filter=alertname%3D%22Slow%22";
+    let form = server.form(link);
+    (0..2).for_each(|_| assert_eq!(server.submit(link, OWN, &form).status, 303));
+    assert_eq!(server.get(link).matches("name=\"expire\"").count(), 2);
+}
+
+#[test]
+fn another_origin_cannot_change_anything_without_a_preflight() {
+    let mut server = Server::start();
+    for target in ["/api/v2/receivers/test?receiver=chat", "/api/v2/heartbeats/a", "/-/reload"] {
+        let headers = [("Origin", "https://other.example")];
+        let Admit::Respond(response) = server.site.admit(&head("POST", target, &headers)) else {
+            panic!("{target} is admitted");
+        };
+        assert_eq!(response.status, 403, "{target}");
+    }
+    assert_eq!(server.submit(LIST, "https://other.example", "{}").status, 415);
 }
 
 #[test]

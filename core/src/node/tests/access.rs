@@ -86,6 +86,18 @@ impl Rig {
         site().reply(&head, self.world.replies.pop().expect("a reply"))
     }
 
+    fn respond(&mut self, action: Action) -> Response {
+        let Action::Query(query) = action else { panic!("{action:?} is not a query") };
+        let context = QueryContext {
+            traffic: &Traffic::new(1),
+            process: Process::default(),
+            packets_dropped: 0,
+            give_way: || (),
+            foresee: make_forecast,
+        };
+        query.response(&site(), &self.node.view(), self.now.wall, &context)
+    }
+
     /// Describes the silences and acknowledgements that cover an alert, with all their fields.
     fn covering(&self, labels: &Labels) -> Vec<String> {
         let silences = self.node.state.silences().table();
@@ -234,6 +246,33 @@ fn only_an_admin_sets_the_raw_fields_that_peers_decode() {
 }
 
 #[test]
+fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
+    let mut rig = Rig::new(&config());
+    for (team, env) in [("db", "prod"), ("db", "test"), ("ops", ""), ("web", "prod")] {
+        rig.post(&[("alertname", "A"), ("team", team), ("env", env)], None);
+    }
+    let actor = Arc::new(rig.rules().identify(&Peer::default(), Some("ann")));
+    let mut page = |target| {
+        let head = Head { method: "GET", target, headers: &[] };
+        String::from_utf8(rig.respond(site().handle_as(&head, b"", &actor).action).body)
+            .expect("text")
+    };
+    let (foreign, mixed) = (page("/acknowledge?filter=team%3Dweb"), page("/acknowledge"));
+    assert!(!foreign.contains("name=\"author\""), "{foreign}");
+    assert!(foreign.contains("1 alert is outside your scope"), "{foreign}");
+    assert!(mixed.contains("Acknowledge 2 alerts"), "{mixed}");
+    assert!(mixed.contains("2 alerts are outside your scope"), "{mixed}");
+    let texts: Vec<String> = (mixed.split("name=\"matchers\" value=\"").skip(1))
+        .map(|it| it.split('"').next().expect("a value").replace("&quot;", "\""))
+        .collect();
+    let sets =
+        crate::ui::parse_matcher_sets(crate::label::Mode::Utf8, texts.iter().map(|it| &**it));
+    let reply = rig.call_as("ann", acknowledge(sets.expect("valid")));
+    assert!(matches!(reply, Reply::SilencePut(Ok(_))), "{reply:?}");
+    assert!(rig.node.nflog.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));
+}
+
+#[test]
 fn a_runtime_that_does_not_apply_the_rules_fails_closed() {
     let mut rig = Rig::new(&config());
     // As it is after `Node::new`.
@@ -243,15 +282,7 @@ fn a_runtime_that_does_not_apply_the_rules_fails_closed() {
     assert!(matches!(rig.world.replies[..], [Reply::NotStored(_), Reply::NotStored(_)]));
     assert_eq!(rig.node.state.alerts().iter().count(), 0);
     let head = Head { method: "GET", target: "/api/v2/silences", headers: &[] };
-    let Action::Query(query) = site().handle(&head, b"").action else { panic!("a query") };
-    let context = QueryContext {
-        traffic: &Traffic::new(1),
-        process: Process::default(),
-        packets_dropped: 0,
-        give_way: || (),
-        foresee: make_forecast,
-    };
-    assert_eq!(query.response(&site(), &rig.node.view(), rig.now.wall, &context).status, 503);
+    assert_eq!(rig.respond(site().handle(&head, b"").action).status, 503);
     // A released server does not even read the file.
     let argv = ["campana", "--config.extensions-file=x.yml"].map(String::from);
     assert!(crate::cli::parse(&argv, &mut |_| Err(String::new())).is_err());
