@@ -4,6 +4,7 @@ mod cluster;
 mod escalation;
 mod fallback;
 mod heartbeats;
+mod incident;
 mod isolation;
 mod maintenance;
 mod owed;
