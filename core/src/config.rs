@@ -56,6 +56,7 @@ use crate::{
     access, inhibit,
     interval::Intervals,
     label::{Labels, Mode},
+    nflog,
     notify::Integration,
     on_call::MaintenanceWindow,
     route, template,
@@ -231,6 +232,13 @@ pub struct Receiver {
     /// Whether a route or one of its escalations refers to it, or it is the fallback of a receiver
     /// in use.
     pub used: bool,
+}
+
+impl Receiver {
+    /// Returns the notification log keys of all its integrations for a group.
+    pub(crate) fn log_keys(&self, group_key: Arc<str>) -> impl Iterator<Item = nflog::Key> {
+        self.integrations.iter().map(move |it| it.log_key(&group_key, &self.name))
+    }
 }
 
 /// The fallback for alerts that a receiver cannot deliver.

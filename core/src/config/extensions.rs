@@ -98,7 +98,7 @@ pub(super) struct File {
     settings: Extensions,
     receivers: Vec<receivers::Addition>,
     /// The names of receivers that the sections refer to.
-    receiver_names: Vec<(String, SourceLocation)>,
+    receiver_names: escalations::Names,
     interval_names: maintenance::IntervalNames,
     /// The receivers that the main file lacks.
     new_receivers: Vec<(String, SourceLocation)>,
@@ -116,6 +116,15 @@ const KEYS: &[&str] = &[
     "maintenance_windows",
     "access",
 ];
+
+/// Says where a section belongs, if `problem` reports it as an unknown key of the main file.
+pub(super) fn redirect_section(problem: &mut Problem) {
+    let mut messages = KEYS.iter().map(|key| alloc::format!("field {key} not found; "));
+    let found = messages.find(|it| problem.text.starts_with(it));
+    if let Some(message) = found.filter(|_| problem.path.is_empty()) {
+        problem.text = message + "move it to the extensions file (--config.extensions-file)";
+    }
+}
 
 /// Reads the file `name`. Its locations are [marked](mark).
 pub(super) fn read(name: &str, bytes: &[u8], mode: Mode) -> Result<File, Vec<Problem>> {
@@ -197,7 +206,8 @@ impl File {
         self.new_receivers = self.receivers.iter().filter_map(|it| it.as_new()).collect();
         let printed = receivers::merge(core::mem::take(&mut self.receivers), main, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
-        for (name, location) in &self.receiver_names {
+        let escalations::Names { sources, steps } = &self.receiver_names;
+        for (name, location) in sources.iter().chain(steps) {
             if !names.contains(&**name) {
                 let text = alloc::format!(
                     "undefined receiver {name:?}; define it under receivers, or check the spelling"
@@ -221,22 +231,24 @@ impl File {
             );
             self.warnings.push(Warning(location.problem("", text)));
         }
-        let is_source = |location: &SourceLocation| !location.path.contains(".steps[");
-        for (name, location) in &self.receiver_names {
-            let is_empty =
-                || main.receivers.iter().any(|it| it.name == *name && it.entries.is_empty());
-            let text = if is_source(location) && !routed.contains(&**name) {
-                alloc::format!(
-                    "no route notifies receiver {name:?}, so this escalation never starts; name \
-                     the receiver of a route"
-                )
-            } else if !is_source(location) && is_empty() {
-                alloc::format!(
-                    "receiver {name:?} has no integrations, so this step notifies nobody; add one"
-                )
-            } else {
-                continue;
-            };
+        let escalations::Names { sources, steps } = &self.receiver_names;
+        let unrouted = sources.iter().filter(|(name, _)| !routed.contains(&**name));
+        let unrouted = unrouted.map(|(name, location)| {
+            let text = alloc::format!(
+                "no route notifies receiver {name:?}, so this escalation never starts; name the \
+                 receiver of a route"
+            );
+            (location, text)
+        });
+        let is_empty =
+            |name: &str| main.receivers.iter().any(|it| it.name == name && it.entries.is_empty());
+        let empty = steps.iter().filter(|(name, _)| is_empty(name)).map(|(name, location)| {
+            let text = alloc::format!(
+                "receiver {name:?} has no integrations, so this step notifies nobody; add one"
+            );
+            (location, text)
+        });
+        for (location, text) in unrouted.chain(empty) {
             self.missed.push(Warning(location.problem("", text.clone())));
             self.warnings.push(Warning(location.problem("", text)));
         }

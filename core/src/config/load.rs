@@ -64,8 +64,9 @@ fn parse(
     let context = Context::new(rules.mode, origin.directory);
     let at = Cursor::root(&root, &log);
     let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
-    let problems = log.into_inner();
+    let mut problems = log.into_inner();
     if !problems.is_empty() {
+        problems.iter_mut().for_each(extensions::redirect_section);
         return Err(problems);
     }
     extensions.compare(&root);

@@ -76,8 +76,7 @@ fn integration(node: &Node, settings: &str) -> Out {
 }
 
 fn entries(node: &Node) -> impl Iterator<Item = (&str, &Node)> {
-    let entries = if let Value::Map(entries) = &node.value { &entries[..] } else { &[] };
-    entries.iter().map(|(key, value)| (key.text().unwrap_or_default(), value))
+    node.entries().iter().map(|(key, value)| (key.text().unwrap_or_default(), value))
 }
 
 /// Copies the entries of a map for which `keep` returns a value.

@@ -6,7 +6,7 @@
 //! notification. A group's flush includes these receivers; between flushes, a timer wakes the
 //! group for its next step.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::vec::Vec;
 
 use super::{
     dispatcher,
@@ -124,7 +124,7 @@ impl Escalator {
                     && !overdue.contains(&step.receiver)
                     && config
                         .receiver(&step.receiver)
-                        .is_some_and(|it| keys(it, &group_key).any(is_missing))
+                        .is_some_and(|it| it.log_keys(group_key.clone()).any(is_missing))
                 {
                     overdue.push(step.receiver);
                 }
@@ -273,10 +273,6 @@ fn update_count(
     }
 }
 
-fn keys<'a>(receiver: &'a Receiver, group_key: &'a Arc<str>) -> impl Iterator<Item = Key> + 'a {
-    receiver.integrations.iter().map(|it| it.log_key(group_key, &receiver.name))
-}
-
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
 /// those that a step is due for, and those that it already has, so that it can resolve them.
 pub(super) fn select(
@@ -293,7 +289,7 @@ pub(super) fn select(
     let unconfirmed =
         |key: &Key| log.get(key).map(notified::unconfirmed_alerts).unwrap_or_default();
     let keys: Vec<(Vec<u64>, Key)> =
-        keys(receiver, &group_key).map(|it| (unconfirmed(&it), it)).collect();
+        receiver.log_keys(group_key.clone()).map(|it| (unconfirmed(&it), it)).collect();
     let is_selected = |id: &AlertId| {
         let alert = state.alert(*id);
         let hash = alert.nflog_hash;

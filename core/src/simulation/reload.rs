@@ -114,7 +114,8 @@ fn report(
         json.number("warningsCount", config.warnings.len());
         json.key("warnings");
         json.list(config.warnings.iter().take(DRY_RUN_ITEMS_MAX), |json, warning| {
-            json.string(&format!("{warning}"));
+            // Only the warnings of the extensions file name their file.
+            json.string(config.warning_text("", warning).trim_start_matches(':'));
         });
     });
     json.text.push('\n');

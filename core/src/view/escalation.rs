@@ -7,10 +7,7 @@ use crate::{
     alert::Entry,
     group::Group,
     id::{AlertId, RouteId},
-    on_call::{
-        DueStep,
-        escalation::{self, Schedule},
-    },
+    on_call::{DueStep, escalation},
     route::Route,
     time::Timestamp,
 };
@@ -27,12 +24,10 @@ impl View {
     /// Returns the earliest step of some alerts that is not due yet. The count of a new alert is
     /// taken to start at the next flush of its group.
     pub(crate) fn next_step(&self, alerts: &[AlertId], now: Timestamp) -> Option<DueStep> {
-        let (escalations, acknowledgements) =
-            (&self.config.extensions().escalations, self.acknowledgements());
-        if escalations.is_empty() {
+        let schedule = self.schedule(now);
+        if schedule.escalations.is_empty() {
             return None;
         }
-        let schedule = Schedule { escalations, log: &self.nflog, acknowledgements, now };
         let source = |route| &self.config.tree.route(route).receiver;
         let (mut next, mut uncounted) = (None::<DueStep>, Vec::new());
         let mut offer = |id, entry, step: DueStep| {

@@ -41,16 +41,20 @@ impl View {
         covered
     }
 
+    pub(super) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
+        let (escalations, acknowledgements) =
+            (&self.config.extensions().escalations, self.acknowledgements());
+        Schedule { escalations, log: &self.nflog, acknowledgements, now }
+    }
+
     /// Returns the past and future steps of a firing alert's escalations, earliest first. There are
     /// none before its first flush, or if its last flush found it muted. The steps of an
     /// acknowledged alert count from the end of the acknowledgement.
     pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
-        let (escalations, acknowledgements) =
-            (&self.config.extensions().escalations, self.acknowledgements());
-        if escalations.is_empty() || entry.alert.is_resolved(now) {
+        let schedule = self.schedule(now);
+        if schedule.escalations.is_empty() || entry.alert.is_resolved(now) {
             return Vec::new();
         }
-        let schedule = Schedule { escalations, log: &self.nflog, acknowledgements, now };
         let mut steps = Vec::new();
         for route in self.routes(id, entry).iter().map(|it| self.config.tree.route(*it)) {
             steps.extend(schedule.steps(&route.receiver, entry.nflog_hash, &entry.alert));

@@ -12,8 +12,17 @@ use crate::{
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
-/// The names of receivers, with their locations.
-type Names = Vec<(String, SourceLocation)>;
+/// The name of a receiver, with its location.
+type Name = (String, SourceLocation);
+
+/// The receivers that the section refers to.
+#[derive(Debug, Default)]
+pub(super) struct Names {
+    /// Those whose notifications escalate.
+    pub(super) sources: Vec<Name>,
+    /// Those that steps notify.
+    pub(super) steps: Vec<Name>,
+}
 
 /// Reads the section, and adds the receivers that it refers to to `names`.
 pub(super) fn read(
@@ -27,9 +36,9 @@ pub(super) fn read(
         let before = at.complaints();
         at.fields(&["receiver", "matchers", "steps"], |key, at| {
             match key {
-                "receiver" => receiver = read_name(&at, names),
+                "receiver" => receiver = read_name(&at, &mut names.sources),
                 "matchers" => add_matchers(&mut matchers, &at, context)?,
-                _ => _ = at.items(|_, at| add_step(&at, &mut steps, names))?,
+                _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut names.steps))?,
             }
             Ok(())
         })?;
@@ -49,7 +58,7 @@ pub(super) fn read(
     Ok(all)
 }
 
-fn read_name(at: &Cursor<'_>, names: &mut Names) -> Option<Arc<str>> {
+fn read_name(at: &Cursor<'_>, names: &mut Vec<Name>) -> Option<Arc<str>> {
     let name = at.text().filter(|name| !name.is_empty())?;
     names.push((name.into(), location(at)));
     Some(name.into())
@@ -58,7 +67,7 @@ fn read_name(at: &Cursor<'_>, names: &mut Names) -> Option<Arc<str>> {
 fn add_step(
     at: &Cursor<'_>,
     steps: &mut Vec<EscalationStep>,
-    names: &mut Names,
+    names: &mut Vec<Name>,
 ) -> Result<(), Abort> {
     let (mut after, mut receiver) = (None, None);
     let before = at.complaints();

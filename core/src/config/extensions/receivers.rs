@@ -53,7 +53,7 @@ impl Addition {
         let is_it =
             |it: &&Node| value_of(it, "name").and_then(Node::text) == Some(&self.receiver.name);
         self.main_keys = list_of(main).iter().find(is_it).map(|known| {
-            let set = entries_of(known).iter().filter(|(_, value)| !value.is_null());
+            let set = known.entries().iter().filter(|(_, value)| !value.is_null());
             set.filter_map(|(key, _)| key.text()).map(String::from).collect()
         });
     }
@@ -86,7 +86,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
         spots.chain([&mut receiver.spot]).for_each(|spot| mark(&mut spot.line));
         // The keys were checked above, so duplicates that merge keys cause are no errors here.
         let mut keys = Vec::new();
-        for (key, value) in entries_of(at.node) {
+        for (key, value) in at.node.entries() {
             let name = key.text().unwrap_or_default();
             if name != "name" && !value.is_null() {
                 let mut spot =
@@ -159,9 +159,7 @@ pub(in crate::config) fn graft(main: &mut Node, extensions: &Node) {
         let known =
             receivers.iter_mut().find(|it| value_of(it, "name").and_then(Node::text) == name);
         match known {
-            Some(Node { value: Value::Map(own), .. }) => {
-                own.extend_from_slice(entries_of(&addition))
-            }
+            Some(Node { value: Value::Map(own), .. }) => own.extend_from_slice(addition.entries()),
             _ => receivers.push(addition),
         }
     }
@@ -175,12 +173,8 @@ fn list_of(document: &Node) -> &[Node] {
     }
 }
 
-fn entries_of(node: &Node) -> &[(Node, Node)] {
-    if let Value::Map(entries) = &node.value { entries } else { &[] }
-}
-
 fn value_of<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
-    entries_of(node).iter().find(|(name, _)| name.text() == Some(key)).map(|(_, value)| value)
+    node.entries().iter().find(|(name, _)| name.text() == Some(key)).map(|(_, value)| value)
 }
 
 fn mark_all(node: &mut Node) {

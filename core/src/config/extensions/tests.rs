@@ -129,6 +129,16 @@ fn a_key_cannot_be_set_in_both_files() {
 }
 
 #[test]
+fn a_section_in_the_main_file_points_to_the_extensions_file() {
+    let text = error(&format!("{MAIN}escalations: []\nacess: {{}}\n"), "");
+    let lines: Vec<&str> = text.lines().collect();
+    let expected = "main.yml:7:1: field escalations not found; move it to the extensions file \
+                    (--config.extensions-file)";
+    assert_eq!(lines[0], expected);
+    assert!(lines[1].contains("field acess not found; valid keys"), "{text}");
+}
+
+#[test]
 fn receivers_are_extended_and_added() {
     let config = load(MAIN, EXTENSIONS).expect("valid");
     let chat = config.receiver("chat").expect("it is in both files");

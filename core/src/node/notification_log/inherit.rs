@@ -83,8 +83,7 @@ fn keys_of<'a>(
     receiver: Option<&'a Receiver>,
     group_key: Arc<str>,
 ) -> impl Iterator<Item = Key> + 'a {
-    let all = receiver.into_iter().flat_map(|it| it.integrations.iter().map(move |one| (it, one)));
-    all.map(move |(receiver, integration)| integration.log_key(&group_key, &receiver.name))
+    receiver.into_iter().flat_map(move |it| it.log_keys(group_key.clone()))
 }
 
 /// Returns the keys under which an alert is notified.

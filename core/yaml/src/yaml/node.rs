@@ -54,4 +54,10 @@ impl Node {
             _ => None,
         }
     }
+
+    /// Returns the keys and values of a map; any other value has none.
+    #[doc(hidden)]
+    pub fn entries(&self) -> &[(Self, Self)] {
+        if let Value::Map(entries) = &self.value { entries } else { &[] }
+    }
 }
