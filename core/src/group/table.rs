@@ -230,6 +230,11 @@ impl Groups {
         self.pop(now, tree, false)
     }
 
+    /// Returns whether a group's next flush is due.
+    pub(crate) fn is_due(&self, now: Instant, id: GroupId) -> bool {
+        now >= self.start_at && self.timers.get(id).is_some_and(|at| at <= now)
+    }
+
     fn pop(&mut self, now: Instant, tree: &Tree, skips_busy: bool) -> Option<(GroupId, Instant)> {
         if now < self.start_at {
             return None;

@@ -637,6 +637,10 @@ impl Node {
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, escalator, .. } = self.parts(now);
             let Some(id) = escalator.pop_due(&cx.state) else { break };
+            // The flush sends the steps. If it found them in flight, it would flush once more.
+            if cx.state.groups.is_due(now.instant, id) {
+                continue;
+            }
             let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
             let steps =
                 escalator.evaluate(&mut cx.state, cx.log, &config, (id, &flush), Occasion::Timer);

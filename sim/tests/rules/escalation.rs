@@ -323,6 +323,18 @@ fn a_new_member_does_not_repeat_an_alert_that_was_acknowledged_long_ago() {
 }
 
 #[test]
+fn steps_that_fall_due_with_the_flushes_of_many_groups_cause_no_early_repeat() {
+    let steps = "[{after: 120s, receiver: phone}]";
+    let mut test = Test::new(1, &escalating("repeat_interval: 120s", "", steps), &[]);
+    test.set("phone", responds(200, None, 0.2));
+    test.post_groups(0, "A", 20, "page");
+    test.until(200.0);
+    let seconds = |receiver| Vec::from_iter(test.requests(receiver).into_iter().map(|it| it.0));
+    assert_eq!(seconds("phone"), [121; 20]);
+    assert_eq!(seconds("pager"), [[1; 20], [181; 20]].concat());
+}
+
+#[test]
 fn random_runs_lose_no_step() {
     let totals =
         (1..=4).map(|seed| campana_sim::on_call::run(seed).unwrap_or_else(|it| panic!("{it}")));
