@@ -34,8 +34,8 @@ pub(crate) struct Grant {
 }
 
 impl Rules {
-    /// Returns the ways in which the rules can be bypassed, or lose alerts. `is_gossip_open` is
-    /// whether the server accepts gossip without TLS.
+    /// Returns the ways in which the rules can be bypassed. `is_gossip_open` is whether
+    /// the server accepts gossip without TLS.
     pub fn warnings(&self, is_gossip_open: bool) -> Vec<String> {
         let mut warnings = Vec::new();
         if is_gossip_open {
@@ -51,23 +51,24 @@ impl Rules {
                  list only the addresses of the proxy",
             ));
         }
-        let grants = || self.users.values().chain(self.groups.values()).flatten();
         for permission in Permission::SCOPED {
             let is_scoped = |grant: &Arc<Grant>| grant.scope.is_some() && grant.may.has(permission);
-            if self.anonymous.has(permission) && grants().any(is_scoped) {
+            if self.anonymous.has(permission) && self.grants().any(is_scoped) {
                 warnings.push(format!(
                     "access.anonymous allows {permission} for all alerts, so its scopes have no \
                      effect; remove it from that list"
                 ));
             }
         }
-        if !self.anonymous.has(Permission::Post) && !grants().any(|it| it.may.has(Permission::Post))
-        {
-            warnings.push(String::from(
-                "no client has the permission post, so all alerts are refused; grant it to \
-                 Prometheus",
-            ));
-        }
         warnings
+    }
+
+    /// Returns whether any client has a permission.
+    pub(crate) fn allows_anybody(&self, permission: Permission) -> bool {
+        self.anonymous.has(permission) || self.grants().any(|it| it.may.has(permission))
+    }
+
+    fn grants(&self) -> impl Iterator<Item = &Arc<Grant>> {
+        self.users.values().chain(self.groups.values()).flatten()
     }
 }

@@ -170,7 +170,7 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
     root.fields(KEYS, |key, at| {
         match key {
-            "access" => file.settings.access = Some(Arc::new(access::read(&at)?)),
+            "access" => file.settings.access = Some(Arc::new(access::read(&at, context)?)),
             "receivers" => file.receivers = receivers::read(&at, context)?,
             "acknowledgements" => file.settings.acknowledgements = acknowledgements::read(&at)?,
             "escalations" => {

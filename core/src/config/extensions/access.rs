@@ -9,11 +9,12 @@ use crate::{
     client::{egress::Range, header::is_token},
     label::quote::quote,
     limits::ACCESS_NAME_BYTES_MAX,
+    schema::Context,
     yaml::{Abort, Cursor},
 };
 
 /// Reads the section.
-pub(super) fn read(at: &Cursor<'_>) -> Result<Rules, Abort> {
+pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abort> {
     let mut rules = Rules::default();
     at.fields(&["proxy", "anonymous", "grants"], |key, at| match key {
         "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy)),
@@ -32,6 +33,11 @@ pub(super) fn read(at: &Cursor<'_>) -> Result<Rules, Abort> {
             || rules.proxy.as_ref().is_some_and(|it| it.groups_header.is_some()),
         "grants name groups, but no request can have any; set proxy.groups_header",
     )?;
+    if !rules.allows_anybody(Permission::Post) {
+        let text = "no client has the permission post, so all alerts are refused; grant it to \
+                    Prometheus";
+        context.warn_missed_notifications(at, text);
+    }
     Ok(rules)
 }
 

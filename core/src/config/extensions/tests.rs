@@ -139,6 +139,17 @@ fn a_section_in_the_main_file_points_to_the_extensions_file() {
 }
 
 #[test]
+fn rules_that_refuse_all_alerts_are_among_the_warnings_that_a_reload_returns() {
+    let warnings = |may: &str| {
+        let config = load(MAIN, format!("access: {{grants: [{{users: [a], may: [{may}]}}]}}"));
+        let text = config.expect("valid").missed_notifications_text("main.yml");
+        text.lines().find(|it| it.contains("all alerts are refused")).map(String::from)
+    };
+    assert!(warnings("read").is_some_and(|it| it.starts_with("etc/more.yml:1:")));
+    assert_eq!([warnings("post"), warnings("admin")], [None, None]);
+}
+
+#[test]
 fn receivers_are_extended_and_added() {
     let config = load(MAIN, EXTENSIONS).expect("valid");
     let chat = config.receiver("chat").expect("it is in both files");
