@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::{context::Context, formatting::short};
 use crate::{
     access::{Actor, Permission, Scope},
-    label::Labels,
+    label::{Labels, Matchers},
 };
 
 impl<'a> Context<'a> {
@@ -19,6 +19,11 @@ impl<'a> Context<'a> {
     /// Returns whether the user has a permission. Without access rules everybody has all.
     pub(super) fn may(self, permission: Permission) -> bool {
         self.actor.is_none_or(|actor| actor.may(permission))
+    }
+
+    /// Returns whether the user may use a permission on something with these matcher sets.
+    pub(super) fn may_change(self, permission: Permission, sets: &[Matchers]) -> bool {
+        self.actor.is_none_or(|actor| actor.check_scope(permission, "", sets).is_ok())
     }
 
     /// Returns whether an alert is within one of the scopes of a permission, or there are none.

@@ -128,14 +128,16 @@ pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[Al
     let mut allowed = firing.clone();
     allowed.retain(|it| cx.is_in_scope(Permission::Acknowledge, &it.alert.labels));
     let outside = firing.len() - allowed.len();
-    let is_open = allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
+    let is_open = cx.may(Permission::Acknowledge)
+        && allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
     let main = html! {
         @if query.iter().any(|(name, _)| name == LATE) {
             p.error role="alert" { "Nothing was acknowledged: the alerts had resolved. These fire now." }
         }
         (access::limits(cx, Permission::Acknowledge))
         @if outside > 0 {
-            p {
+            // The script shows the verdict if the page has no form.
+            p id=[(!is_open).then_some("verdict")] {
                 (plural(outside, "alert")) (if outside == 1 { " is" } else { " are" })
                 " outside your scope, and cannot be acknowledged by you."
             }
@@ -158,7 +160,7 @@ fn frame(cx: Context<'_>, main: &Markup) -> Markup {
     layout::frame(cx, Head::new(Tab::Alerts, "Acknowledge alerts"), &main)
 }
 
-/// Shows the active acknowledgements of some alerts, each with a form that expires it.
+/// Shows the active acknowledgements of alerts, with a button for each that the user may expire.
 fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup {
     let known = cx.view.acknowledgements();
     let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, &it.alert, cx.now));
@@ -170,7 +172,9 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
                 @if !it.comment.is_empty() {
                     p.text { bdi { (linked(&short(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
-                p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
+                @if cx.may_change(Permission::Acknowledge, &it.matcher_sets) {
+                    p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
+                }
             }
         }
         (layout::and_more(all.len().saturating_sub(PREVIEW_ALERTS_MAX), "acknowledgement"))

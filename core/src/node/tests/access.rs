@@ -22,7 +22,7 @@ access:
   grants:
     - {users: [ann], may: [silence, acknowledge], scope: {team: [db, storage], env: [prod]}}
     - {users: [ann], may: [silence, acknowledge], scope: {team: [ops]}}
-    - {users: [ann], may: [read]}
+    - {users: [ann, eve], may: [read]}
     - {users: [bob], may: [silence]}
     - {users: [bob], may: [acknowledge], scope: {team: [web]}}
     - {users: [sam], may: [admin]}
@@ -251,13 +251,14 @@ fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
     for (team, env) in [("db", "prod"), ("db", "test"), ("ops", ""), ("web", "prod")] {
         rig.post(&[("alertname", "A"), ("team", team), ("env", env)], None);
     }
-    let actor = Arc::new(rig.rules().identify(&Peer::default(), Some("ann")));
-    let mut page = |target| {
+    let page = |rig: &mut Rig, user, target| {
+        let actor = Arc::new(rig.rules().identify(&Peer::default(), Some(user)));
         let head = Head { method: "GET", target, headers: &[] };
-        String::from_utf8(rig.respond(site().handle_as(&head, b"", &actor).action).body)
-            .expect("text")
+        let response = rig.respond(site().handle_as(&head, b"", &actor).action);
+        String::from_utf8(response.body).expect("text")
     };
-    let (foreign, mixed) = (page("/acknowledge?filter=team%3Dweb"), page("/acknowledge"));
+    let foreign = page(&mut rig, "ann", "/acknowledge?filter=team%3Dweb");
+    let mixed = page(&mut rig, "ann", "/acknowledge");
     assert!(!foreign.contains("name=\"author\""), "{foreign}");
     assert!(foreign.contains("1 alert is outside your scope"), "{foreign}");
     assert!(mixed.contains("Acknowledge 2 alerts"), "{mixed}");
@@ -270,6 +271,12 @@ fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
     let reply = rig.call_as("ann", acknowledge(sets.expect("valid")));
     assert!(matches!(reply, Reply::SilencePut(Ok(_))), "{reply:?}");
     assert!(rig.node.nflog.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));
+    for (user, expected) in [("ann", [false, true]), ("sam", [true, true]), ("eve", [false, false])]
+    {
+        let page = page(&mut rig, user, "/acknowledge");
+        let has = ["author", "expire"].map(|name| page.contains(&format!("name=\"{name}\"")));
+        assert!(has == expected && page.contains("4 firing alerts"), "{user}: {page}");
+    }
 }
 
 #[test]

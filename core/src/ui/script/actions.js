@@ -76,7 +76,7 @@ async function take(button, word) {
   const post = async (link) => {
     const read = await page(link.href, "#main");
     const covers = one("[data-covers]", read)?.dataset.covers;
-    const why = one("#verdict", read)?.textContent.replace(/\.$/, "");
+    const why = one("#verdict, #limits.error", read)?.textContent.replace(/\.$/, "");
     if (!covers) throw new Error(why ?? "Somebody else has just acknowledged this");
     const body = { matcherSets: JSON.parse(covers), createdBy };
     return (await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID;
