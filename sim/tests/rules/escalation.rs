@@ -201,6 +201,25 @@ fn a_silence_between_two_flushes_restarts_the_count() {
 }
 
 #[test]
+fn a_new_firing_during_a_silence_waits_for_its_step() {
+    for members in [1, 2] {
+        let mut test = standard(members);
+        let post = |test: &mut Test, name: &str, starts: f64, ends: f64| {
+            test.until(starts);
+            (0..members as usize).for_each(|member| test.post(member, name, starts, ends));
+        };
+        test.until(110.0);
+        test.fleet.silence_label(0, ("instance", "a"), 490.5).expect("accepted");
+        post(&mut test, "A/b", 110.0, DAY);
+        test.until(130.0);
+        (0..members as usize).for_each(|member| test.post(member, "A/a", 0.0, 130.0));
+        post(&mut test, "A/a", 500.0, DAY);
+        test.until(800.0);
+        test.assert_delivered("phone", &[(101, "+A/a"), (221, "+A/b"), (700, "+A/a +A/b")]);
+    }
+}
+
+#[test]
 fn an_inhibition_stops_the_count_and_its_end_starts_it_again() {
     let rule =
         "inhibit_rules: [{source_matchers: [alertname=Info], target_matchers: [alertname=A]}]";

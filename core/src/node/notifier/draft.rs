@@ -98,7 +98,9 @@ impl Rules<'_> {
             let is_delivered = self.entry.is_some_and(|it| has(&it.firing, copy.hash))
                 && !has(self.resolving, copy.hash)
                 && !has(&self.on_call.escalated, copy.hash)
-                && !evidence.as_ref().is_some_and(|it| it.is_earlier_episode(copy));
+                && !evidence.as_ref().is_some_and(|it| {
+                    it.is_earlier_episode(copy) && !has(&self.on_call.waiting, copy.hash)
+                });
             let mut is_due = !is_delivered;
             if copy.resolved {
                 is_due &=

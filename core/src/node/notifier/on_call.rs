@@ -15,6 +15,8 @@ pub(super) struct OnCall {
     pub(super) escalated: Vec<u64>,
     /// The alerts that cause no repeat: they are acknowledged, or wait for a step to this receiver.
     pub(super) quiet: Vec<u64>,
+    /// Those among them that wait for a step. The receiver has them from an earlier step.
+    pub(super) waiting: Vec<u64>,
     /// Whether one of those is not acknowledged.
     awaits_step: bool,
 }
@@ -55,10 +57,12 @@ impl OnCall {
             if awaits_step || acknowledgement.is_some() {
                 found.awaits_step |= acknowledgement.is_none();
                 found.quiet.push(copy.hash);
+                found.waiting.extend(awaits_step.then_some(copy.hash));
             }
         }
         found.escalated.sort_unstable();
         found.quiet.sort_unstable();
+        found.waiting.sort_unstable();
         found
     }
 }
