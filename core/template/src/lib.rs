@@ -10,5 +10,5 @@ extern crate alloc;
 pub mod limits;
 pub mod template;
 
-use campana_base::{time, wire};
+use campana_base::{map, time, wire};
 use campana_labels::label;

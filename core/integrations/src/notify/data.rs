@@ -114,8 +114,15 @@ pub type Key<'a> = (bool, Option<&'a [u8]>, bool, Option<&'a [u8]>);
 
 /// Returns the sort key, so that callers can compute it once per alert.
 pub fn key(labels: &Labels) -> Key<'_> {
-    let job = labels.get_bytes(b"job");
-    let instance = labels.get_bytes(b"instance");
+    let (mut job, mut instance) = (None, None);
+    // Only the first byte is compared to find the end of the search.
+    for (name, value) in labels.iter_bytes().take_while(|(name, _)| name.first() <= Some(&b'j')) {
+        match name {
+            b"instance" => instance = Some(value),
+            b"job" => job = Some(value),
+            _ => {}
+        }
+    }
     (job.is_none(), job, instance.is_none(), instance)
 }
 
@@ -134,22 +141,34 @@ fn sorted<'a>(alerts: impl Iterator<Item = &'a NotificationAlert>) -> Vec<&'a No
 /// values.
 fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
     let Some(first) = sets.next() else { return Labels::empty() };
-    let mut pairs: Vec<_> = first.iter_bytes().collect();
-    for set in sets {
+    let count = first.len();
+    let mut pairs = Vec::with_capacity(count);
+    pairs.extend(first.packed_pairs());
+    for set in sets.filter(|set| *set != first) {
         if pairs.is_empty() {
             break;
         }
-        let mut others = set.iter_bytes().peekable();
-        pairs.retain(|&(name, value)| {
-            while others.next_if(|&(other, _)| other < name).is_some() {}
-            others.next_if(|&(other, _)| other == name).map_or(&[][..], |(_, value)| value) == value
+        let mut others = set.iter_bytes();
+        pairs.retain(|&(name, packed)| {
+            while !others.pass(packed) {
+                let before = others.clone();
+                match others.next().map(|(other, _)| other.cmp(name)) {
+                    Some(Ordering::Less) => {}
+                    Some(Ordering::Equal) => return false,
+                    Some(Ordering::Greater) | None => {
+                        others = before;
+                        // The name is missing, so only the two separators may follow it.
+                        return packed.len() == name.len() + 2;
+                    }
+                }
+            }
+            true
         });
     }
-    if pairs.len() == first.len() {
+    if pairs.len() == count {
         return first.clone();
     }
-    let mut kept = pairs.iter().peekable();
-    first.filter(|name| kept.next_if(|(other, _)| *other == name.as_bytes()).is_some())
+    Labels::from_packed(&pairs.iter().map(|(_, packed)| *packed).collect::<Vec<_>>().concat())
 }
 
 /// Escapes regular expression metacharacters, like Go's `regexp.QuoteMeta`.
@@ -168,7 +187,10 @@ pub fn quote_meta(text: &str) -> String {
 mod tests {
     use alloc::{format, string::ToString as _};
 
+    use proptest::{collection::vec, prelude::*};
+
     use super::*;
+    use crate::template::Kv;
 
     fn set(pairs: &[(&str, &str)]) -> Labels {
         Labels::from_pairs(pairs.iter().copied())
@@ -203,6 +225,29 @@ mod tests {
         assert_eq!(common(sets[..1].iter()), sets[0]);
         assert!(common([].iter()).is_empty());
         assert!(common([&sets[0], &set(&[("x", "y"), ("e", "f")])].into_iter()).is_empty());
+    }
+
+    fn any_set() -> impl Strategy<Value = Labels> {
+        vec(("[a-c]{1,2}|instance|job|jobs", "[xy]?"), 0..12).prop_map(Labels::from_pairs)
+    }
+
+    proptest! {
+        #[test]
+        fn common_pairs_and_keys_agree_with_lookups(sets in vec(any_set(), 1..4)) {
+            let value = |set: &Labels, name: &str| set.get(name).unwrap_or_default().to_string();
+            let first = &sets[0];
+            let is_shared = |name: &str| sets.iter().all(|s| value(s, name) == value(first, name));
+            prop_assert_eq!(common(sets.iter()), first.filter(is_shared));
+            let (_, job, _, instance) = key(first);
+            prop_assert_eq!(job, first.get_bytes(b"job"));
+            prop_assert_eq!(instance, first.get_bytes(b"instance"));
+        }
+
+        #[test]
+        fn sharing_strings_changes_no_pair(set in any_set(), similar in any_set()) {
+            let shared = Kv::of_labels(&set, &Kv::new(similar.iter()));
+            prop_assert_eq!(shared.pairs().to_vec(), Kv::new(set.iter()).pairs().to_vec());
+        }
     }
 
     #[test]

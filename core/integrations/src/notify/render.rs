@@ -26,7 +26,6 @@ use super::{
 };
 use crate::{
     client::{Outcome, outcome::fail},
-    label::Labels,
     schema::{Any, retype},
     template::{self, Env, ExecError, Kv, Set, Text, Time, Value},
     time::Timestamp,
@@ -519,53 +518,33 @@ fn render_json(
 
 /// Returns the data as templates see it.
 pub fn template_data(data: &Data<'_>) -> template::Data {
+    let statuses = [false, true].map(|resolved| Text::from(status(resolved)));
+    let none = template::Alert::default();
     let mut alerts: Vec<Arc<template::Alert>> = Vec::with_capacity(data.alerts.len());
-    for entry in &data.alerts {
-        alerts.push(Arc::new(template_alert(entry, alerts.last().map(Arc::as_ref))));
+    for NotificationAlert { alert, fingerprint, resolved, .. } in &data.alerts {
+        let previous = alerts.last().map_or(&none, Arc::as_ref);
+        alerts.push(Arc::new(template::Alert {
+            status: statuses[usize::from(*resolved)].clone(),
+            labels: Kv::of_labels(&alert.labels, &previous.labels),
+            annotations: Kv::of_labels(&alert.annotations, &previous.annotations),
+            starts_at: Time::from(alert.starts_at),
+            ends_at: Time::from(alert.ends_at),
+            generator_url: alert.generator_url.clone(),
+            fingerprint: str::from_utf8(&fingerprint.digits()).expect("digits are ASCII").into(),
+        }));
     }
+    let last = alerts.last().map_or(&none, Arc::as_ref);
     template::Data {
         receiver: data.receiver.as_str().into(),
-        status: data.status().into(),
-        alerts: Some(alerts.into()),
+        status: statuses[usize::from(!data.firing)].clone(),
         notification_reason: data.reason.as_str().into(),
-        group_labels: kv(data.group_labels),
-        common_labels: kv(&data.common_labels),
-        common_annotations: kv(&data.common_annotations),
-        route_labels: kv(data.route_labels),
+        group_labels: Kv::of_labels(data.group_labels, &last.labels),
+        common_labels: Kv::of_labels(&data.common_labels, &last.labels),
+        common_annotations: Kv::of_labels(&data.common_annotations, &last.annotations),
+        route_labels: Kv::of_labels(data.route_labels, &Kv::default()),
         external_url: data.external_url.into(),
+        alerts: Some(alerts.into()),
     }
-}
-
-fn template_alert(
-    entry: &NotificationAlert,
-    previous: Option<&template::Alert>,
-) -> template::Alert {
-    let alert = &entry.alert;
-    template::Alert {
-        status: status(entry.resolved).into(),
-        labels: kv_like(&alert.labels, previous.map(|it| &it.labels)),
-        annotations: kv_like(&alert.annotations, previous.map(|it| &it.annotations)),
-        starts_at: Time::from(alert.starts_at),
-        ends_at: Time::from(alert.ends_at),
-        generator_url: Text::from(&*alert.generator_url),
-        fingerprint: entry.fingerprint.to_string().as_str().into(),
-    }
-}
-
-fn kv(labels: &Labels) -> Kv {
-    Kv::new(labels.iter())
-}
-
-/// As [`kv`], sharing the strings that `similar` has at the same positions. The alerts of a group
-/// differ in few labels.
-fn kv_like(labels: &Labels, similar: Option<&Kv>) -> Kv {
-    let share =
-        |text: &str, known: &Text| if **known == *text { known.clone() } else { text.into() };
-    let mut known = similar.map(Kv::pairs).unwrap_or_default().iter();
-    Kv::new(labels.iter().map(|(name, value)| match known.next() {
-        Some(pair) => (share(name, &pair.name), share(value, &pair.value)),
-        None => (name.into(), value.into()),
-    }))
 }
 
 // Released names, which new code does not use.

@@ -73,6 +73,17 @@ impl Labels {
         PairsIter { rest: &self.0 }
     }
 
+    /// Returns the name and the packed form of each pair, sorted by name.
+    #[doc(hidden)]
+    pub fn packed_pairs(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        let mut pairs = self.iter_bytes();
+        core::iter::from_fn(move || {
+            let rest = pairs.rest;
+            let (name, _) = pairs.next()?;
+            Some((name, &rest[..rest.len() - pairs.rest.len()]))
+        })
+    }
+
     /// Returns the number of pairs.
     #[inline]
     pub fn len(&self) -> usize {

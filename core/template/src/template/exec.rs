@@ -10,15 +10,20 @@ use super::{
     ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
     env::Env,
     error::ExecError,
+    html::escape::{self, Escaped},
     print,
     quote::quote,
-    value::{Kv, Text, Val, Value, entries},
+    value::{Kv, Val, Value, entries},
 };
 use crate::time::zone::LocalZone;
 
 mod eval;
 
 pub(super) type Result<T> = core::result::Result<T, ExecError>;
+
+/// The initial capacities, which are enough for a title or a link.
+const OUTPUT_CAPACITY: usize = 256;
+const VARIABLES_CAPACITY: usize = 4;
 
 /// The state of one template execution.
 pub(super) struct Exec<'a> {
@@ -27,7 +32,7 @@ pub(super) struct Exec<'a> {
     pub(super) env: &'a Env<'a>,
     pub(super) local: &'a LocalZone,
     pub(super) out: String,
-    vars: Vec<(Text, Val)>,
+    vars: Vec<(&'a str, Val)>,
     /// Where the variables of the running template start.
     base: usize,
     tree: &'a Tree,
@@ -66,8 +71,8 @@ pub(super) fn run<'a>(
         root: tree,
         env,
         local,
-        out: String::new(),
-        vars: [("$".into(), root.clone())].into(),
+        out: String::with_capacity(OUTPUT_CAPACITY),
+        vars: Vec::with_capacity(VARIABLES_CAPACITY),
         base: 0,
         tree,
         at: At::Other(0),
@@ -76,6 +81,7 @@ pub(super) fn run<'a>(
         route_labels,
         data,
     };
+    exec.vars.push(("$", root.clone()));
     exec.list(&root, &tree.root)?;
     exec.charge(0)?;
     Ok(exec.out)
@@ -89,29 +95,43 @@ pub(super) fn failure(tree: &Tree, at: At<'_>, message: &str) -> String {
 }
 
 impl<'a> Exec<'a> {
+    #[cold]
     pub(super) fn error<T>(&self, message: impl AsRef<str>) -> Result<T> {
         Err(ExecError(failure(self.tree, self.at, message.as_ref())))
     }
 
     /// Charges steps, and fails if a limit is exceeded.
+    #[inline]
     pub(super) fn charge(&mut self, steps: usize) -> Result<()> {
         self.steps = self.steps.saturating_add(steps as u64);
-        if self.steps > self.env.limits.steps {
-            return self.error(format!("exceeded {} steps", self.env.limits.steps));
-        }
-        if self.out.len() > self.env.limits.output {
-            return self.error(format!("exceeded {} bytes of output", self.env.limits.output));
+        let limits = &self.env.limits;
+        if self.steps > limits.steps || self.out.len() > limits.output {
+            return Err(self.limit_error());
         }
         Ok(())
     }
 
+    #[inline]
     fn enter(&mut self) -> Result<()> {
         self.depth += 1;
         if self.depth > self.env.limits.depth {
-            return self
-                .error(format!("exceeded maximum template depth ({})", self.env.limits.depth));
+            return Err(self.limit_error());
         }
         Ok(())
+    }
+
+    /// Returns the error for the limit that is exceeded.
+    #[cold]
+    fn limit_error(&self) -> ExecError {
+        let limits = &self.env.limits;
+        let message = if self.depth > limits.depth {
+            format!("exceeded maximum template depth ({})", limits.depth)
+        } else if self.steps > limits.steps {
+            format!("exceeded {} steps", limits.steps)
+        } else {
+            format!("exceeded {} bytes of output", limits.output)
+        };
+        ExecError(failure(self.tree, self.at, &message))
     }
 
     fn list(&mut self, dot: &Val, list: &'a List) -> Result<Flow> {
@@ -143,17 +163,22 @@ impl<'a> Exec<'a> {
     }
 
     fn action(&mut self, dot: &Val, action: &'a Action) -> Result<()> {
-        self.at = At::Action(action);
+        if let Some(text) = eval::plain_field(&dot.value, &action.pipe) {
+            self.at = At::Action(action);
+            self.charge(1)?;
+            if action.escapers.is_empty() {
+                self.out.push_str(text);
+                return Ok(());
+            }
+            return self.write_escaped(escape::apply_to_text(&action.escapers, text, self.env));
+        }
         let value = self.pipeline(dot, &action.pipe)?;
         if !action.pipe.decl.is_empty() {
             return Ok(());
         }
         self.at = At::Action(action);
         if !action.escapers.is_empty() {
-            match super::html::escape::apply(&action.escapers, &value.value, self.env) {
-                Ok(text) => self.out.push_str(&text),
-                Err(error) => return self.error(error.to_string()),
-            }
+            self.write_escaped(escape::apply(&action.escapers, &value.value, self.env))?;
         } else if matches!(value.value, Value::Nil) {
             self.out.push_str("<no value>");
         } else if let Value::Str(text) = &value.value {
@@ -162,6 +187,14 @@ impl<'a> Exec<'a> {
             let text =
                 print::sprint_results(core::slice::from_ref(&value.value), self.env.limits.output);
             self.out.push_str(&text);
+        }
+        Ok(())
+    }
+
+    fn write_escaped(&mut self, escaped: Escaped<'_>) -> Result<()> {
+        match escaped {
+            Ok(text) => self.out.push_str(&text),
+            Err(error) => return self.error(error.to_string()),
         }
         Ok(())
     }
@@ -217,9 +250,14 @@ impl<'a> Exec<'a> {
 
     fn iterate(&mut self, branch: &'a Branch, value: &Value, count: usize) -> Result<()> {
         let entries = entries(value);
-        let mark = self.vars.len();
+        let (mark, start) = (self.vars.len(), self.out.len());
         for i in 0..count {
             self.charge(1)?;
+            if i == 1 {
+                // The other elements will need about as much space as the first.
+                let rest = (self.out.len() - start).saturating_mul(count);
+                self.out.reserve(rest.min(self.env.limits.output));
+            }
             let (index, item) = match (value, entries.get(i)) {
                 (_, Some((key, item))) => (Value::Str(key.clone()).into(), item.clone()),
                 (Value::Int(_, kind), _) => (Val::default(), Value::Int(i as i64, *kind).into()),
@@ -274,7 +312,7 @@ impl<'a> Exec<'a> {
         let outer = (self.tree, self.base);
         self.tree = tree;
         self.base = mark;
-        self.vars.push(("$".into(), dot.clone()));
+        self.vars.push(("$", dot.clone()));
         self.list(&dot, &tree.root)?;
         self.vars.truncate(mark);
         (self.tree, self.base) = outer;
@@ -283,7 +321,7 @@ impl<'a> Exec<'a> {
     }
 
     fn variable(&self, name: &str) -> Result<Val> {
-        let found = self.vars[self.base..].iter().rev().find(|(known, _)| &**known == name);
+        let found = self.vars[self.base..].iter().rev().find(|(known, _)| *known == name);
         match found {
             Some((_, value)) => Ok(value.clone()),
             None => self.error(format!("undefined variable: {name}")),
@@ -291,7 +329,7 @@ impl<'a> Exec<'a> {
     }
 
     fn assign(&mut self, name: &str, value: Val) -> Result<()> {
-        let found = self.vars[self.base..].iter_mut().rev().find(|(known, _)| &**known == name);
+        let found = self.vars[self.base..].iter_mut().rev().find(|(known, _)| *known == name);
         match found {
             Some((_, slot)) => *slot = value,
             None => return self.error(format!("undefined variable: {name}")),
@@ -315,7 +353,7 @@ impl<'a> Exec<'a> {
             if pipe.assign {
                 self.assign(name, value.clone())?;
             } else {
-                self.vars.push((name.clone(), value.clone()));
+                self.vars.push((name, value.clone()));
             }
         }
         self.depth -= 1;

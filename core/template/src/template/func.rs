@@ -149,7 +149,9 @@ static FUNCTIONS: [Function; 47] = [
 
 /// Finds a function.
 pub(super) fn lookup(name: &str) -> Option<&'static Function> {
-    FUNCTIONS.binary_search_by(|function| function.name.cmp(name)).ok().map(|i| &FUNCTIONS[i])
+    // The first byte or two decide, for which a call of `memcmp` would cost more.
+    let found = FUNCTIONS.binary_search_by(|function| function.name.bytes().cmp(name.bytes()));
+    found.ok().map(|i| &FUNCTIONS[i])
 }
 
 /// Go's built-in functions.

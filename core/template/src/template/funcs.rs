@@ -44,7 +44,11 @@ fn map_case<I: Iterator<Item = char> + ExactSizeIterator>(
 }
 
 pub(super) fn to_upper(_: &mut Exec<'_>, args: &[Val]) -> Result {
-    let text: String = text(args, 0).chars().map(|c| with_iota(c).unwrap_or(c)).collect();
+    let text = text(args, 0);
+    if text.is_ascii() {
+        return done(text.to_ascii_uppercase());
+    }
+    let text: String = text.chars().map(|c| with_iota(c).unwrap_or(c)).collect();
     done(map_case(&text, char::to_uppercase))
 }
 

@@ -1,6 +1,6 @@
 //! The methods of values that templates may call.
 
-use alloc::{format, sync::Arc, vec::Vec};
+use alloc::{format, sync::Arc};
 
 use super::{
     call_error::CallError,
@@ -59,7 +59,8 @@ fn to_string(value: &Value, _: &[Val]) -> Result<Value, CallError> {
     Ok(Value::text(value.stringer().unwrap_or_default()))
 }
 
-fn kv(name: &str) -> Option<Method> {
+/// Finds a method of a label set.
+pub(super) fn kv(name: &str) -> Option<Method> {
     match name {
         "SortedPairs" => plain(|value, _| Ok(pairs(value))),
         "Names" => plain(|value, _| Ok(names(&pairs(value)))),
@@ -105,9 +106,14 @@ fn join(value: &Value, args: &[Val]) -> Result<Value, CallError> {
 
 fn with_status(value: &Value, status: &str) -> Value {
     let Value::Alerts(alerts, _) = value else { return Value::Nil };
-    let all = alerts.iter().flat_map(|alerts| alerts.iter());
-    let some: Vec<Arc<Alert>> = all.filter(|alert| &*alert.status == status).cloned().collect();
-    Value::Alerts(Some(some.into()), false)
+    let all = alerts.clone().unwrap_or_default();
+    let has_status = |alert: &&Arc<Alert>| &*alert.status == status;
+    let some = match all.iter().filter(has_status).count() {
+        0 => Arc::default(),
+        count if count == all.len() => all,
+        _ => all.iter().filter(has_status).cloned().collect(),
+    };
+    Value::Alerts(Some(some), false)
 }
 
 const D: Param = Param::Int(IntType::Duration);

@@ -1,6 +1,6 @@
 //! Sets of named templates, and rendering against them.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc};
+use alloc::{format, string::String, sync::Arc};
 use core::fmt;
 
 use super::{
@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     limits::{TEMPLATE_BYTES_MAX, TEMPLATES_PREPARED_HTML_MAX, TEMPLATES_PREPARED_TEXT_MAX},
+    map::Map,
     time::zone::LocalZone,
 };
 
@@ -27,8 +28,8 @@ pub struct Set {
 /// The template strings that were [compiled in advance](Set::prepare), by their source.
 #[derive(Clone, Default)]
 struct Prepared {
-    text: BTreeMap<String, Program>,
-    html: BTreeMap<String, Program>,
+    text: Map<String, Program>,
+    html: Map<String, Program>,
 }
 
 /// A template string that is ready to run: parsed and, for HTML, given its escapers.

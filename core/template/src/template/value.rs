@@ -3,6 +3,7 @@
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 
 use super::clock::{Time, Zone};
+use crate::label::Labels;
 
 /// A shared string.
 pub type Text = Arc<str>;
@@ -96,6 +97,9 @@ pub enum Safe {
 #[derive(Clone, Debug, Default)]
 pub struct Kv(Option<Arc<[Pair]>>);
 
+/// How many pairs of a similar set are searched for a name.
+const SHARING_LOOKAHEAD: usize = 8;
+
 /// A name and its value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Pair {
@@ -117,6 +121,30 @@ impl Kv {
         let map: BTreeMap<Text, Text> =
             pairs.into_iter().map(|pair| (pair.name, pair.value)).collect();
         Self(Some(map.into_iter().map(|(name, value)| Pair { name, value }).collect()))
+    }
+
+    /// Converts a label set, sharing the strings that `similar` has too. The alerts of a group
+    /// differ in few labels.
+    #[doc(hidden)]
+    pub fn of_labels(labels: &Labels, similar: &Self) -> Self {
+        let text = |bytes| Text::from(str::from_utf8(bytes).expect("labels are UTF-8"));
+        let (mut packed, mut known) = (labels.iter_bytes(), similar.pairs());
+        let pair = |_| {
+            let (name, value) = packed.next().expect("the pairs were counted");
+            // A few pairs ahead are enough, and keep the time linear.
+            let ahead = &known[..known.len().min(SHARING_LOOKAHEAD)];
+            let Some(at) = ahead.iter().position(|it| it.name.as_bytes() == name) else {
+                return Pair { name: text(name), value: text(value) };
+            };
+            let same_name = &known[at];
+            known = &known[at + 1..];
+            if same_name.value.as_bytes() == value {
+                return same_name.clone();
+            }
+            Pair { name: same_name.name.clone(), value: text(value) }
+        };
+        // With an exact length, the pairs are written straight into their allocation.
+        Self(Some((0..labels.len()).map(pair).collect()))
     }
 
     /// Returns the pairs, sorted by name.
@@ -155,9 +183,9 @@ impl Kv {
 
     /// Returns the set without the given names.
     pub fn remove(&self, names: &[Text]) -> Self {
-        Self(Some(
-            self.pairs().iter().filter(|pair| !names.contains(&pair.name)).cloned().collect(),
-        ))
+        let mut kept = Vec::with_capacity(self.pairs().len());
+        kept.extend(self.pairs().iter().filter(|pair| !names.contains(&pair.name)).cloned());
+        Self(Some(kept.into()))
     }
 }
 
@@ -350,28 +378,48 @@ impl Value {
 
     /// Returns the fields of a struct in order.
     pub(super) fn fields(&self) -> Option<Vec<(&'static str, Self)>> {
-        fn all<T>(fields: &[Field<T>], of: &T) -> Vec<(&'static str, Value)> {
-            fields.iter().map(|(name, read)| (*name, read(of))).collect()
-        }
-        match self {
-            Self::Pair(pair) => Some(all(&PAIR_FIELDS, pair)),
-            Self::Alert(alert) => Some(all(&ALERT_FIELDS, alert)),
-            Self::Data(data) => Some(all(&DATA_FIELDS, data)),
-            _ => None,
-        }
+        let names: &[&str] = match self {
+            Self::Pair(_) => &PAIR_FIELDS,
+            Self::Alert(_) => &ALERT_FIELDS,
+            Self::Data(_) => &DATA_FIELDS,
+            _ => return None,
+        };
+        names.iter().map(|name| Some((*name, self.field(name)?))).collect()
     }
 
     /// Returns one field of a struct.
     pub(super) fn field(&self, name: &str) -> Option<Self> {
-        fn find<T>(fields: &[Field<T>], of: &T, name: &str) -> Option<Value> {
-            fields.iter().find(|(known, _)| *known == name).map(|(_, read)| read(of))
-        }
-        match self {
-            Self::Pair(pair) => find(&PAIR_FIELDS, pair, name),
-            Self::Alert(alert) => find(&ALERT_FIELDS, alert, name),
-            Self::Data(data) => find(&DATA_FIELDS, data, name),
-            _ => None,
-        }
+        Some(match self.borrow_field(name)? {
+            Field::Text(text) => Self::Str(text.clone()),
+            Field::Kv(kv) => Self::Kv(kv.clone()),
+            Field::Time(time) => Self::Time(time.clone()),
+            Field::Alerts(alerts) => Self::Alerts(alerts.cloned(), true),
+        })
+    }
+
+    /// As [`Value::field`], without a copy.
+    pub(super) fn borrow_field(&self, name: &str) -> Option<Field<'_>> {
+        Some(match (self, name) {
+            (Self::Pair(pair), "Name") => Field::Text(&pair.name),
+            (Self::Pair(pair), "Value") => Field::Text(&pair.value),
+            (Self::Alert(alert), "Status") => Field::Text(&alert.status),
+            (Self::Alert(alert), "Labels") => Field::Kv(&alert.labels),
+            (Self::Alert(alert), "Annotations") => Field::Kv(&alert.annotations),
+            (Self::Alert(alert), "StartsAt") => Field::Time(&alert.starts_at),
+            (Self::Alert(alert), "EndsAt") => Field::Time(&alert.ends_at),
+            (Self::Alert(alert), "GeneratorURL") => Field::Text(&alert.generator_url),
+            (Self::Alert(alert), "Fingerprint") => Field::Text(&alert.fingerprint),
+            (Self::Data(data), "Receiver") => Field::Text(&data.receiver),
+            (Self::Data(data), "Status") => Field::Text(&data.status),
+            (Self::Data(data), "Alerts") => Field::Alerts(data.alerts.as_ref()),
+            (Self::Data(data), "NotificationReason") => Field::Text(&data.notification_reason),
+            (Self::Data(data), "GroupLabels") => Field::Kv(&data.group_labels),
+            (Self::Data(data), "CommonLabels") => Field::Kv(&data.common_labels),
+            (Self::Data(data), "CommonAnnotations") => Field::Kv(&data.common_annotations),
+            (Self::Data(data), "RouteLabels") => Field::Kv(&data.route_labels),
+            (Self::Data(data), "ExternalURL") => Field::Text(&data.external_url),
+            _ => return None,
+        })
     }
 
     /// Returns the result of the value's `String` method, if its type is a `fmt.Stringer`.
@@ -387,34 +435,28 @@ impl Value {
     }
 }
 
-/// A field of a struct: its name in templates, and its getter.
-type Field<T> = (&'static str, fn(&T) -> Value);
+/// A borrowed field of a struct.
+pub(super) enum Field<'a> {
+    Text(&'a Text),
+    Kv(&'a Kv),
+    Time(&'a Time),
+    Alerts(Option<&'a Arc<[Arc<Alert>]>>),
+}
 
-const PAIR_FIELDS: [Field<Pair>; 2] = [
-    ("Name", |pair| Value::Str(pair.name.clone())),
-    ("Value", |pair| Value::Str(pair.value.clone())),
-];
-
-const ALERT_FIELDS: [Field<Alert>; 7] = [
-    ("Status", |alert| Value::Str(alert.status.clone())),
-    ("Labels", |alert| Value::Kv(alert.labels.clone())),
-    ("Annotations", |alert| Value::Kv(alert.annotations.clone())),
-    ("StartsAt", |alert| Value::Time(alert.starts_at.clone())),
-    ("EndsAt", |alert| Value::Time(alert.ends_at.clone())),
-    ("GeneratorURL", |alert| Value::Str(alert.generator_url.clone())),
-    ("Fingerprint", |alert| Value::Str(alert.fingerprint.clone())),
-];
-
-const DATA_FIELDS: [Field<Data>; 9] = [
-    ("Receiver", |data| Value::Str(data.receiver.clone())),
-    ("Status", |data| Value::Str(data.status.clone())),
-    ("Alerts", |data| Value::Alerts(data.alerts.clone(), true)),
-    ("NotificationReason", |data| Value::Str(data.notification_reason.clone())),
-    ("GroupLabels", |data| Value::Kv(data.group_labels.clone())),
-    ("CommonLabels", |data| Value::Kv(data.common_labels.clone())),
-    ("CommonAnnotations", |data| Value::Kv(data.common_annotations.clone())),
-    ("RouteLabels", |data| Value::Kv(data.route_labels.clone())),
-    ("ExternalURL", |data| Value::Str(data.external_url.clone())),
+// The fields of each struct, in the order in which they are printed.
+const PAIR_FIELDS: [&str; 2] = ["Name", "Value"];
+const ALERT_FIELDS: [&str; 7] =
+    ["Status", "Labels", "Annotations", "StartsAt", "EndsAt", "GeneratorURL", "Fingerprint"];
+const DATA_FIELDS: [&str; 9] = [
+    "Receiver",
+    "Status",
+    "Alerts",
+    "NotificationReason",
+    "GroupLabels",
+    "CommonLabels",
+    "CommonAnnotations",
+    "RouteLabels",
+    "ExternalURL",
 ];
 
 fn pairs_text(pairs: &[Pair]) -> String {

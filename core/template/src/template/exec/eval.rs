@@ -5,13 +5,13 @@ use alloc::{borrow::Cow, format, string::ToString as _, sync::Arc, vec::Vec};
 use super::{
     super::{
         acknowledge,
-        ast::{At, Command, Number, Operand, OperandKind},
+        ast::{At, Command, Number, Operand, OperandKind, Pipe},
         call_error::CallError,
         clock::Zone,
         func::{Call, Function, Param, lookup},
         method,
         quote::quote,
-        value::{Text, Val, Value},
+        value::{Field, Text, Val, Value},
     },
     Exec, Result,
 };
@@ -119,9 +119,9 @@ impl<'a> Exec<'a> {
         if receiver.is_missing() {
             return Ok(Val::default());
         }
-        let type_name = receiver.type_name();
         let value = &receiver.value;
         if matches!(value, Value::Nil) {
+            let type_name = receiver.type_name();
             return self.error(format!("nil pointer evaluating {type_name}.{name}"));
         }
         if let Some(method) = method::lookup(value, name) {
@@ -141,6 +141,7 @@ impl<'a> Exec<'a> {
             _ => match acknowledge::field(value, name, self.data) {
                 Some(link) => link.into(),
                 None => {
+                    let type_name = receiver.type_name();
                     return self.error(format!("can't evaluate field {name} in type {type_name}"));
                 }
             },
@@ -288,7 +289,7 @@ impl<'a> Exec<'a> {
         args: &'a [Operand],
         last: Option<Val>,
     ) -> Result<Vec<Val>> {
-        let mut values = Vec::with_capacity(args.len() + 1);
+        let mut values = Vec::with_capacity(args.len() + usize::from(last.is_some()));
         let param = |i: usize| params.get(i).copied().or(rest).unwrap_or(Param::Any);
         for (i, arg) in args.iter().enumerate() {
             values.push(self.arg(dot, param(i), arg)?);
@@ -363,6 +364,20 @@ impl<'a> Exec<'a> {
             value.value.type_name()
         };
         self.error(format!("wrong type for value; expected {}; got {got}", param.name()))
+    }
+}
+
+/// Returns the string that a pipeline such as `.Name` or `.Labels.job` evaluates to, and `None` for
+/// any other pipeline. Most actions are like this, and need no copy of any value.
+pub(super) fn plain_field<'v>(dot: &'v Value, pipe: &Pipe) -> Option<&'v str> {
+    let ([], [command]) = (&*pipe.decl, &*pipe.cmds) else { return None };
+    let [Operand { kind: OperandKind::Field(names), .. }] = &*command.args else { return None };
+    match (dot.borrow_field(names.first()?)?, &names[1..]) {
+        (Field::Text(text), []) => Some(text),
+        (Field::Kv(kv), [name]) if method::kv(name).is_none() => {
+            Some(kv.value_of(name).map_or("", |value| value))
+        }
+        _ => None,
     }
 }
 

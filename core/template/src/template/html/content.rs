@@ -23,40 +23,41 @@ use crate::wire::url::escape_query;
 const FAILSAFE: &str = "ZgotmplZ";
 
 impl Escaper {
-    /// Escapes a value.
-    pub(super) fn apply(self, value: &Value, max: usize) -> String {
-        let (text, safe) = stringify(value, max);
+    /// Escapes a string that is trusted as `safe`. Returns `None` if it is unchanged, as most are.
+    pub(super) fn apply(self, text: &str, safe: Option<Safe>, max: usize) -> Option<String> {
         let is_html = safe == Some(Safe::Html);
-        match self {
-            Self::Attr if is_html => replace(&strip_tags(&text), |c| plain_html(c, false), true),
-            Self::Html if is_html => text.into_owned(),
-            Self::RcData if is_html => replace(&text, |c| plain_html(c, false), true),
-            Self::Attr | Self::Html | Self::RcData => replace(&text, |c| plain_html(c, true), true),
+        let is_plain = || !text.bytes().any(|byte| HAS_ENTITY[usize::from(byte)]);
+        Some(match self {
+            Self::Attr | Self::Html | Self::RcData if is_plain() => return None,
+            Self::Attr if is_html => replace(&strip_tags(text), |c| plain_html(c, false), true),
+            Self::Html if is_html => return None,
+            Self::RcData if is_html => replace(text, |c| plain_html(c, false), true),
+            Self::Attr | Self::Html | Self::RcData => replace(text, |c| plain_html(c, true), true),
             Self::NoSpace if text.is_empty() => FAILSAFE.into(),
-            Self::NoSpace if is_html => replace(&strip_tags(&text), |c| no_space(c, false), false),
-            Self::NoSpace => replace(&text, |c| no_space(c, true), false),
+            Self::NoSpace if is_html => replace(&strip_tags(text), |c| no_space(c, false), false),
+            Self::NoSpace => replace(text, |c| no_space(c, true), false),
             Self::Comment => String::new(),
-            Self::Css => css(&text),
-            Self::CssValue => css_value(&text),
-            Self::HtmlName => html_name(&text),
+            Self::Css => css(text),
+            Self::CssValue => css_value(text),
+            Self::HtmlName => html_name(text),
             Self::JsRegexp if text.is_empty() => "(?:)".into(),
-            Self::JsRegexp => replace_js(&text, js_regexp),
-            Self::JsStr => replace_js(&text, js_str),
-            Self::JsTmplLit => replace_js(&text, js_template),
-            Self::JsVal => js_value(value, max),
-            Self::Srcset => srcset(&text, safe),
-            Self::UrlEscape => url(&text, safe == Some(Safe::Url)),
-            Self::UrlNormalize => url(&text, true),
-            Self::UrlFilter if safe == Some(Safe::Url) || is_safe_url(&text) => text.into_owned(),
+            Self::JsRegexp => replace_js(text, js_regexp),
+            Self::JsStr => replace_js(text, js_str),
+            Self::JsTmplLit => replace_js(text, js_template),
+            Self::JsVal => js_value(&Value::text(text), max),
+            Self::Srcset => srcset(text, safe),
+            Self::UrlEscape => url(text, safe == Some(Safe::Url)),
+            Self::UrlNormalize => url(text, true),
+            Self::UrlFilter if safe == Some(Safe::Url) || is_safe_url(text) => return None,
             Self::UrlFilter => format!("#{FAILSAFE}"),
-            Self::AuthorHtml => escape_html(&text),
-            Self::AuthorUrlQuery => escape_query(&text),
-        }
+            Self::AuthorHtml => escape_html(text),
+            Self::AuthorUrlQuery => escape_query(text),
+        })
     }
 }
 
 /// Returns a value as a string, with the content type it is trusted as. Nil is the empty string.
-fn stringify(value: &Value, max: usize) -> (Cow<'_, str>, Option<Safe>) {
+pub(super) fn stringify(value: &Value, max: usize) -> (Cow<'_, str>, Option<Safe>) {
     match value {
         Value::Nil => ("".into(), None),
         Value::Str(text) => (Cow::Borrowed(text), None),
@@ -87,11 +88,6 @@ fn replace(
     entity: impl Fn(char) -> Option<&'static str>,
     all_characters: bool,
 ) -> String {
-    // Most values need no escaping. All characters with an entity are ASCII.
-    let is_plain = |byte: u8| entity(char::from(byte)).is_none();
-    if (all_characters || text.is_ascii()) && text.bytes().all(is_plain) {
-        return text.into();
-    }
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match entity(c) {
@@ -107,6 +103,17 @@ fn replace(
     }
     out
 }
+
+/// Whether [`plain_html`] replaces a byte. All characters with an entity are ASCII.
+const HAS_ENTITY: [bool; 256] = {
+    let mut table = [false; 256];
+    let mut byte = 0;
+    while byte < 0x80_u8 {
+        table[byte as usize] = plain_html(byte as char, true).is_some();
+        byte += 1;
+    }
+    table
+};
 
 const fn plain_html(c: char, amp: bool) -> Option<&'static str> {
     Some(match c {
@@ -158,6 +165,7 @@ fn is_safe_url(text: &str) -> bool {
 fn url(text: &str, normalize: bool) -> String {
     let bytes = text.as_bytes();
     let mut out = String::with_capacity(text.len());
+    let mut copied = 0;
     for (i, byte) in bytes.iter().enumerate() {
         let hex = |at: usize| bytes.get(at).is_some_and(u8::is_ascii_hexdigit);
         let keep = match byte {
@@ -167,13 +175,14 @@ fn url(text: &str, normalize: bool) -> String {
             b'%' => normalize && hex(i + 1) && hex(i + 2),
             _ => byte.is_ascii_alphanumeric(),
         };
-        if keep {
-            out.push(char::from(*byte));
-        } else {
+        if !keep {
+            // The kept bytes are ASCII, so a run of them is on character boundaries.
+            out.push_str(text.get(copied..i).unwrap_or_default());
             out.push_str(&format!("%{byte:02x}"));
+            copied = i + 1;
         }
     }
-    out
+    out + &text[copied..]
 }
 
 fn srcset(text: &str, safe: Option<Safe>) -> String {
@@ -319,7 +328,7 @@ const fn js_regexp(c: char) -> Option<&'static str> {
 }
 
 /// Writes a value as a JavaScript expression: JSON, except that a `fmt.Stringer` becomes a string.
-fn js_value(value: &Value, max: usize) -> String {
+pub(super) fn js_value(value: &Value, max: usize) -> String {
     let shown = match value {
         Value::Time(_) => None,
         value => value.stringer(),

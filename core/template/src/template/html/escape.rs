@@ -4,6 +4,7 @@
 //! its start context; if that is wrong, the context that it ended in is tried.
 
 use alloc::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     format,
     string::{String, ToString},
@@ -19,9 +20,10 @@ use super::{
         error::ExecError,
         escaper::Escaper,
         quote::quote,
-        value::{Text, Value},
+        value::{Safe, Text, Value},
     },
     action::{choose, disallowed, with_escapers},
+    content::{js_value, stringify},
     context::{Context, Element, State},
     text::escape_text,
 };
@@ -34,28 +36,48 @@ struct EscapeError {
 
 type Result<T> = core::result::Result<T, EscapeError>;
 
+/// The result of escapers, which fail if it exceeds the output limit.
+pub(in super::super) type Escaped<'v> = core::result::Result<Cow<'v, str>, CallError>;
+
 /// Passes a value through one or more escapers.
-///
-/// # Errors
-/// The result exceeds the output limit.
-pub(in super::super) fn apply(
+pub(in super::super) fn apply<'v>(
     escapers: &[Escaper],
-    value: &Value,
+    value: &'v Value,
     env: &Env<'_>,
-) -> core::result::Result<String, CallError> {
+) -> Escaped<'v> {
     let max = env.limits.output;
-    let mut text: Option<String> = None;
-    for escaper in escapers {
-        let escaped = match text {
-            Some(text) => escaper.apply(&Value::text(text), max),
-            None => escaper.apply(value, max),
-        };
-        if escaped.len() > max {
-            return Err(CallError::TooLarge);
-        }
-        text = Some(escaped);
+    if let [Escaper::JsVal, rest @ ..] = escapers {
+        return chain(rest, js_value(value, max).into(), None, max);
     }
-    Ok(text.unwrap_or_default())
+    let (text, safe) = stringify(value, max);
+    chain(escapers, text, safe, max)
+}
+
+/// As [`apply`], for an untrusted string.
+pub(in super::super) fn apply_to_text<'v>(
+    escapers: &[Escaper],
+    text: &'v str,
+    env: &Env<'_>,
+) -> Escaped<'v> {
+    chain(escapers, text.into(), None, env.limits.output)
+}
+
+/// Passes a string through escapers. Only the first one may trust it as `safe`.
+fn chain<'v>(
+    escapers: &[Escaper],
+    mut text: Cow<'v, str>,
+    mut safe: Option<Safe>,
+    max: usize,
+) -> Escaped<'v> {
+    for escaper in escapers {
+        if let Some(escaped) = escaper.apply(&text, safe.take(), max) {
+            text = escaped.into();
+        }
+        if text.len() > max {
+            break;
+        }
+    }
+    if text.len() > max { Err(CallError::TooLarge) } else { Ok(text) }
 }
 
 /// Returns the templates with escapers, for a run of the template `name`.
