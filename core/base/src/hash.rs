@@ -3,7 +3,7 @@
 //! All of them must equal Alertmanager's byte for byte, since peers, links and receivers see them.
 
 use alloc::string::String;
-use core::fmt::{self, Write as _};
+use core::fmt;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -93,9 +93,7 @@ pub fn xxh64_seeded(bytes: &[u8], seed: u64) -> u64 {
 /// Encodes bytes as lower-case hexadecimal.
 pub fn hex(bytes: &[u8]) -> String {
     let mut hex = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        write!(hex, "{byte:02x}").expect("a String takes every write");
-    }
+    hex.extend(bytes.iter().flat_map(|byte| HEX[usize::from(*byte)]).map(char::from));
     hex
 }
 

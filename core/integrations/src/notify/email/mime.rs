@@ -10,12 +10,14 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
-use core::fmt::Write as _;
 
 use super::address::{Mailbox, mailboxes, quote, valid_mailboxes};
-use crate::time::{
-    Timestamp,
-    civil::{Civil, day_number, weekday},
+use crate::{
+    time::{
+        Timestamp,
+        civil::{Civil, day_number, weekday},
+    },
+    word,
 };
 
 /// The maximum length of a quoted-printable line, including the `=` of a soft line break.
@@ -34,10 +36,9 @@ pub(super) fn message(
     html: &str,
 ) -> Vec<u8> {
     // Typical headers and escapes fit without growing the buffer.
-    let mut out = String::with_capacity(1024 + (text.len() + html.len()) * 9 / 8);
+    let mut out = Vec::with_capacity(1024 + (text.len() + html.len()) * 9 / 8);
     let mut line = |name: &str, value: &str| {
-        out.push_str(&folded(format!("{name}: {value}")));
-        out.push_str("\r\n");
+        append(&mut out, &[&folded([name, ": ", value].concat()), "\r\n"]);
     };
     for (name, value) in headers {
         line(name, value);
@@ -48,19 +49,20 @@ pub(super) fn message(
         if part.is_empty() {
             continue;
         }
-        write!(
-            out,
-            "\r\n--{boundary}\r\nContent-Transfer-Encoding: quoted-printable\r\n\
-             Content-Type: text/{kind}; charset=UTF-8\r\n\r\n"
-        )
-        .expect("writing to a String cannot fail");
-        quoted_printable(part, &mut out);
+        let encoding = "\r\nContent-Transfer-Encoding: quoted-printable\r\n";
+        append(&mut out, &["\r\n--", boundary, encoding]);
+        append(&mut out, &["Content-Type: text/", kind, "; charset=UTF-8\r\n\r\n"]);
+        quoted_printable(part.as_bytes(), &mut out);
     }
     if text.is_empty() && html.is_empty() {
-        out.push_str("\r\n");
+        append(&mut out, &["\r\n"]);
     }
-    write!(out, "\r\n--{boundary}--\r\n").expect("writing to a String cannot fail");
-    out.into_bytes()
+    append(&mut out, &["\r\n--", boundary, "--\r\n"]);
+    out
+}
+
+fn append(out: &mut Vec<u8>, texts: &[&str]) {
+    texts.iter().for_each(|text| out.extend_from_slice(text.as_bytes()));
 }
 
 /// Folds a header line at spaces if it is too long for mail servers.
@@ -97,12 +99,12 @@ pub(super) fn has_addresses(name: &str) -> bool {
 /// encoded as needed and with spaces at which a long line can be folded.
 pub(super) fn addresses(text: &str) -> String {
     let is_plain = text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t'));
+    if is_plain && text.len() < HEADER_MAX - FOLDED_MAX && mailboxes(text).is_ok() {
+        return text.to_string();
+    }
     let (found, _) = valid_mailboxes(text);
     if found.is_empty() {
         return header_value(text);
-    }
-    if is_plain && text.len() < HEADER_MAX - FOLDED_MAX && mailboxes(text).is_ok() {
-        return text.to_string();
     }
     let written = found.iter().map(|Mailbox { name, address }| {
         let is_atoms = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b' ');
@@ -145,7 +147,7 @@ fn encoded_words(text: &str, needs_no_escape: fn(char) -> bool) -> String {
         match c {
             ' ' => out.push('_'),
             c if is_plain => out.push(c),
-            c => c.encode_utf8(&mut [0; 4]).bytes().for_each(|b| escape(b, &mut out)),
+            c => out.extend(c.encode_utf8(&mut [0; 4]).bytes().flat_map(escape).map(char::from)),
         }
     }
     out.push_str("?=");
@@ -154,66 +156,83 @@ fn encoded_words(text: &str, needs_no_escape: fn(char) -> bool) -> String {
 
 /// Encodes text as quoted-printable. All line breaks become CR LF, and whitespace before them is
 /// escaped.
-fn quoted_printable(text: &str, out: &mut String) {
-    let bytes = text.as_bytes();
-    let mut at = 0;
+fn quoted_printable(mut rest: &[u8], out: &mut Vec<u8>) {
     let mut column = 0;
-    while let Some(&byte) = bytes.get(at) {
-        if matches!(byte, b'\r' | b'\n') {
-            at += if bytes[at..].starts_with(b"\r\n") { 2 } else { 1 };
-            escape_last_blank(column, out);
-            out.push_str("\r\n");
-            column = 0;
-            continue;
+    loop {
+        let mut literal = rest.split_off(..literal_prefix(rest)).unwrap_or_default();
+        while let Some(line) = literal.split_off(..LINE_MAX - 1 - column) {
+            out.extend_from_slice(line);
+            column += line.len();
+            if literal.is_empty() {
+                break;
+            }
+            soft_break(&mut column, out);
         }
-        let width = if is_literal(byte) { 1 } else { 3 };
-        if column + width > LINE_MAX - 1 {
-            out.push_str("=\r\n");
-            column = 0;
-        }
-        if is_literal(byte) {
-            let line_end = bytes.len().min(at + LINE_MAX - 1 - column);
-            let length = literal_prefix(&bytes[at..line_end]);
-            out.push_str(&text[at..at + length]);
-            at += length;
-            column += length;
-        } else {
-            escape(byte, out);
-            at += 1;
-            column += width;
-        }
+        out.extend_from_slice(literal);
+        column += literal.len();
+        rest = match rest {
+            [] => return escape_last_blank(column, out),
+            [b'\r', b'\n', rest @ ..] | [b'\r' | b'\n', rest @ ..] => {
+                escape_last_blank(column, out);
+                out.extend_from_slice(b"\r\n");
+                column = 0;
+                rest
+            }
+            [byte, rest @ ..] => {
+                push_escaped(*byte, &mut column, out);
+                rest
+            }
+        };
     }
-    escape_last_blank(column, out);
 }
 
-/// Returns whether quoted-printable has no escape for a byte within a line.
-const fn is_literal(byte: u8) -> bool {
-    matches!(byte, b' '..=b'~' | b'\t') & (byte != b'=')
-}
-
-/// Returns the number of leading bytes that are literal.
+/// Returns the number of leading bytes that quoted-printable does not escape within a line.
 fn literal_prefix(bytes: &[u8]) -> usize {
     // Without an early exit, a block is checked with vector instructions.
-    let is_all_literal = |block: &&[u8; 16]| block.iter().fold(true, |all, b| all & is_literal(*b));
-    let in_blocks = 16 * bytes.as_chunks().0.iter().take_while(is_all_literal).count();
-    in_blocks + bytes[in_blocks..].iter().take_while(|byte| is_literal(**byte)).count()
+    let is_printable = |byte: &u8| matches!(byte, b' '..=b'~') & (*byte != b'=');
+    let is_all = |block: &&[u8; 16]| block.iter().fold(true, |all, byte| all & is_printable(byte));
+    let marks = |word| {
+        word::below(word, b' ')
+            | word::equal(word, b'=')
+            | word::equal(word, 0x7f)
+            | word::beyond_ascii(word)
+    };
+    let mut length = 16 * bytes.as_chunks().0.iter().take_while(is_all).count();
+    loop {
+        length += word::run(&bytes[length..], marks);
+        if bytes.get(length) != Some(&b'\t') {
+            return length;
+        }
+        length += 1;
+    }
 }
 
 /// Escapes whitespace at the end of a line, which mail servers may strip.
-fn escape_last_blank(column: usize, out: &mut String) {
-    if column == 0 || !out.ends_with([' ', '\t']) {
-        return;
+fn escape_last_blank(column: usize, out: &mut Vec<u8>) {
+    if column > 0
+        && let Some(blank) = out.pop_if(|last| matches!(last, b' ' | b'\t'))
+    {
+        push_escaped(blank, &mut (column - 1), out);
     }
-    let blank = out.pop();
-    if column + 2 > LINE_MAX - 1 {
-        out.push_str("=\r\n");
-    }
-    escape(if blank == Some('\t') { b'\t' } else { b' ' }, out);
 }
 
-fn escape(byte: u8, out: &mut String) {
-    let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
-    out.extend(['=', digit(byte >> 4), digit(byte & 15)]);
+#[inline]
+fn push_escaped(byte: u8, column: &mut usize, out: &mut Vec<u8>) {
+    if *column + 3 > LINE_MAX - 1 {
+        soft_break(column, out);
+    }
+    out.extend_from_slice(&escape(byte));
+    *column += 3;
+}
+
+fn soft_break(column: &mut usize, out: &mut Vec<u8>) {
+    out.extend_from_slice(b"=\r\n");
+    *column = 0;
+}
+
+fn escape(byte: u8) -> [u8; 3] {
+    let digit = |value: u8| b"0123456789ABCDEF"[usize::from(value)];
+    [b'=', digit(byte >> 4), digit(byte & 15)]
 }
 
 /// Formats a time for the `Date` header, in UTC.
@@ -234,9 +253,9 @@ mod tests {
     use super::*;
 
     fn encoded(text: &str) -> String {
-        let mut out = String::new();
-        quoted_printable(text, &mut out);
-        out
+        let mut out = Vec::new();
+        quoted_printable(text.as_bytes(), &mut out);
+        String::from_utf8(out).expect("it is ASCII")
     }
 
     #[test]
@@ -328,6 +347,23 @@ mod tests {
                 }
             }
             prop_assert_eq!(read.strip_suffix(b"\n"), Some(text.as_bytes()));
+        }
+
+        #[test]
+        fn a_line_is_filled_before_it_is_wrapped(text in "([a-z\t]{0,90}[=ü\u{7f}]?){0,4}x") {
+            let (mut expected, mut column) = (String::new(), 0);
+            for byte in text.bytes() {
+                let is_literal = byte.is_ascii_lowercase() || byte == b'\t';
+                let escaped = format!("={byte:02X}");
+                let unit = if is_literal { char::from(byte).into() } else { escaped };
+                if column + unit.len() > 75 {
+                    expected += "=\r\n";
+                    column = 0;
+                }
+                expected += &unit;
+                column += unit.len();
+            }
+            prop_assert_eq!(encoded(&text), expected);
         }
 
         #[test]
