@@ -90,7 +90,7 @@ pub struct StepWork {
 impl StepWork {
     /// Returns whether the step takes only microseconds.
     pub fn is_light(&self) -> bool {
-        self.fed.is_light() && self.job.is_light()
+        self.fed.is_light() && (self.job.is_light() || self.attempt.ends_with(&self.job, &self.fed))
     }
 
     /// Runs the step.

@@ -19,6 +19,7 @@ use crate::{
     client::{
         Exchange, HttpResponse, HttpSession, Outcome, Request,
         files::Files,
+        http::Auth,
         outcome::fail,
         redactor::shorten,
         secret_cache::{Exclusive, SecretCache},
@@ -175,6 +176,16 @@ impl Attempt {
             self.keep.memory = self.session.learned().cloned();
         }
         step
+    }
+
+    /// Returns whether an input certainly ends the attempt without any rendering.
+    #[doc(hidden)]
+    pub fn ends_with(&self, job: &Job, fed: &SessionInput) -> bool {
+        let Integration { kind, http, .. } = &*job.integration;
+        // With OAuth 2.0, the response may be that of the token request.
+        self.responses.is_empty()
+            && !matches!(http.auth, Auth::OAuth2(_))
+            && matches!(fed, SessionInput::Sent(Ok(response)) if kind.is_final(response))
     }
 
     /// Returns the state to save after the attempt.

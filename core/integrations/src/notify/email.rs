@@ -510,6 +510,10 @@ impl Service for EmailConfig {
         id.literal(&[&self.auth_username]);
     }
 
+    fn is_final(&self, _response: &HttpResponse) -> bool {
+        true
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(conclude(context, response));

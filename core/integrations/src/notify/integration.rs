@@ -11,7 +11,8 @@ use super::{
 };
 use crate::{
     client::{
-        Environment, HttpConfig, Outcome, SendError, http::TlsConfig, secret_cache::SecretCache,
+        Environment, HttpConfig, HttpResponse, Outcome, SendError, http::TlsConfig,
+        secret_cache::SecretCache,
     },
     nflog,
     schema::{Context, Field as _},
@@ -287,6 +288,13 @@ macro_rules! methods {
             pub fn is_light(&self) -> bool {
                 match self.settings() {
                     $( Settings::$kind(config) => config.is_light(), )*
+                }
+            }
+
+            /// See [`Service::is_final`].
+            pub(super) fn is_final(&self, response: &HttpResponse) -> bool {
+                match self.settings() {
+                    $( Settings::$kind(config) => config.is_final(response), )*
                 }
             }
 

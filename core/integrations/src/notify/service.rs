@@ -107,6 +107,13 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
         false
     }
 
+    /// Returns whether this response to the first request certainly ends the attempt, without any
+    /// rendering. That step then needs no worker.
+    #[doc(hidden)]
+    fn is_final(&self, _response: &HttpResponse) -> bool {
+        false
+    }
+
     /// Adds the URL or mail server to `id`. Integrations of one kind with the same address and
     /// connection settings share a circuit breaker.
     #[doc(hidden)]

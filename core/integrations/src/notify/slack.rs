@@ -320,6 +320,10 @@ impl Service for SlackConfig {
         id.literal(&[channel.trim_start_matches('#')]);
     }
 
+    fn is_final(&self, response: &HttpResponse) -> bool {
+        response.status == 200 && response.body == b"ok" && !self.reuses_message()
+    }
+
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         // Most attempts end with their first response, which needs no template data.
         if let [response] = context.answers
