@@ -18,7 +18,10 @@ use smol::{
     io::{self, AsyncReadExt as _, AsyncWriteExt as _},
 };
 
-use crate::dialer::{self, Dialer, Stream};
+use crate::{
+    dialer::{self, Dialer, Stream},
+    wire::Socket,
+};
 
 /// The read buffer size; most server replies are shorter.
 const READ_BYTES: usize = 2048;
@@ -65,7 +68,7 @@ impl Driver {
         let (host, port) = session.place();
         let mut stream = match stream {
             Some(stream) => stream,
-            None => Box::new(self.dialer.connect(host, port).await?),
+            None => Box::new(Socket::new(self.dialer.connect(host, port).await?)),
         };
         let mut buffer = [0; READ_BYTES];
         let mut timeout = ReadTimeout { timer: Timer::never(), fires_at: None };

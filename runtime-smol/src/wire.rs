@@ -1,4 +1,4 @@
-//! Socket adapters for hyper that minimize system calls and buffer clearing.
+//! Socket adapters that minimize system calls and buffer clearing.
 //!
 //! hyper polls a socket several times per request. A [`Socket`] remembers that it was drained, and
 //! reads again only after the reactor reports it as readable. A [`Wire`] copies data to hyper

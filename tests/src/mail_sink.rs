@@ -1,7 +1,9 @@
-//! A mail server on a real socket that records emails. It has neither TLS nor logins.
+//! A mail server on a real socket that records emails. It offers pipelining, as common mail
+//! servers do, but neither TLS nor logins.
 
 use std::{
     io::{self, BufRead as _, BufReader, Write as _},
+    mem,
     net::{Ipv4Addr, Shutdown, SocketAddr, TcpStream},
     sync::{Arc, Mutex, MutexGuard},
     thread,
@@ -19,7 +21,7 @@ pub enum LaterMails {
     Accepted,
     /// It is closed at `MAIL`.
     Disconnected,
-    /// It does not reply to `MAIL`.
+    /// It stops replying at `MAIL`.
     Ignored,
     /// It replies to `RCPT` with a permanent error.
     Refused,
@@ -99,8 +101,12 @@ fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> i
     lock(record).connections += 1;
     let mut reader = BufReader::new(stream);
     let mut treatment = LaterMails::Accepted;
-    stream.write_all(b"220 mail.test\r\n")?;
+    let mut replies = String::from("220 mail.test\r\n");
     loop {
+        // The replies to pipelined commands are sent together.
+        if reader.buffer().is_empty() {
+            stream.write_all(mem::take(&mut replies).as_bytes())?;
+        }
         let mut line = String::new();
         if reader.read_line(&mut line)? == 0 {
             return Ok(());
@@ -109,10 +115,13 @@ fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> i
         lock(record).transactions += usize::from(command == "MAIL");
         let reply = match (command, treatment) {
             ("MAIL", LaterMails::Disconnected) => return Ok(()),
-            ("MAIL", LaterMails::Ignored) => continue,
+            ("MAIL", LaterMails::Ignored) => {
+                return io::copy(&mut reader, &mut io::sink()).map(drop);
+            }
+            ("EHLO", _) => "250-mail.test\r\n250 PIPELINING\r\n",
             ("RCPT", LaterMails::Refused) => "550 too many messages on this connection\r\n",
             ("DATA", _) => {
-                stream.write_all(b"354 go on\r\n")?;
+                stream.write_all((mem::take(&mut replies) + "354 go on\r\n").as_bytes())?;
                 let mut content = String::new();
                 while !content.ends_with("\r\n.\r\n") {
                     if reader.read_line(&mut content)? == 0 {
@@ -129,6 +138,6 @@ fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> i
             }
             _ => "250 ok\r\n",
         };
-        stream.write_all(reply.as_bytes())?;
+        replies += reply;
     }
 }

@@ -63,6 +63,10 @@ pub const SMTP_IDLE_AGE: Duration = Duration::from_millis(250);
 /// certificates and DNS records therefore take effect in a long burst too.
 pub(crate) const SMTP_MAILS_PER_CONNECTION_MAX: usize = 100;
 
+/// Maximum recipients for which SMTP commands are pipelined. The commands and their replies then
+/// fit into the socket buffers, so that client and server cannot both block in a write.
+pub(crate) const SMTP_PIPELINED_RECIPIENTS_MAX: usize = 10;
+
 /// Timeout for the first reply on a reused SMTP connection, which may have been dropped silently.
 /// The email is then sent on a new connection.
 pub(crate) const SMTP_REUSE_WAIT: Duration = Duration::from_secs(2);

@@ -7,8 +7,9 @@
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
 //! the server works. The session's result is then an [`HttpResponse`] with that code as its status.
 //!
-//! Commands are not pipelined. Unsolicited bytes could be mistaken for the reply to the next
-//! command, so they end the session. This also prevents plaintext injection before STARTTLS.
+//! Commands are pipelined only on a reused connection. Unsolicited bytes could be mistaken for the
+//! reply to the next command, so they end the session. This also prevents plaintext injection
+//! before STARTTLS.
 
 mod auth;
 mod reply;
@@ -185,6 +186,7 @@ struct Extensions {
     start_tls: bool,
     eight_bit: bool,
     utf8: bool,
+    pipelining: bool,
     /// The mechanisms in the server's order; `None` without AUTH.
     auth: Option<Vec<String>>,
 }
@@ -199,6 +201,7 @@ impl Extensions {
                 "STARTTLS" => extensions.start_tls = true,
                 "8BITMIME" => extensions.eight_bit = true,
                 "SMTPUTF8" => extensions.utf8 = true,
+                "PIPELINING" => extensions.pipelining = true,
                 "AUTH" => {
                     let words = rest.split_ascii_whitespace().map(str::to_ascii_uppercase);
                     extensions.auth = Some(words.collect());
@@ -368,12 +371,18 @@ impl Session {
     fn on_reply(&mut self, stage: Stage, reply: &Reply) {
         // After these stages, extra bytes from the server are harmless.
         let is_last = matches!(stage, Stage::Content | Stage::Quit);
-        if !self.buffer.is_empty() && !is_last {
+        let is_pipelined = self.reuse.is_pipelined;
+        let has_more = is_pipelined && matches!(stage, Stage::Mail | Stage::Rcpt(_));
+        if !self.buffer.is_empty() && !is_last && !has_more {
             return self.end(&stage, "the server sent an unexpected reply");
         }
         let code = reply.code;
         if self.reuse.gives_up(&stage, code) {
-            return self.send("QUIT", Stage::Quit);
+            // After a pipelined DATA, QUIT could be taken for content. Closing discards the email.
+            if !has_more {
+                self.send("QUIT", Stage::Quit);
+            }
+            return;
         }
         match stage {
             Stage::Greeting if code == 220 => self.greet(),
@@ -400,7 +409,8 @@ impl Session {
                 self.send_rcpt_to(number + 1);
             }
             Stage::Data if code == 354 => {
-                let content = dot_stuffed(&self.mail.content);
+                let content = self.reuse.content.take();
+                let content = content.unwrap_or_else(|| dot_stuffed(&self.mail.content));
                 self.state = State::Writing(content, Stage::Content);
             }
             Stage::Content if code == 250 => {
@@ -502,13 +512,21 @@ impl Session {
         }
         let eight_bit = if self.extensions.eight_bit { " BODY=8BITMIME" } else { "" };
         let utf8 = if self.extensions.utf8 { " SMTPUTF8" } else { "" };
-        let line = format!("MAIL FROM:<{}>{eight_bit}{utf8}", self.mail.from);
+        let line = ["MAIL FROM:<", &self.mail.from, ">", eight_bit, utf8].concat();
+        if self.reuse.is_pipelined {
+            let recipients = self.mail.to.iter().map(|to| rcpt_to(to));
+            let lines: Vec<String> = [line].into_iter().chain(recipients).collect();
+            let lines: Vec<&str> = lines.iter().map(String::as_str).chain(["DATA"]).collect();
+            return self.send_all(&lines, Stage::Mail);
+        }
         self.send(&line, Stage::Mail);
     }
 
     fn send_rcpt_to(&mut self, number: usize) {
         match self.mail.to.get(number) {
-            Some(to) => self.send(&format!("RCPT TO:<{to}>"), Stage::Rcpt(number)),
+            Some(_) if self.reuse.is_pipelined => self.state = State::Reading(Stage::Rcpt(number)),
+            None if self.reuse.is_pipelined => self.state = State::Reading(Stage::Data),
+            Some(to) => self.send(&rcpt_to(to), Stage::Rcpt(number)),
             None if self.accepted.is_empty() => self.refuse_all(),
             None => self.send("DATA", Stage::Data),
         }
@@ -546,10 +564,15 @@ impl Session {
     }
 
     fn send(&mut self, line: &str, stage: Stage) {
-        if line.contains(['\r', '\n', '\0']) {
+        self.send_all(&[line], stage);
+    }
+
+    /// Sends commands in one write. `stage` is that of the first.
+    fn send_all(&mut self, lines: &[&str], stage: Stage) {
+        if lines.iter().any(|line| memchr::memchr3(b'\r', b'\n', 0, line.as_bytes()).is_some()) {
             return self.fail(format!("{}: a line break in a command", stage.operation()));
         }
-        self.state = State::Writing(format!("{line}\r\n").into_bytes(), stage);
+        self.state = State::Writing((lines.join("\r\n") + "\r\n").into_bytes(), stage);
     }
 
     /// Sends a line with credentials, which are redacted from errors if the server echoes them.
@@ -596,6 +619,10 @@ impl Session {
         let text = shorten(self.redactor.hide(text), ERROR_DETAIL_BYTES_MAX);
         SendError { kind: SendErrorKind::Connection, message: format!("{operation}: {text}") }
     }
+}
+
+fn rcpt_to(address: &str) -> String {
+    ["RCPT TO:<", address, ">"].concat()
 }
 
 /// Returns the content as sent after DATA: dot-stuffed, and terminated by a line with a single dot.

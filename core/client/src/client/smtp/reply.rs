@@ -1,9 +1,6 @@
 //! Parses SMTP replies: lines with a code and a text.
 
-use alloc::{
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{string::String, vec::Vec};
 
 use crate::limits::SMTP_REPLY_BYTES_MAX;
 
@@ -59,15 +56,14 @@ impl Buffer {
             let line = &self.0[used..used + end];
             used += end + 1;
             let (code, is_last, text) = parse(line.strip_suffix(b"\r").unwrap_or(line))?;
-            let reply = reply.get_or_insert(Reply { code, lines: Vec::new() });
-            if reply.code != code {
+            let so_far = reply.get_or_insert(Reply { code, lines: Vec::new() });
+            if so_far.code != code {
                 return Err(ReplyError::CodeChanges);
             }
-            reply.lines.push(text);
+            so_far.lines.push(text);
             if is_last {
-                let whole = reply.clone();
                 self.0.drain(..used);
-                return Ok(Some(whole));
+                return Ok(reply);
             }
         }
         if self.0.len() > SMTP_REPLY_BYTES_MAX {
@@ -90,7 +86,7 @@ fn parse(line: &[u8]) -> Result<(u16, bool, String), ReplyError> {
         [b'-', text @ ..] => (false, text),
         _ => return Err(ReplyError::MissingCode),
     };
-    let text = String::from_utf8_lossy(text);
-    let text = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect::<String>();
-    Ok((code, is_last, text.trim_end().to_string()))
+    let mut text = String::from_utf8_lossy(text).replace(char::is_control, " ");
+    text.truncate(text.trim_end().len());
+    Ok((code, is_last, text))
 }

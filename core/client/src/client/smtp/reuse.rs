@@ -4,11 +4,17 @@
 //! emails per connection with any reply code. So only success counts on it: after anything else,
 //! the runtime repeats the session on a new connection. The exception is an email whose content got
 //! no reply. The server may have accepted it, so that is an error as on any other connection.
+//!
+//! That rule also makes pipelining (RFC 2920) simple: if the server offers it, `MAIL`, `RCPT` and
+//! `DATA` are sent at once, and the content follows only if all of them succeed.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Session, Stage};
-use crate::limits::{SMTP_MAILS_PER_CONNECTION_MAX, SMTP_REUSE_WAIT};
+use super::{Mail, Session, Stage, dot_stuffed};
+use crate::limits::{
+    SMTP_MAILS_PER_CONNECTION_MAX, SMTP_PIPELINED_RECIPIENTS_MAX, SMTP_REUSE_WAIT,
+};
 
 /// A session's part in the reuse of its connection.
 #[derive(Default)]
@@ -21,6 +27,10 @@ pub(super) struct Reuse {
     is_repeatable: bool,
     /// Whether the session has finished without `QUIT`.
     is_open: bool,
+    /// Whether the commands up to `DATA` are sent in one write.
+    pub(super) is_pipelined: bool,
+    /// The content as it is sent, in place of the email's. A reused connection sends it only once.
+    pub(super) content: Option<Vec<u8>>,
 }
 
 impl Reuse {
@@ -75,14 +85,26 @@ impl Session {
     /// [can follow](Self::can_follow).
     #[must_use]
     pub fn following(&self, previous: Self) -> Self {
+        let Mail { from, to, content } = &self.mail;
         let earlier_mails = previous.reuse.earlier_mails + 1;
+        let is_pipelined = previous.extensions.pipelining
+            && (1..=SMTP_PIPELINED_RECIPIENTS_MAX).contains(&to.len());
+        let reuse = Reuse {
+            is_allowed: true,
+            earlier_mails,
+            is_repeatable: true,
+            is_open: false,
+            is_pipelined,
+            content: Some(dot_stuffed(content)),
+        };
+        let mail = Mail { from: from.clone(), to: to.clone(), content: Vec::new() };
         let mut session = Self {
             extensions: previous.extensions,
             is_secured: previous.is_secured,
             redactor: previous.redactor,
             is_follow_up: self.is_follow_up,
-            reuse: Reuse { is_allowed: true, earlier_mails, is_repeatable: true, is_open: false },
-            ..Self::new(previous.settings, self.mail.clone())
+            reuse,
+            ..Self::new(previous.settings, mail)
         };
         session.send_mail_from();
         session

@@ -13,9 +13,15 @@ fn new_session() -> Session {
 
 /// Runs the first session of a connection, with these replies after the login.
 fn first(replies: &[&str]) -> Session {
+    first_with("8BITMIME", replies)
+}
+
+/// As [`first`], with a server that offers an extension.
+fn first_with(extension: &str, replies: &[&str]) -> Session {
     let mut session = new_session();
     session.allow_reuse();
-    let start = ["TLS", "220 x\r\n", "250-x\r\n250-8BITMIME\r\n250 AUTH PLAIN\r\n", "235 ok\r\n"];
+    let ehlo = format!("250-x\r\n250-{extension}\r\n250 AUTH PLAIN\r\n");
+    let start = ["TLS", "220 x\r\n", &ehlo, "235 ok\r\n"];
     drop(advance(&mut session, &[&start[..], replies].concat()));
     session
 }
@@ -69,6 +75,42 @@ fn a_failure_on_a_reused_connection_needs_a_new_one() {
             assert!(result.is_err() && !second.is_open());
         }
     }
+}
+
+const ENVELOPE: &str = "MAIL FROM:<a@b>\r\nRCPT TO:<c@d>\r\nRCPT TO:<e@f>\r\nDATA";
+
+fn pipelined() -> Session {
+    new_session().following(first_with("PIPELINING", &ACCEPTED))
+}
+
+#[test]
+fn a_reused_connection_pipelines_the_envelope() {
+    let together = ACCEPTED[..4].concat();
+    for script in [&ACCEPTED[..], &[&together, OK]] {
+        let mut second = pipelined();
+        let (commands, result) = advance(&mut second, script);
+        assert_eq!(commands, [ENVELOPE, "Subject: x\r\n\r\n..dot\r\nend\r\n."]);
+        assert_eq!(result.expect("accepted").status, 250);
+        assert!(second.is_open() && !second.needs_new_connection());
+    }
+}
+
+#[test]
+fn nothing_follows_a_pipelined_envelope_that_is_refused_in_part() {
+    for step in 0..3 {
+        let mut replies = ACCEPTED;
+        replies[step] = "550 no\r\n";
+        let mut second = pipelined();
+        assert_eq!(advance(&mut second, &[&replies[..4].concat()]).0, [ENVELOPE]);
+        assert!(second.needs_new_connection() && !second.is_open());
+    }
+}
+
+#[test]
+fn a_surplus_reply_to_a_pipelined_envelope_is_not_taken_for_the_acceptance() {
+    let mut second = pipelined();
+    assert_eq!(advance(&mut second, &[&ACCEPTED.concat()]).0, [ENVELOPE]);
+    assert!(second.needs_new_connection());
 }
 
 #[test]
