@@ -42,7 +42,8 @@ contains `alertmanager`.
 In each round the servers run one after the other, with clients and receivers on the same machine,
 over loopback. They use their default flags, except for `--log.level=warn`, clustering only where
 stated, and `--dispatch.warm-up=0s` for campana. campana's journal and history are on. Its binaries
-are glibc release builds; the static `campana` uses mimalloc and needs somewhat more memory.
+are glibc release builds. *campana, static* is the musl build that the packages contain, with
+mimalloc and without `MIMALLOC_PURGE_DELAY`; `--static FILE` adds it.
 
 Each value is the median of the rounds, with the range in parentheses. *Ratio* is the median of
 Alertmanager's value divided by campana's in the same round. The machines are virtual and their

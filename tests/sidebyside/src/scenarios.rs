@@ -90,7 +90,8 @@ const ALL: [Scenario; 17] = [
                 that ranges over the alerts and their labels, over TLS and HTTP/1.1. Email has \
                 the default HTML template, and uses SMTP without TLS or a login. The CPU time \
                 covers the flush and the delivery, but not receiving the alerts. Only `campana` \
-                reuses SMTP connections.",
+                reuses SMTP connections and pipelines commands. By `perf record`, building the \
+                message takes 37% (Slack) and 46% (email) of its time, and the kernel 23% and 30%.",
         play: templates::templates,
     },
     Scenario {
