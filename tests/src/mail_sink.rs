@@ -1,4 +1,4 @@
-//! A mail server on a real socket that records emails. It offers pipelining, as common mail
+//! A mail server on a real socket that records emails. It can offer pipelining, as common mail
 //! servers do, but neither TLS nor logins.
 
 use std::{
@@ -38,6 +38,8 @@ pub struct Record {
     pub connections: usize,
     /// The number of `QUIT` commands.
     pub quits: usize,
+    /// The number of commands that were pipelined although that was not offered.
+    pub pipelined: usize,
 }
 
 /// A mail server on its own port. It stops listening when it is dropped.
@@ -49,11 +51,11 @@ pub struct MailSink {
 }
 
 impl MailSink {
-    /// Opens a mail server.
+    /// Opens a mail server, which offers `PIPELINING` if it `pipelines`.
     ///
     /// # Errors
     /// If no port is free.
-    pub fn open(later: LaterMails) -> io::Result<Self> {
+    pub fn open(later: LaterMails, pipelines: bool) -> io::Result<Self> {
         let listener = Arc::new(Socket::new(Domain::IPV4, Type::STREAM, None)?);
         listener.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).into())?;
         listener.listen(BACKLOG)?;
@@ -63,7 +65,7 @@ impl MailSink {
         thread::spawn(move || {
             while let Ok((stream, _)) = listener.accept() {
                 let record = record.clone();
-                thread::spawn(move || serve(&stream.into(), later, &record));
+                thread::spawn(move || serve(&stream.into(), later, pipelines, &record));
             }
         });
         Ok(sink)
@@ -97,7 +99,12 @@ fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
 }
 
 /// Serves one connection until either side closes it.
-fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> io::Result<()> {
+fn serve(
+    mut stream: &TcpStream,
+    later: LaterMails,
+    pipelines: bool,
+    record: &Mutex<Record>,
+) -> io::Result<()> {
     lock(record).connections += 1;
     let mut reader = BufReader::new(stream);
     let mut treatment = LaterMails::Accepted;
@@ -111,6 +118,9 @@ fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> i
         if reader.read_line(&mut line)? == 0 {
             return Ok(());
         }
+        if !pipelines && !reader.buffer().is_empty() {
+            lock(record).pipelined += 1;
+        }
         let command = line.get(..4).unwrap_or_default();
         lock(record).transactions += usize::from(command == "MAIL");
         let reply = match (command, treatment) {
@@ -118,7 +128,7 @@ fn serve(mut stream: &TcpStream, later: LaterMails, record: &Mutex<Record>) -> i
             ("MAIL", LaterMails::Ignored) => {
                 return io::copy(&mut reader, &mut io::sink()).map(drop);
             }
-            ("EHLO", _) => "250-mail.test\r\n250 PIPELINING\r\n",
+            ("EHLO", _) if pipelines => "250-mail.test\r\n250 PIPELINING\r\n",
             ("RCPT", LaterMails::Refused) => "550 too many messages on this connection\r\n",
             ("DATA", _) => {
                 stream.write_all((mem::take(&mut replies) + "354 go on\r\n").as_bytes())?;

@@ -41,6 +41,13 @@ fn potentially_slow_steps_run_on_a_worker() {
 }
 
 #[test]
+fn the_response_of_a_mail_server_is_classified_on_the_event_loop() {
+    let email = "email_configs: [{to: a@b.test, from: c@b.test, smarthost: '127.0.0.1:1'}]";
+    let config = CONFIG.replace("webhook_configs: [{url: 'http://127.0.0.1:1/'}]", email);
+    assert_eq!(worker_jobs(&mut Rig::new(&config), 1, ""), 1);
+}
+
+#[test]
 fn a_burst_does_not_keep_inputs_waiting() {
     // Each integration always has one slot, so all are notified at once.
     let receivers = FLUSHES_PER_CALL_MAX;

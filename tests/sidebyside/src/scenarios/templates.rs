@@ -41,7 +41,7 @@ pub(super) fn templates(bench: &mut Bench) -> Result<(), String> {
         Ok(())
     })?;
     bench.each("HTML email", |bench, which| {
-        let sink = MailSink::open(LaterMails::Accepted).map_err(|e| e.to_string())?;
+        let sink = MailSink::open(LaterMails::Accepted, true).map_err(|e| e.to_string())?;
         let receiver = json!({"name": "team", "email_configs": [{
             "smarthost": sink.address().to_string(), "require_tls": false,
             "from": "alerts@example.test", "to": "team@example.test",

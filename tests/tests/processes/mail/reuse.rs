@@ -14,8 +14,8 @@ use super::wait;
 const GROUPS: usize = 200;
 
 /// Sends a burst. Checks that each email arrives once, and that no attempt fails.
-fn burst(later: LaterMails) -> (MailSink, Program, tempfile::TempDir) {
-    let sink = MailSink::open(later).expect("a port");
+fn burst(later: LaterMails, pipelines: bool) -> (MailSink, Program, tempfile::TempDir) {
+    let sink = MailSink::open(later, pipelines).expect("a port");
     let directory = tempfile::tempdir().expect("a directory");
     let email = json!({
         "smarthost": sink.address().to_string(), "require_tls": false,
@@ -36,7 +36,8 @@ fn burst(later: LaterMails) -> (MailSink, Program, tempfile::TempDir) {
     let logged = |text| program.log().iter().filter(|line| line.contains(text)).count();
     assert!(wait(|| logged("Notify success") == GROUPS), "{:#?}", program.log());
     assert_eq!(logged("Notify attempt failed"), 0, "{:#?}", program.log());
-    let mails = sink.record().mails;
+    let Record { mails, pipelined, .. } = sink.record();
+    assert_eq!(pipelined, 0);
     for n in 0..GROUPS {
         assert_eq!(mails.iter().filter(|mail| mail.contains(&name(n))).count(), 1, "{n}");
     }
@@ -45,16 +46,20 @@ fn burst(later: LaterMails) -> (MailSink, Program, tempfile::TempDir) {
 
 #[test]
 fn a_burst_shares_connections_and_closes_them() {
-    let (sink, _program, _directory) = burst(LaterMails::Accepted);
-    let Record { connections, .. } = sink.record();
-    assert!(connections < GROUPS, "{connections}");
-    assert!(wait(|| sink.record().quits == connections));
+    for pipelines in [false, true] {
+        let (sink, _program, _directory) = burst(LaterMails::Accepted, pipelines);
+        let Record { connections, .. } = sink.record();
+        assert!(connections < GROUPS, "{connections}");
+        assert!(wait(|| sink.record().quits == connections));
+    }
 }
 
 #[test]
 fn an_email_that_fails_on_a_reused_connection_is_sent_on_a_new_one() {
     for later in [LaterMails::Disconnected, LaterMails::Refused, LaterMails::Ignored] {
-        let (sink, _program, _directory) = burst(later);
-        assert!(sink.record().transactions > GROUPS, "no connection was reused: {later:?}");
+        for pipelines in [false, true] {
+            let (sink, _program, _directory) = burst(later, pipelines);
+            assert!(sink.record().transactions > GROUPS, "no connection was reused: {later:?}");
+        }
     }
 }
