@@ -18,7 +18,7 @@ pub(super) struct OnCall {
     /// Those among them that wait for a step. The receiver has them from an earlier step.
     pub(super) waiting: Vec<u64>,
     /// Whether one of those is not acknowledged.
-    awaits_step: bool,
+    has_unacknowledged: bool,
 }
 
 impl OnCall {
@@ -35,7 +35,7 @@ impl OnCall {
     #[inline]
     pub(super) fn no_repeat(&self, plan: &Plan) -> Option<Note> {
         let firing = || plan.notification.alerts.iter().filter(|it| !it.resolved).count();
-        let note = if self.awaits_step { Note::StepNotDue } else { Note::Acknowledged };
+        let note = if self.has_unacknowledged { Note::StepNotDue } else { Note::Acknowledged };
         (!self.quiet.is_empty() && self.quiet.len() == firing()).then_some(note)
     }
 
@@ -55,7 +55,7 @@ impl OnCall {
             let awaits_step = due_at.is_none() && source.is_some_and(|it| *it != key.receiver);
             let acknowledgement = schedule.acknowledgements.active(copy.hash, &copy.alert, now);
             if awaits_step || acknowledgement.is_some() {
-                found.awaits_step |= acknowledgement.is_none();
+                found.has_unacknowledged |= acknowledgement.is_none();
                 found.quiet.push(copy.hash);
                 found.waiting.extend(awaits_step.then_some(copy.hash));
             }

@@ -1,6 +1,7 @@
 //! Tests of single components. None of them builds a node.
 
 mod delivery;
+mod on_call;
 
 use alloc::{sync::Arc, vec, vec::Vec};
 use core::time::Duration;
