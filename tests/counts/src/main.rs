@@ -9,6 +9,8 @@
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
+mod steps;
+
 use std::{
     alloc::System,
     fs,
@@ -155,7 +157,7 @@ fn measure(operation: &Operation) -> Result<Row, String> {
     let name = operation.name;
     let (stdout, profile) = count(name, &[])?;
     let figures: Vec<u64> = stdout.split_whitespace().filter_map(|n| n.parse().ok()).collect();
-    match (&figures[..], instructions(&profile).next()) {
+    match (&figures[..], total(&profile)) {
         (&[allocations, bytes], Some(instructions)) if instructions > 0 => Ok(Row {
             name: name.into(),
             times: operation.times,
@@ -167,15 +169,12 @@ fn measure(operation: &Operation) -> Result<Row, String> {
 
 /// Runs all large operations in one process, and returns the longest step of each.
 fn measure_large() -> Result<Vec<Row>, String> {
-    let after = format!("--dump-after={COUNTED}");
     // The allocator's work in one step depends on all earlier allocations, down to the length of
     // this binary's path, so it is excluded. Allocation counts and bytes have their own budgets.
-    let before = format!("--zero-before={COUNTED}");
     let apart = ["malloc", "calloc", "realloc", "free"].map(|it| format!("--toggle-collect={it}"));
-    let mut options = vec![&*before, &after, "--combine-dumps=yes", "--dump-line=no"];
-    options.extend(apart.iter().map(String::as_str));
+    let options = [&apart[..], &steps::options(COUNTED)].concat();
     let (stdout, profile) = count("longest", &options)?;
-    let mut counted = instructions(&profile);
+    let mut counted = steps::instructions(&profile, COUNTED)?.into_iter();
     let mut rows = Vec::new();
     for line in stdout.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -183,8 +182,9 @@ fn measure_large() -> Result<Vec<Row>, String> {
         let (&[name, ..], &[steps, allocations, bytes]) = (&words[..], &numbers[..]) else {
             return Err(format!("longest: not understood: {line}"));
         };
-        let longest = counted.by_ref().take(steps as usize).max();
-        let instructions = longest.ok_or_else(|| format!("{name}: nothing was counted"))?;
+        let own: Vec<u64> = counted.by_ref().take(steps as usize).collect();
+        let longest = own.iter().max().filter(|_| own.len() as u64 == steps);
+        let &instructions = longest.ok_or_else(|| format!("{name}: steps were not counted"))?;
         let counts = Counts { instructions, allocations, bytes };
         rows.push(Row { name: format!("longest-{name}"), times: 1, counts });
     }
@@ -192,7 +192,7 @@ fn measure_large() -> Result<Vec<Row>, String> {
 }
 
 /// Runs this binary under callgrind, and returns its output and the profile.
-fn count(name: &str, options: &[&str]) -> Result<(String, String), String> {
+fn count(name: &str, options: &[String]) -> Result<(String, String), String> {
     let own = std::env::current_exe().map_err(|e| e.to_string())?;
     let file = own.with_file_name(format!("counts-{}-{name}.callgrind", std::process::id()));
     // Clear the environment, because its content and size affect the counts.
@@ -215,10 +215,9 @@ fn count(name: &str, options: &[&str]) -> Result<(String, String), String> {
     Ok((String::from_utf8_lossy(&output.stdout).into_owned(), profile))
 }
 
-/// Returns the instruction total of each part of a callgrind profile.
-fn instructions(profile: &str) -> impl Iterator<Item = u64> {
-    let totals = profile.lines().filter_map(|line| line.strip_prefix("totals:"));
-    totals.filter_map(|total| total.trim().parse().ok())
+/// Returns the instruction total of a callgrind profile.
+fn total(profile: &str) -> Option<u64> {
+    profile.lines().find_map(|line| line.strip_prefix("totals:"))?.trim().parse().ok()
 }
 
 /// Runs an operation and prints its number of allocations and allocated bytes.
@@ -236,24 +235,25 @@ fn perform(name: &str) -> Result<(), String> {
 /// Runs all large operations.
 fn perform_large() -> Result<(), String> {
     let size = Size::of(LARGE_ALERTS);
-    let mut node = LargeNode::new(size, Worker::EventLoop);
+    let (mut node, mut counter) =
+        (LargeNode::new(size, Worker::EventLoop), steps::Counter::default());
     for operation in pauses::OPERATIONS {
-        perform_steps(operation.name, |meter| (operation.play)(&mut node, meter));
+        perform_steps(operation.name, &mut counter, |meter| (operation.play)(&mut node, meter));
     }
     for (name, meeting) in JOIN_KINDS {
         let mut pair = Pair::new(meeting, size, || Worker::EventLoop);
-        perform_steps(name, |meter| pair.meet(meter));
+        perform_steps(name, &mut counter, |meter| pair.meet(meter));
     }
     Ok(())
 }
 
 /// Runs a large operation. Prints its number of steps, and the maximum allocations and bytes per
 /// step.
-fn perform_steps(name: &str, play: impl FnOnce(Meter<'_>)) {
+fn perform_steps(name: &str, counter: &mut steps::Counter, play: impl FnOnce(Meter<'_>)) {
     let (mut steps, mut allocations, mut bytes) = (0, 0, 0);
     play(&mut |step| {
         let region = Region::new(ALLOCATOR);
-        measured(step);
+        counter.count(measured, step);
         let stats = region.change();
         steps += 1;
         allocations = allocations.max(stats.allocations + stats.reallocations);
