@@ -15,6 +15,7 @@ pub use self::{
     actor::Actor, identity::Peer, permission::Permission, refusal_limit::RefusalLimit, rules::Rules,
 };
 pub(crate) use self::{
+    actor::ScopeError,
     identity::{InvalidIdentity, Source, fits_a_header, is_valid_name},
     permission::Permissions,
     rules::{Grant, Grants, Proxy},

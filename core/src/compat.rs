@@ -1,5 +1,7 @@
-//! Released paths that new code does not use: the [`client`](crate::client) items that were in
-//! `notify`, which re-exports this module.
+//! Released items that new code does not use: renamed methods, and the [`client`](crate::client)
+//! items that were in `notify`, which re-exports this module.
+
+mod methods;
 
 pub use crate::client::{
     Answer, Cause, Environment, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource,

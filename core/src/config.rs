@@ -46,8 +46,8 @@ pub use self::{
     },
     lint::{lint_warnings, real_repeat_interval},
     load::{load, refuse},
-    share::shareable,
-    templates::{RequiredFiles, TemplateFile, is_undefined_template},
+    share::{ShareError, shareable},
+    templates::{RequiredFiles, TemplateFile},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},
 };
@@ -207,12 +207,6 @@ impl Config {
             }
             None => text,
         }
-    }
-
-    #[deprecated(note = "renamed to `missed_notifications_text`")]
-    #[doc(hidden)]
-    pub fn untold_text(&self, file: &str) -> String {
-        self.missed_notifications_text(file)
     }
 }
 

@@ -312,22 +312,10 @@ impl HealthTracker {
         old.map(|(key, _)| key.clone()).collect()
     }
 
-    #[deprecated(note = "renamed to `pending`")]
-    #[doc(hidden)]
-    pub fn untold(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
-        self.pending(receiver, since)
-    }
-
     /// Returns since when the oldest group has been pending at all of a receiver's integrations.
     pub fn oldest_pending(&self, receiver: &str) -> Option<Timestamp> {
         let ages = self.all_undelivered(receiver).map(|(_, begun)| begun);
         ages.min().map(|begun| Timestamp::from_parts(begun, 0))
-    }
-
-    #[deprecated(note = "renamed to `oldest_pending`")]
-    #[doc(hidden)]
-    pub fn oldest_untold(&self, receiver: &str) -> Option<Timestamp> {
-        self.oldest_pending(receiver)
     }
 
     /// Returns the groups that are pending at all integrations of a receiver, and since when.

@@ -2,6 +2,7 @@
 //!
 //! Each crate below this one defines the limits that it enforces; they are re-exported here.
 
+mod deprecated;
 mod events;
 mod on_call;
 
@@ -15,8 +16,8 @@ pub use campana_labels::limits::*;
 pub use campana_template::limits::*;
 pub use campana_yaml::limits::*;
 
-pub use self::events::*;
 pub(crate) use self::on_call::*;
+pub use self::{deprecated::*, events::*};
 
 /// Maximum number of command-line arguments, including those from `@file`. A file that includes
 /// itself would expand forever; parsing fails at the limit.
@@ -98,19 +99,11 @@ pub const CONFIG_PROBLEMS_MAX: usize = 100;
 /// receiver's latency, few enough that a hanging receiver cannot take every connection.
 pub const INTEGRATION_SENDS_MAX: usize = 64;
 
-/// Deprecated alias of [`INTEGRATION_SENDS_MAX`].
-#[deprecated(note = "places belong to an integration: `INTEGRATION_SENDS_MAX`")]
-pub const RECEIVER_SENDS_MAX: usize = INTEGRATION_SENDS_MAX;
-
 /// Maximum concurrent deliveries of all integrations, in addition to the one that each is always
 /// allowed. An integration may hold at most as many slots as are still free, so that several
 /// hanging ones leave room for the others. Each delivery costs a connection, and a thread in
 /// `campana-std`.
 pub const SENDS_MAX: usize = 256;
-
-/// Deliveries that kept their queue position between flushes in 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const UNHEARD_MAX: usize = 100_000;
 
 /// Maximum client inputs queued for the event loop; further clients wait for room. This is a few
 /// milliseconds of work, and memory for as many decoded requests.
@@ -301,10 +294,6 @@ pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 /// value.
 pub const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
 
-/// The minimum time that a first attempt had before its flush ended.
-#[deprecated(note = "a first attempt has `FLUSH_TIME_MIN`, however long it waited")]
-pub const FIRST_ATTEMPT_TIME_MIN: Duration = Duration::from_secs(2);
-
 /// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
 /// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
 /// ahead. A later `endsAt` is taken as deliberate.
@@ -313,14 +302,6 @@ pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
 /// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
 /// while the process was down.
 pub const END_GRACE_MAX: Duration = Duration::from_secs(15 * 60);
-
-/// How long 0.2 waited for a restored alert to be posted again.
-#[deprecated(note = "the node does not use it")]
-pub const RESEND_MAX: Duration = Duration::from_secs(60);
-
-/// The slack that 0.2 added to its wait for a restored alert.
-#[deprecated(note = "the node does not use it")]
-pub const RESEND_SLACK: Duration = Duration::from_secs(15);
 
 /// Maximum total bytes of client bodies that the threaded runtime buffers. Further requests get
 /// status 503, and further responses are streamed.
@@ -490,14 +471,6 @@ pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
 /// Maximum alerts of a collapsed group on a page with several groups.
 pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
 
-/// The web UI of 0.1 expanded all groups on a page with at most this many alerts.
-#[deprecated(since = "0.2.0", note = "the web UI no longer uses this limit")]
-pub const PAGE_OPEN_ALERTS_MAX: usize = 30;
-
-/// The web UI of 0.1 showed at most this many labels and annotations per alert in lists.
-#[deprecated(since = "0.2.0", note = "the web UI no longer uses this limit")]
-pub const CHIPS_MAX: usize = 24;
-
 /// Maximum characters of a label name or value in lists.
 pub const CHIP_TEXT_MAX: usize = 120;
 
@@ -543,44 +516,6 @@ pub const SPAN_TRIES_MAX: u32 = 5;
 
 /// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
 pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
-
-/// Consecutive failures that opened the circuit breaker of 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const GATE_FAILURES: u32 = 3;
-
-/// The initial concurrency per destination in 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const GATE_ROOM: usize = 8;
-
-/// The interval at which 0.2 doubled that concurrency.
-#[deprecated(note = "the node does not use it")]
-pub const GATE_PATIENCE: Duration = Duration::from_millis(500);
-
-/// The number of circuit breakers that 0.2 kept.
-#[deprecated(note = "the node does not use it")]
-pub const GATES_MAX: usize = 10_000;
-
-/// Deliveries that a circuit breaker of 0.2 released at once.
-#[deprecated(note = "the node does not use it")]
-pub const RELEASED_MAX: usize = 256;
-
-/// The first pause between the probes of 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const PROBE_PAUSE_MIN: Duration = Duration::from_secs(1);
-/// The longest pause between the probes of 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const PROBE_PAUSE_MAX: Duration = Duration::from_secs(4);
-
-/// The first pause of 0.2 after a 429 without `Retry-After`.
-#[deprecated(note = "the node does not use it")]
-pub const RATE_PAUSE_MIN: Duration = Duration::from_secs(5);
-/// The longest pause of 0.2 after a 429 without `Retry-After`.
-#[deprecated(note = "the node does not use it")]
-pub const RATE_PAUSE_MAX: Duration = Duration::from_secs(60);
-
-/// The shortest implicit timeout of an attempt in 0.2.
-#[deprecated(note = "the node does not use it")]
-pub const ATTEMPT_TIME_MIN: Duration = Duration::from_secs(30);
 
 /// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
 pub const FALLBACK_AFTER: Duration = Duration::from_secs(300);

@@ -43,7 +43,13 @@ mod tracing;
 mod what_if;
 mod window_ends;
 
-use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use self::{
@@ -615,7 +621,9 @@ impl Node {
     fn on_call_as(&mut self, now: Now, id: CallId, actor: &Arc<Actor>, mut call: Call) {
         match self.auditor.begin(now.instant, actor, &mut call, &self.state, &self.nflog) {
             Ok(()) => self.on_call(now, id, call),
-            Err(reason) => self.effects.push(Output::Reply(id, Reply::forbidden(&reason))),
+            Err(reason) => {
+                self.effects.push(Output::Reply(id, Reply::forbidden(&reason.to_string())))
+            }
         }
         self.auditor.end().into_iter().for_each(|record| self.audit(now, record));
     }

@@ -40,6 +40,7 @@
 //! ```
 
 pub mod compare;
+mod error;
 pub mod excerpt;
 pub mod forecast;
 pub mod past;
@@ -65,6 +66,7 @@ use crate::{
     time::{Instant, Now, Timestamp},
 };
 
+pub use self::error::ReplayError;
 pub use crate::view::forecast::ForecastNotification;
 
 /// The environment of a simulated node: its disk, its receivers and its API clients.
@@ -263,12 +265,6 @@ impl RecordingReceivers {
             }
             _ => {}
         }
-    }
-
-    #[deprecated(note = "renamed to `on_event`")]
-    #[doc(hidden)]
-    pub fn hear(&mut self, now: Now, event: Event) {
-        self.on_event(now, event)
     }
 }
 

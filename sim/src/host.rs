@@ -1,7 +1,7 @@
 //! A simulated machine: its clocks, its disk and its campana process.
 
 use std::{
-    cell::Cell,
+    cell::{Cell, OnceCell},
     collections::{BTreeMap, BTreeSet, VecDeque},
     net::SocketAddr,
     sync::Arc,
@@ -22,7 +22,7 @@ use campana_core::{
     persist::{self, Saved, Step},
     rng::Seed,
     silence::Id,
-    simulation::unsendable,
+    simulation::unsendable::{self, Unsendable},
     time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
 };
 
@@ -270,6 +270,7 @@ impl Host {
                 originals,
                 heartbeats: spec.heartbeats,
                 active: Cell::new(None),
+                undefined_template: OnceCell::new(),
             },
         })
     }
@@ -404,6 +405,11 @@ impl Host {
         self.disk.write(CONFIG_FILE, text.as_bytes());
     }
 
+    /// Returns the error of the first notification that failed for lack of a template.
+    pub(crate) fn undefined_template(&self) -> Option<&str> {
+        self.adapter.undefined_template.get().map(String::as_str)
+    }
+
     /// Returns how long reads and saves take.
     pub(crate) fn disk_delay(&self) -> Duration {
         self.disk.delay
@@ -418,6 +424,8 @@ struct Adapter {
     heartbeats: Option<Vec<String>>,
     /// The index of the original that was loaded last.
     active: Cell<Option<usize>>,
+    /// See [`Host::undefined_template`].
+    undefined_template: OnceCell<String>,
 }
 
 impl Adapter {
@@ -438,7 +446,15 @@ impl Adapter {
             _ => None,
         };
         match (work, error) {
-            (Work::Step(step), Some(error)) => unsendable::refuse(*step, error),
+            (Work::Step(step), Some(Unsendable { error, lacks_template, .. })) => {
+                if lacks_template {
+                    let job = &step.job;
+                    let (receiver, it) = (&job.notification.receiver, &job.integration);
+                    let describe = || format!("{receiver}/{}[{}]: {error}", it.name, it.index);
+                    self.undefined_template.get_or_init(describe);
+                }
+                unsendable::refuse(*step, error)
+            }
             (work, _) => match work.run() {
                 WorkResult::Config(loaded) => {
                     WorkResult::Config(Box::new((*loaded).map(|it| self.config(it))))

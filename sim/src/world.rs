@@ -302,6 +302,11 @@ impl World {
         &self.host(id).log
     }
 
+    /// See [`Host::undefined_template`].
+    pub(crate) fn undefined_template(&self, id: HostId) -> Option<&str> {
+        self.host(id).undefined_template()
+    }
+
     /// Returns the log lines of level error of all hosts.
     pub fn errors(&self) -> Vec<String> {
         let log = self.hosts.iter().flat_map(|host| &host.log);

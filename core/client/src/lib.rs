@@ -8,6 +8,7 @@
 extern crate alloc;
 
 pub mod client;
+mod compat;
 pub mod limits;
 pub mod schema;
 pub mod wire;

@@ -69,12 +69,6 @@ impl<'a> Context<'a> {
         self.warnings.borrow_mut().push(warning);
     }
 
-    #[deprecated(note = "renamed to `warn_missed_notifications`")]
-    #[doc(hidden)]
-    pub fn warn_untold(&self, at: &Cursor<'_>, text: impl Into<String>) {
-        self.warn_missed_notifications(at, text)
-    }
-
     /// Resolves a path relative to the configuration's directory.
     pub fn join(&self, path: &str) -> String {
         join(self.directory, path)

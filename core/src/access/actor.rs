@@ -14,6 +14,21 @@ use crate::{
     label::{Matchers, quote::quote},
 };
 
+/// The reason why an actor may not create or change a silence or an acknowledgement.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScopeError {
+    /// With the message of [`Actor::lacks`].
+    #[error("{0}")]
+    NoPermission(String),
+    #[error(
+        "{subject} is outside the scope of {actor}: it needs the matcher {}",
+        missing.join(", or ")
+    )]
+    Outside { subject: &'static str, actor: String, missing: Vec<String> },
+    #[error("only an admin may set the annotation {0}; remove it")]
+    ReservedAnnotation(&'static str),
+}
+
 /// A user or an anonymous client, as the rules saw it when its request arrived.
 #[derive(Clone, Debug)]
 pub struct Actor {
@@ -96,14 +111,14 @@ impl Actor {
     pub(crate) fn check_scope(
         &self,
         permission: Permission,
-        subject: &str,
+        subject: &'static str,
         sets: &[Matchers],
-    ) -> Result<(), String> {
+    ) -> Result<(), ScopeError> {
         if self.unscoped.has(permission) {
             return Ok(());
         }
         if !self.may(permission) {
-            return Err(self.lacks(permission));
+            return Err(ScopeError::NoPermission(self.lacks(permission)));
         }
         // A damaged silence without matchers belongs to no team.
         let none = [Matchers::new(Vec::new())];
@@ -111,11 +126,7 @@ impl Actor {
             let missing: Option<Vec<String>> =
                 self.scopes(permission).map(|scope| scope.missing(set)).collect();
             if let Some(missing) = missing {
-                return Err(format!(
-                    "{subject} is outside the scope of {}: it needs the matcher {}",
-                    self.describe(),
-                    missing.join(", or ")
-                ));
+                return Err(ScopeError::Outside { subject, actor: self.describe(), missing });
             }
         }
         Ok(())

@@ -22,7 +22,8 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
     if !last("expire").is_empty() {
         return Ok(Request::ExpireAcknowledgement(last("expire").into()));
     }
-    let sets = ui::parse_matcher_sets(Mode::Utf8, all("matchers")).map_err(|why| refuse(&why))?;
+    let sets = ui::parse_matcher_sets(Mode::Utf8, all("matchers"))
+        .map_err(|why| refuse(&format!("{why}")))?;
     let duration = Some(last("duration")).filter(|it| !it.is_empty()).map(parse_prometheus);
     let duration =
         duration.transpose().map_err(|why| refuse(&format!("{why}; use a duration such as 2h")))?;

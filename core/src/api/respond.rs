@@ -39,18 +39,6 @@ impl Query {
         self.begin(site, view, now, query_context, usize::MAX).0
     }
 
-    #[deprecated(note = "renamed to `response`")]
-    #[doc(hidden)]
-    pub fn answer(
-        &self,
-        site: &Site,
-        view: &Arc<View>,
-        now: Timestamp,
-        query_context: &QueryContext<'_>,
-    ) -> Response {
-        self.response(site, view, now, query_context)
-    }
-
     /// Builds the response, or only the first chunk of a long list. Once the body reaches
     /// `chunk_bytes` bytes, the remainder is returned as a [`ResponseStream`], and the total length
     /// is unknown.

@@ -3,17 +3,25 @@
 //! Any setting of an integration can hold a secret: a header value, a token in a URL, a key in a
 //! payload. So only the keys that decide when a receiver is notified are copied.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{format, string::String, vec::Vec};
 
 use super::extensions::{Texts, join_extensions, split};
 use crate::{
     notify::integration::placeholder,
-    yaml::{self, Node, Out, Value, emit::Key},
+    yaml::{self, Node, Out, Problem, Value, emit::Key},
 };
+
+/// The reason why a configuration cannot be reduced.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ShareError {
+    /// The text has no document.
+    #[error("the configuration is empty")]
+    Empty,
+    /// The text is not YAML.
+    #[error("{0}")]
+    Syntax(Problem),
+}
 
 /// Reduces an [effective configuration](super::Config::original) to its routes, inhibit rules, time
 /// intervals and receivers. Each integration keeps its kind, position and `send_resolved`. Of
@@ -21,9 +29,9 @@ use crate::{
 ///
 /// # Errors
 /// The text is not YAML.
-pub fn shareable(original: &str) -> Result<String, String> {
-    let Texts { main, extensions } = split(original.as_bytes()).map_err(|it| it.to_string())?;
-    let root = load(main)?.ok_or("the configuration is empty")?;
+pub fn shareable(original: &str) -> Result<String, ShareError> {
+    let Texts { main, extensions } = split(original.as_bytes()).map_err(ShareError::Syntax)?;
+    let root = load(main)?.ok_or(ShareError::Empty)?;
     let reduced = map(&root, |key, value| match key {
         "global" => Some(map(value, |key, it| (key == "resolve_timeout").then(|| it.into()))),
         "route" => Some(route(value)),
@@ -44,8 +52,8 @@ pub fn shareable(original: &str) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&joined).into())
 }
 
-fn load(text: &[u8]) -> Result<Option<Node>, String> {
-    yaml::load(&String::from_utf8_lossy(text)).map_err(|problem| problem.to_string())
+fn load(text: &[u8]) -> Result<Option<Node>, ShareError> {
+    yaml::load(&String::from_utf8_lossy(text)).map_err(ShareError::Syntax)
 }
 
 fn window(node: &Node) -> Out {

@@ -100,8 +100,8 @@ impl Config {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
                 for defect in renderer.flaws(&receiver.name, integration) {
-                    let text =
-                        describe_failure(&receiver.name, integration, &defect, &unmatched_hint);
+                    let hint = if renderer.lacks_template(&defect) { &unmatched_hint } else { "" };
+                    let text = describe_failure(&receiver.name, integration, &defect, hint);
                     for (path, node) in locations(document.as_deref(), &path, &defect) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
@@ -187,12 +187,6 @@ impl Config {
     }
 }
 
-/// Returns whether an error is about a template that is not defined, which a missing file explains.
-pub fn is_undefined_template(error: &str) -> bool {
-    // Go's text and HTML engines word it differently.
-    error.contains("\" not defined") || error.contains("no such template")
-}
-
 /// Describes a template error and its effect on notifications.
 fn describe_failure(
     receiver: &str,
@@ -215,7 +209,6 @@ fn describe_failure(
         Role::Beside => "so the notification is sent without it",
         Role::Needed => "so no notification can be sent",
     };
-    let unmatched_hint = if is_undefined_template(error) { unmatched_hint } else { "" };
     format!("receiver {receiver:?}: this template always fails, {end}: {error}{unmatched_hint}")
 }
 

@@ -112,12 +112,6 @@ impl Groups {
         }
     }
 
-    #[deprecated(note = "renamed to `continue_with`")]
-    #[doc(hidden)]
-    pub fn go_on_with(&mut self, next: &mut Self, ended: &[GroupId]) {
-        self.continue_with(next, ended)
-    }
-
     /// Sets a group's timer to its next flush time, or clears it if the group was removed.
     pub fn rearm(&mut self, id: GroupId) {
         match self.table.get(id.0) {
@@ -176,12 +170,6 @@ impl Groups {
     /// Returns a flush in progress.
     pub fn flush_in_progress(&self, id: FlushId) -> Option<&FlushInProgress> {
         self.in_progress.get(&id)
-    }
-
-    #[deprecated(note = "renamed to `flush_in_progress`")]
-    #[doc(hidden)]
-    pub fn flight(&self, id: FlushId) -> Option<&FlushInProgress> {
-        self.flush_in_progress(id)
     }
 
     /// Adds an alert to its group under one of its routes.
@@ -272,12 +260,6 @@ impl Groups {
         }
     }
 
-    #[deprecated(note = "renamed to `schedule_flush`")]
-    #[doc(hidden)]
-    pub fn look_after(&mut self, id: GroupId, at: Instant) {
-        self.schedule_flush(id, at)
-    }
-
     /// Like [`schedule_flush`](Self::schedule_flush), at once or when the warm-up is over.
     #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
     pub fn look_after_start(&mut self, id: GroupId, now: Instant) {
@@ -356,12 +338,6 @@ impl Groups {
         group.flight = Some(id);
         self.in_progress.insert(id, flush);
         id
-    }
-
-    #[deprecated(note = "renamed to `begin_flush`")]
-    #[doc(hidden)]
-    pub fn take_off(&mut self, flush: FlushInProgress) -> FlushId {
-        self.begin_flush(flush)
     }
 
     /// Records that one delivery of a flush has ended. After the last one the flush ends: see

@@ -256,21 +256,9 @@ impl RecordedHistory {
         builder.finish()
     }
 
-    #[deprecated(note = "renamed to `annotation_set`")]
-    #[doc(hidden)]
-    pub fn words(&self, words: Text) -> Labels {
-        self.annotation_set(words)
-    }
-
     /// Returns the alerts of a notification, each with whether it was resolved.
     pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
         &self.notified_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
-    }
-
-    #[deprecated(note = "renamed to `notified_alerts`")]
-    #[doc(hidden)]
-    pub fn told_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
-        self.notified_alerts(notification)
     }
 
     /// Returns whether an event only changes the annotations of an alert that is firing already.

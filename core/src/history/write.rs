@@ -233,17 +233,6 @@ impl Writer {
         }
     }
 
-    #[deprecated(note = "renamed to `notified`")]
-    #[doc(hidden)]
-    pub fn told(
-        &mut self,
-        now: Timestamp,
-        words: &NotificationFields<'_>,
-        alerts: impl Iterator<Item = (u64, bool)>,
-    ) {
-        self.notified(now, words, alerts)
-    }
-
     /// Records the current version of a silence.
     pub fn silence(&mut self, now: Timestamp, silence: &Silence, change: Change) {
         let bytes = postcard::to_allocvec(silence).expect("plain data encodes");

@@ -9,7 +9,7 @@ use alloc::{
 
 use super::{notification_log::NotificationLog, state::State};
 use crate::{
-    access::{Actor, Permission, RefusalLimit},
+    access::{Actor, Permission, RefusalLimit, ScopeError},
     call::{Call, Request},
     event::SilenceChange,
     history::audit::AuditRecord,
@@ -37,7 +37,7 @@ impl Auditor {
     /// silences of an import become errors. [`end`](Self::end) must follow.
     ///
     /// # Errors
-    /// The message that refuses the whole call.
+    /// The whole call is refused.
     pub(super) fn begin(
         &mut self,
         now: Instant,
@@ -45,7 +45,7 @@ impl Auditor {
         call: &mut Call,
         state: &State,
         log: &NotificationLog,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScopeError> {
         self.actor = Some(actor.clone());
         let silences = state.silences().table();
         match call {
@@ -57,7 +57,7 @@ impl Auditor {
                         && let Err(error) =
                             self.check_draft(now, actor, draft, &silences, keeps_author)
                     {
-                        *item = Err(error);
+                        *item = Err(error.to_string());
                     }
                 }
             }
@@ -114,12 +114,12 @@ impl Auditor {
     fn refuse_on(
         &mut self,
         now: Instant,
-        checked: Result<(), String>,
+        checked: Result<(), ScopeError>,
         action: &str,
         object: &str,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScopeError> {
         if let (Err(reason), Some(actor)) = (&checked, &self.actor) {
-            let record = actor.audit(action, object, Some(reason));
+            let record = actor.audit(action, object, Some(&reason.to_string()));
             self.records.extend(self.refusals.admit(now, record));
         }
         checked
@@ -131,7 +131,7 @@ impl Auditor {
         actor: &Actor,
         request: &mut Request,
         log: &NotificationLog,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScopeError> {
         let (action, id, sets) = match request {
             Request::Acknowledge(draft) => {
                 actor.user().inspect(|user| draft.created_by = Arc::clone(user));
@@ -154,7 +154,7 @@ impl Auditor {
         draft: &mut Draft,
         silences: &Table,
         keeps_author: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScopeError> {
         if let Some(user) = actor.user().filter(|_| !keeps_author) {
             draft.created_by = user.clone();
         }
@@ -171,20 +171,24 @@ impl Auditor {
     }
 }
 
-fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), String> {
+fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), ScopeError> {
     actor.check_scope(Permission::Silence, "the stored silence", &stored.matcher_sets)
 }
 
 /// Peers decode the bytes of this annotation as fields of the silence, so it could add a matcher
 /// set or replace the author there.
-fn check_raw_fields(actor: &Actor, draft: &Draft, stored: Option<&Silence>) -> Result<(), String> {
+fn check_raw_fields(
+    actor: &Actor,
+    draft: &Draft,
+    stored: Option<&Silence>,
+) -> Result<(), ScopeError> {
     let posted = draft.annotations.get(OTHERS);
     let is_unchanged =
         posted.is_none() || posted == stored.and_then(|it| it.annotations.get(OTHERS));
     if is_unchanged || actor.may(Permission::Admin) {
         return Ok(());
     }
-    Err(format!("only an admin may set the annotation {OTHERS}; remove it"))
+    Err(ScopeError::ReservedAnnotation(OTHERS))
 }
 
 /// Returns the object of an audit record: the ID, if there is one, and the matcher sets.

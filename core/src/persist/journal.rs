@@ -221,12 +221,6 @@ impl Journal {
         in_flight.map_or(AckCondition::Kept, |in_flight| AckCondition::After(in_flight.number))
     }
 
-    #[deprecated(note = "renamed to `ack_condition`")]
-    #[doc(hidden)]
-    pub fn promise(&self, about_alerts: bool) -> AckCondition {
-        self.ack_condition(about_alerts)
-    }
-
     /// Returns the number of the append that completes writing all urgent changes, or `None` if
     /// they are written.
     pub(crate) fn unwritten(&self) -> Option<u64> {

@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::past::Replay;
+use super::{ReplayError, past::Replay};
 use crate::{
     alert::Alert,
     client::secret::MASK,
@@ -39,7 +39,7 @@ use crate::{
 pub fn excerpt(
     history: &RecordedHistory,
     since: Timestamp,
-) -> Result<Vec<(String, Vec<u8>)>, String> {
+) -> Result<Vec<(String, Vec<u8>)>, ReplayError> {
     let since = Timestamp::from_micros(since.as_micros());
     // Nothing runs during a pause, and the work that became due in it must be included.
     let mut pauses = history.spans.iter().flat_map(|file| &file.pauses);
@@ -73,7 +73,7 @@ pub fn excerpt(
 fn state_at(
     history: &RecordedHistory,
     time: Timestamp,
-) -> Result<Option<(View, detail::State)>, String> {
+) -> Result<Option<(View, detail::State)>, ReplayError> {
     let script = Script::new(history, (time, Timestamp::MAX), Purpose::Repeat);
     let Some(mut script) = script.filter(|it| it.replay_input.begins < time) else {
         return Ok(None);
@@ -115,7 +115,7 @@ impl<'a> Copier<'a> {
     }
 
     /// Copies the records of a file, except for its `skipped` first events and earlier details.
-    fn file(&mut self, file: usize, skipped: usize) -> Result<(), String> {
+    fn file(&mut self, file: usize, skipped: usize) -> Result<(), ReplayError> {
         let (history, span) = (self.history, &self.history.spans[file]);
         for (index, record) in history.records(file) {
             match record {
@@ -170,7 +170,7 @@ impl<'a> Copier<'a> {
         now: Timestamp,
         earlier: &[Event],
         state: Option<(View, detail::State)>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ReplayError> {
         let history = self.history;
         let (mut run, mut config) = (Default::default(), None);
         let mut members = BTreeSet::new();
@@ -199,7 +199,7 @@ impl<'a> Copier<'a> {
         Ok(())
     }
 
-    fn event(&mut self, event: &Event) -> Result<(), String> {
+    fn event(&mut self, event: &Event) -> Result<(), ReplayError> {
         let (history, now) = (self.history, event.time());
         let at = Timestamp::from_micros;
         let writer = self.writer();
@@ -243,7 +243,7 @@ impl<'a> Copier<'a> {
         Ok(())
     }
 
-    fn config(&mut self, now: Timestamp, hash: u64, text: Text) -> Result<(), String> {
+    fn config(&mut self, now: Timestamp, hash: u64, text: Text) -> Result<(), ReplayError> {
         let original = self.history.text(text).into_owned();
         let shared = match self.configs.get(&original) {
             Some(shared) => shared.clone(),

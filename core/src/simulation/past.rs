@@ -14,11 +14,11 @@ use core::time::Duration;
 
 pub(super) use self::world::Slot;
 use self::world::{Findings, ReplayWorld};
-use super::{Run, simulation_options};
+use super::{ReplayError, Run, simulation_options};
 use crate::{
     alert::Alert,
     cli::Options,
-    config::Config,
+    config::{Config, ConfigError},
     event::Level,
     history::{
         RecordedHistory, ReplayInput, Step, TICK,
@@ -42,7 +42,12 @@ const FIRST: Instant = Instant::from_nanos(1 << 58);
 /// # Errors
 /// The configuration is invalid.
 pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
-    let mut config = load_config(text, options).map_err(|e| e.to_string())?;
+    load_routing(text, options).map_err(|error| error.to_string())
+}
+
+/// As [`read_config`], with a typed error.
+pub(super) fn load_routing(text: &[u8], options: &Options) -> Result<Config, ConfigError> {
+    let mut config = load_config(text, options)?;
     if config.templates.is_none() {
         config.templates = Some(template::Set::with_defaults().in_zone(&options.local_zone()));
     }
@@ -53,10 +58,10 @@ pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
 ///
 /// # Errors
 /// The configuration is invalid.
-pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, String> {
+pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayError> {
     let options =
         Options { config_file: Some("recorded.yml".into()), ..Options::of_recorded(flags) };
-    read_config(text.as_bytes(), &options)
+    load_routing(text.as_bytes(), &options).map_err(ReplayError::RecordedConfig)
 }
 
 /// Returns the options of a recorded process for its replay.
@@ -101,7 +106,7 @@ fn start_node(
     (restart, saved): (&Restart, Saved),
     fixed: Option<&Config>,
     world: &ReplayWorld,
-) -> Result<Node, String> {
+) -> Result<Node, ReplayError> {
     let options = options_of(restart);
     let config = match fixed {
         Some(config) => config.clone().in_zone(&options.local_zone()),
@@ -134,7 +139,7 @@ impl Replay {
         config: Option<Config>,
         _options: &Options,
     ) -> Result<Self, String> {
-        Self::of(Arc::new(replay_input.into()), config)
+        Ok(Self::of(Arc::new(replay_input.into()), config)?)
     }
 
     /// Begins a script with a configuration whose notifications fail if they could not be rendered
@@ -143,14 +148,14 @@ impl Replay {
         script: Arc<Script>,
         config: Arc<Config>,
         lacks_templates: bool,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, ReplayError> {
         let mut replay = Self::of(script, Some((*config).clone()))?;
         (replay.run.world.real, replay.run.world.lacks_templates) = (Some(config), lacks_templates);
         Ok(replay)
     }
 
     /// Starts a script. The node's first turn runs when the replay is played.
-    pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, String> {
+    pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, ReplayError> {
         let (world, first) = (ReplayWorld::new(&script), &script.first);
         let now = Now { instant: FIRST, wall: first.wall };
         let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
@@ -163,7 +168,7 @@ impl Replay {
     ///
     /// # Errors
     /// A recorded configuration is invalid.
-    pub fn advance(&mut self, stops: usize) -> Result<bool, String> {
+    pub fn advance(&mut self, stops: usize) -> Result<bool, ReplayError> {
         let is_reached = self.play(Duration::ZERO, stops)?;
         if is_reached {
             self.stop();
@@ -171,15 +176,9 @@ impl Replay {
         Ok(is_reached)
     }
 
-    #[deprecated(note = "renamed to `advance`")]
-    #[doc(hidden)]
-    pub fn go_on(&mut self, stops: usize) -> Result<bool, String> {
-        self.advance(stops)
-    }
-
     /// Runs for at most `stops` stops, until `tail` after the end of the script. The node runs
     /// during the tail even if the recorded server did not. Returns whether that time was reached.
-    pub(super) fn play(&mut self, tail: Duration, mut stops: usize) -> Result<bool, String> {
+    pub(super) fn play(&mut self, tail: Duration, mut stops: usize) -> Result<bool, ReplayError> {
         let script = self.script.clone();
         if !self.run.inputs.is_empty() {
             self.run.settle();
@@ -263,7 +262,7 @@ impl Replay {
         &self.run.world.findings
     }
 
-    fn take(&mut self, action: &Action) -> Result<(), String> {
+    fn take(&mut self, action: &Action) -> Result<(), ReplayError> {
         let Run { node, world, now, .. } = &mut self.run;
         let times = |alert: &Alert| (Some(alert.starts_at), Some(alert.ends_at));
         match action {
@@ -317,7 +316,7 @@ impl Replay {
         Ok(())
     }
 
-    fn restart(&mut self, restart: &Restart) -> Result<(), String> {
+    fn restart(&mut self, restart: &Restart) -> Result<(), ReplayError> {
         let Run { node, world, now, inputs } = &mut self.run;
         let saved = if restart.is_complete && self.script.purpose == Purpose::Repeat {
             restart.saved.clone()
@@ -344,7 +343,7 @@ impl Replay {
         RecordedHistory::read(self.run.world.files.into_iter().collect())
     }
 
-    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<RecordedHistory, String> {
+    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<RecordedHistory, ReplayError> {
         while !self.advance(REPLAY_STOPS)? {
             watch(self.done());
         }
@@ -363,7 +362,7 @@ pub fn replay(
     options: &Options,
     watch: impl FnMut(f64),
 ) -> Result<RecordedHistory, String> {
-    Replay::begin(replay_input.clone(), config, options)?.finish(watch)
+    Ok(Replay::begin(replay_input.clone(), config, options)?.finish(watch)?)
 }
 
 /// The result of [`repeat`].
@@ -387,15 +386,26 @@ pub fn repeat(
     history: &RecordedHistory,
     (since, until): (Timestamp, Timestamp),
     watch: impl FnMut(f64),
-) -> Result<Repeated, String> {
+) -> Result<Repeated, ReplayError> {
     let script = Script::new(history, (since, until), Purpose::Repeat);
     let script =
         script.filter(|it| it.replay_input.begins <= until && since <= it.replay_input.ends);
-    let script = script.ok_or("history has no record of this period")?;
+    let script = script.ok_or(ReplayError::NoRecord)?;
     let span = (script.replay_input.begins.max(since), script.replay_input.ends);
     let mut caveats = Vec::new();
     if script.replay_input.had_peers {
         caveats.push("the server was in a cluster, and the replay runs without its peers".into());
+    }
+    let restarts = script.steps.iter().filter_map(|step| match &step.action {
+        Action::Restart(restart) => Some(&**restart),
+        _ => None,
+    });
+    if !restarts.chain([&script.first]).all(|restart| restart.is_complete) {
+        caveats.push(
+            "history lacks a part of the server's state, because an earlier version recorded it or \
+             the state was very large"
+                .into(),
+        );
     }
     let failures = script.failures.iter().filter(|it| !it.is_final && it.until >= since);
     let failing: BTreeSet<_> = failures.map(|it| (&it.receiver, &it.integration)).collect();
@@ -405,9 +415,7 @@ pub fn repeat(
              {receiver} may differ"
         )
     }));
-    let invalid = |error| format!("a recorded configuration is invalid: {error}");
-    let history =
-        Replay::of(Arc::new(script), None).and_then(|it| it.finish(watch)).map_err(invalid)?;
+    let history = Replay::of(Arc::new(script), None)?.finish(watch)?;
     Ok(Repeated { past: history, span, caveats })
 }
 
@@ -451,18 +459,21 @@ mod tests {
         }
     }
 
-    /// Alerts fire and resolve while notifications for their groups are in flight.
-    #[test]
-    fn posts_during_a_notification_are_replayed_exactly() {
-        let text = b"
-route: {receiver: a, group_by: [alertname], group_wait: 1s, group_interval: 2s}
-receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]}]
-";
-        let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
-        let config = load_config(text, &options).expect("valid");
-        let wall = Timestamp::from_parts(1_800_000_000, 0);
+    const START: Timestamp = Timestamp::from_parts(1_800_000_000, 0);
+
+    fn options() -> Options {
+        Options { config_file: Some("c.yml".into()), ..Options::default() }
+    }
+
+    /// Starts a node that records history, with two webhooks and the timers of a route.
+    fn begin(timers: &str) -> Run<SlowReceivers> {
+        let text = format!(
+            "route: {{receiver: a, group_by: [alertname], group_wait: 1s, {timers}}}
+receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/2'}}]}}]"
+        );
+        let config = load_config(text.as_bytes(), &options()).expect("valid");
         let start = Start {
-            options: Arc::new(options.clone()),
+            options: Arc::new(options()),
             config: Arc::new(config),
             external_url: Arc::default(),
             hostname: Arc::default(),
@@ -470,7 +481,41 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]
             saved: Saved { history: Some(Vec::new()), ..Saved::default() },
             seed: Seed::from_number(1),
         };
-        let mut run = Run::begin(Now { instant: FIRST, wall }, start, SlowReceivers::default());
+        Run::begin(Now { instant: FIRST, wall: START }, start, SlowReceivers::default())
+    }
+
+    fn post(run: &mut Run<SlowReceivers>, labels: &Labels, ends: Timestamp) {
+        let mut batch = AlertBatch::new();
+        batch.push_labels(labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
+        run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+    }
+
+    /// Stops a node after another minute. Returns its history and the time.
+    fn end(mut run: Run<SlowReceivers>) -> (RecordedHistory, Timestamp) {
+        run.play_until(run.now.instant + Duration::from_secs(60));
+        run.input(Input::Shutdown);
+        (RecordedHistory::read(run.world.0.files.into_iter().collect()), run.now.wall)
+    }
+
+    /// No alert changes, but a flush that finds a request in flight moves the next repeat.
+    #[test]
+    fn flushes_during_a_short_request_are_replayed_exactly() {
+        let mut run = begin("group_interval: 150ms, repeat_interval: 300ms");
+        let labels = Labels::from_pairs([("alertname", "A")]);
+        post(&mut run, &labels, START + Duration::from_secs(3600));
+        let (history, until) = end(run);
+        let Repeated { past, span, caveats } =
+            repeat(&history, (START, until), |_| {}).expect("it is valid");
+        let verdict = verify(&history, &past, span, Duration::from_millis(1));
+        assert!(verdict.told > 100 && caveats.is_empty(), "{verdict:?} {caveats:?}");
+        let first: Vec<&String> = verdict.differences.iter().take(8).collect();
+        assert!(first.is_empty(), "{first:#?}");
+    }
+
+    /// Alerts fire and resolve while notifications for their groups are in flight.
+    #[test]
+    fn posts_during_a_notification_are_replayed_exactly() {
+        let mut run = begin("group_interval: 2s");
         let mut rng_state: u64 = 7;
         let mut random = |below: u64| {
             rng_state =
@@ -488,16 +533,12 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]
             } else {
                 run.now.wall + Duration::from_secs(3600)
             };
-            let mut batch = AlertBatch::new();
-            batch.push_labels(&labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
-            run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+            post(&mut run, &labels, ends);
         }
-        run.play_until(run.now.instant + Duration::from_secs(60));
-        run.input(Input::Shutdown);
-        let history = RecordedHistory::read(run.world.0.files.into_iter().collect());
-        let replay_input = replay_input(&history, wall, run.now.wall).expect("it began");
+        let (history, until) = end(run);
+        let replay_input = replay_input(&history, START, until).expect("it began");
         assert!(!replay_input.deliveries.is_empty());
-        let replayed = replay(&replay_input, None, &options, |_| {}).expect("it is valid");
+        let replayed = replay(&replay_input, None, &options(), |_| {}).expect("it is valid");
         let verdict = verify(
             &history,
             &replayed,

@@ -2,6 +2,7 @@
 
 use alloc::{boxed::Box, string::String};
 
+pub use crate::notify::dry_run::Unsendable;
 use crate::{
     client::{SessionInput, outcome::fail},
     config::Config,
@@ -13,7 +14,7 @@ use crate::{
 /// Returns why the integration of `real` could not render or address the notification that `work`
 /// begins. `real` is the configuration before its integrations were
 /// [replaced](super::replace_integrations).
-pub fn error(real: &Config, work: &StepWork) -> Option<String> {
+pub fn error(real: &Config, work: &StepWork) -> Option<Unsendable> {
     if !matches!(work.fed, SessionInput::Start) {
         return None;
     }

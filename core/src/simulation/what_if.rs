@@ -11,8 +11,9 @@ use core::time::Duration;
 use self::budget::Budget;
 pub use self::recorded::Period;
 use super::{
+    ReplayError,
     compare::{Comparison, compare_tallies, note_peers},
-    past::{Replay, read_config, read_recorded_config},
+    past::{Replay, load_routing, read_recorded_config},
     pending,
     tally::Tally,
 };
@@ -75,7 +76,7 @@ impl Job {
         history: &RecordedHistory,
         candidate: Candidate,
         period: Period,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, ReplayError> {
         Self::prepare(history, candidate, period, |_, _| Ok(()))
     }
 
@@ -84,10 +85,10 @@ impl Job {
         history: &RecordedHistory,
         candidate: Candidate,
         period: Period,
-        check: fn(&Script, &Config) -> Result<(), String>,
-    ) -> Result<Self, String> {
+        check: fn(&Script, &Config) -> Result<(), ReplayError>,
+    ) -> Result<Self, ReplayError> {
         let mut script = Script::new(history, (period.since, period.until), Purpose::Compare)
-            .ok_or_else(|| String::from("there is no history of this period yet"))?;
+            .ok_or(ReplayError::NoHistory)?;
         let replay_input = &mut script.replay_input;
         if history.is_live() {
             replay_input.lasts += period.until.since(replay_input.ends);
@@ -101,9 +102,8 @@ impl Job {
         if config.extensions().file.as_deref() == Some(SERVER_EXTENSIONS) {
             notes.push("no extensions file was given, so the server's extensions are kept".into());
         }
-        let old =
-            read_recorded_config(&replay_input.config, &replay_input.flags).map_err(unreadable)?;
-        let mut heartbeats = heartbeats::compare(&script, &config).map_err(unreadable)?;
+        let old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
+        let mut heartbeats = heartbeats::compare(&script, &config)?;
         let script = Arc::new(script);
         let new_script = heartbeats.script.take().map_or_else(|| script.clone(), Arc::new);
         let tally = |Script { replay_input, .. }: &Script, config: &Config| {
@@ -113,7 +113,7 @@ impl Job {
         };
         let (old_tally, new_tally) = (tally(&script, &old), tally(&new_script, &config));
         check(&new_script, &config)?;
-        let before = Replay::of(script.clone(), None).map_err(unreadable)?;
+        let before = Replay::of(script.clone(), None)?;
         let after = Replay::checked(new_script, config.clone(), candidate.lacks_templates)?;
         let sides = [(before, old_tally), (after, new_tally)];
         Ok(Self { script, config, sides, tail: None, recorded, notes, heartbeats })
@@ -123,12 +123,12 @@ impl Job {
     ///
     /// # Errors
     /// A recorded configuration is invalid.
-    pub fn step(&mut self) -> Result<Option<Report>, String> {
+    pub fn step(&mut self) -> Result<Option<Report>, ReplayError> {
         if self.recorded.is_zero() {
             return Ok(Some(self.report(Comparison::default())));
         }
         for (replay, tally) in &mut self.sides {
-            let is_done = run_step(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
+            let is_done = run_step(replay, self.tail.unwrap_or_default())?;
             if is_done && self.tail.is_some() {
                 replay.stop();
             }
@@ -186,7 +186,7 @@ impl Job {
 }
 
 /// Runs a replay for a few tenths of a second of CPU time. Returns whether it has ended.
-fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
+fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, ReplayError> {
     let (mut work, rendered) = (0, replay.alerts_rendered());
     // Each route and integration renders an alert again. That costs a sixteenth of a stop.
     while work + (replay.alerts_rendered() - rendered) / 16 < REPLAY_STOPS {
@@ -226,10 +226,6 @@ fn listed(text: &str, mut names: Vec<String>) -> Option<String> {
     (!names.is_empty()).then(|| format!("{text}: {names}"))
 }
 
-fn unreadable(error: impl core::fmt::Display) -> String {
-    format!("a recorded configuration is invalid: {error}")
-}
-
 /// Returns how long a replay takes to send its pending notifications and escalation steps.
 fn time_to_send(replay: &Replay) -> Duration {
     let view = replay.view();
@@ -253,13 +249,14 @@ struct ServerJob {
 pub fn begin(request: WhatIf) -> PartResult {
     match ServerJob::new(request) {
         Ok(job) => PartResult::GoesOn(0.0, Box::new(job)),
-        Err(error) => PartResult::Ended(Err(error)),
+        Err(error) => PartResult::Ended(Err(error.into())),
     }
 }
 
 impl ServerJob {
-    fn new(request: WhatIf) -> Result<Self, String> {
-        let config = read_config(request.config.as_bytes(), &request.options)?;
+    fn new(request: WhatIf) -> Result<Self, ReplayError> {
+        let config = load_routing(request.config.as_bytes(), &request.options)
+            .map_err(ReplayError::Candidate)?;
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
@@ -269,7 +266,7 @@ impl ServerJob {
         Ok(Self { job, budget })
     }
 
-    fn step(&mut self) -> Result<Option<Report>, String> {
+    fn step(&mut self) -> Result<Option<Report>, ReplayError> {
         self.job.sides.iter().try_for_each(|(replay, _)| self.budget.check_output(replay))?;
         self.job.step()
     }
@@ -280,7 +277,7 @@ impl Part for ServerJob {
         match self.step() {
             Ok(None) => PartResult::GoesOn(self.job.progress(), self),
             Ok(Some(report)) => PartResult::Ended(Ok(report.comparison)),
-            Err(error) => PartResult::Ended(Err(error)),
+            Err(error) => PartResult::Ended(Err(error.into())),
         }
     }
 }

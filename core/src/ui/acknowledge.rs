@@ -52,17 +52,26 @@ pub(crate) fn acknowledge_link(about: About<'_>, query: &Query, is_late: bool) -
     link(about, PATH, &kept.chain(is_late.then_some((LATE, "true"))).collect::<Vec<_>>())
 }
 
+/// The reason why the matchers of a link or a form are refused.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MatcherSetError {
+    #[error("the matchers are longer than {ACKNOWLEDGEMENT_TEXT_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("{text} is not a valid matcher: {why}")]
+    Invalid { text: String, why: parse::ParseError },
+}
+
 /// Parses one matcher set per text. Generated links have the UTF-8 syntax, whatever the `mode`.
 pub(crate) fn parse_matcher_sets<'a>(
     mode: Mode,
     texts: impl Iterator<Item = &'a str> + Clone,
-) -> Result<Vec<Matchers>, String> {
+) -> Result<Vec<Matchers>, MatcherSetError> {
     if texts.clone().map(str::len).sum::<usize>() > ACKNOWLEDGEMENT_TEXT_BYTES_MAX {
-        return Err(format!("the matchers are longer than {ACKNOWLEDGEMENT_TEXT_BYTES_MAX} bytes"));
+        return Err(MatcherSetError::TooLong);
     }
-    let set = |text| {
+    let set = |text: &str| {
         let parsed = parse::matchers(Mode::Utf8, text).or_else(|_| parse::matchers(mode, text));
-        let parsed = parsed.map_err(|why| format!("{text} is not a valid matcher: {why}"))?;
+        let parsed = parsed.map_err(|why| MatcherSetError::Invalid { text: text.into(), why })?;
         Ok(Matchers::new(parsed.matchers))
     };
     texts.map(set).collect()

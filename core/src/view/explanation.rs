@@ -94,12 +94,6 @@ impl View {
         entries.collect()
     }
 
-    #[deprecated(note = "renamed to `log_entries`")]
-    #[doc(hidden)]
-    pub fn told<'a>(&'a self, group: &Group) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
-        self.log_entries(group)
-    }
-
     /// Returns when a group next notifies a receiver of the alert, if nothing changes. Beyond the
     /// forecast, falls back to the group's next repeat unless something can mute or stop it.
     pub(crate) fn next_notification(

@@ -87,17 +87,6 @@ impl View {
         AlertSummaries(bytes)
     }
 
-    #[deprecated(note = "renamed to `summarize`")]
-    #[doc(hidden)]
-    pub fn glance<'a>(
-        &'a self,
-        filter: &AlertFilter,
-        now: Timestamp,
-        class: impl FnMut(&'a Labels) -> u8,
-    ) -> AlertSummaries {
-        self.summarize(filter, now, class)
-    }
-
     /// Returns for each route, by index, whether the filter selects its receiver.
     pub fn chosen_routes(&self, filter: &AlertFilter) -> Vec<bool> {
         self.select_routes(filter).iter().map(|it| it.by_name && it.by_labels).collect()

@@ -7,6 +7,7 @@
 
 extern crate alloc;
 
+mod compat;
 pub mod limits;
 pub mod template;
 

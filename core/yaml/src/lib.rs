@@ -7,5 +7,6 @@
 
 extern crate alloc;
 
+mod compat;
 pub mod limits;
 pub mod yaml;

@@ -4,7 +4,7 @@ use std::{fmt::Write as _, ops::Range, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
-    config::{Config, is_undefined_template},
+    config::Config,
     event::{Event, Format},
     id::AlertId,
     label::Labels,
@@ -287,17 +287,13 @@ impl Simulated {
     fn check_templates(&self, scenario: &Scenario) -> Result<(), String> {
         let mut unmatched = scenario.setups.iter().flat_map(|it| &it.unmatched_globs);
         let Some(pattern) = unmatched.next() else { return Ok(()) };
-        for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
-            if let Event::NotifyFailed { err, .. } = event
-                && is_undefined_template(err)
-            {
-                return Err(format!(
-                    "cannot check a notification: {err}\nno file matches {pattern}; name the \
-                     template files with `templates:` in the test file"
-                ));
-            }
+        match self.hosts.iter().find_map(|host| self.world.undefined_template(*host)) {
+            Some(error) => Err(format!(
+                "cannot check a notification: {error}\nno file matches {pattern}; name the \
+                 template files with `templates:` in the test file"
+            )),
+            None => Ok(()),
         }
-        Ok(())
     }
 
     /// Fails if a receiver counts as notified although one of its integrations could not render or

@@ -37,12 +37,12 @@ const RANKS: [&[&str]; 11] = [
         "cluster",
     ],
     &["client", "access"],
-    &["notify", "compat", "metrics", "route", "group", "delivery"],
+    &["notify", "metrics", "route", "group", "delivery"],
     &["config"],
     &["view"],
     &["call", "cli", "node", "drive"],
     &["ui", "api"],
-    &["simulation", "work"],
+    &["simulation", "work", "compat"],
 ];
 
 /// What breaks the order and may, each with its reason: `(user, used, reason)`.

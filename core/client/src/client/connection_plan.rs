@@ -52,12 +52,6 @@ impl Exchange {
         plan.proxy = self.proxies.of(plan.https, &plan.host, plan.port).cloned();
         Ok(plan)
     }
-
-    #[deprecated(note = "renamed to `connection_plan`")]
-    #[doc(hidden)]
-    pub fn way(&self) -> Result<ConnectionPlan, SendError> {
-        self.connection_plan()
-    }
 }
 
 impl ConnectionPlan {

@@ -201,12 +201,6 @@ impl Attempt {
         Some(format!("{} {body}", response.status).trim_end().into())
     }
 
-    #[deprecated(note = "renamed to `last_response`")]
-    #[doc(hidden)]
-    pub fn last_answer(&self) -> Option<String> {
-        self.last_response()
-    }
-
     /// Returns the fields that were replaced by fallback values, once per attempt.
     pub fn take_replaced(&mut self) -> Option<FallbackReport> {
         self.replaced.take()
@@ -215,12 +209,6 @@ impl Attempt {
     /// Returns new warnings for the operator. Each is returned once per attempt.
     pub fn take_warnings(&mut self) -> Option<AttemptWarnings> {
         self.warnings.take()
-    }
-
-    #[deprecated(note = "renamed to `take_warnings`")]
-    #[doc(hidden)]
-    pub fn take_remarks(&mut self) -> Option<AttemptWarnings> {
-        self.take_warnings()
     }
 
     /// Returns the wall clock of the attempt.

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::{
     Job, Kind,
-    render::{Diagnostics, TEMPLATE_ERROR},
+    render::{Diagnostics, Role},
     service::{AttemptContext, NextAction},
 };
 use crate::client::{
@@ -12,11 +12,22 @@ use crate::client::{
     secret_cache::SecretCache, url::Target,
 };
 
+/// The reason why a notification cannot be rendered or addressed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Unsendable {
+    /// The error of the attempt.
+    pub error: String,
+    /// Whether it calls a template that is not defined, which a missing template file explains.
+    pub lacks_template: bool,
+}
+
 /// Returns the error with which every attempt of a job fails before it reaches the service.
 /// Secrets that are masked or come from files are assumed to be valid.
 #[doc(hidden)]
-pub fn failure(job: &Job) -> Option<String> {
+pub fn failure(job: &Job) -> Option<Unsendable> {
     let integration = &job.integration;
+    let diagnostics = Diagnostics { skips_optional: true, ..Diagnostics::default() };
     // Jira searches first, and renders the issue when the search has found nothing.
     let no_issues = [HttpResponse { status: 200, body: b"{}".into(), ..HttpResponse::default() }];
     let is_jira = matches!(integration.kind, Kind::Jira(_));
@@ -30,13 +41,15 @@ pub fn failure(job: &Job) -> Option<String> {
             memory: &SecretCache::default(),
             files: &Files::made_up(integration.kind.files(), &integration.http),
             redactor: &Redactor::default(),
-            diagnostics: &Diagnostics { skips_optional: true, ..Diagnostics::default() },
+            diagnostics: &diagnostics,
         })
     };
     let error = error_of(turn(&[])).or_else(|| is_jira.then(|| error_of(turn(&no_issues)))?)?;
     // The region and credentials of SNS may come from the server's environment.
     let needs_environment = matches!(integration.kind, Kind::Sns(_));
-    (!needs_environment || error.starts_with(TEMPLATE_ERROR)).then_some(error)
+    let is_template = diagnostics.failed.borrow().iter().any(|it| it.role == Role::Needed);
+    let lacks_template = diagnostics.lacks_template.get();
+    (!needs_environment || is_template).then_some(Unsendable { error, lacks_template })
 }
 
 fn error_of(turn: Result<NextAction, Outcome>) -> Option<String> {

@@ -54,15 +54,6 @@ impl Integration {
         let with_resolved = self.send_resolved;
         notification.alerts.iter().filter(move |entry| with_resolved || !entry.resolved)
     }
-
-    #[deprecated(note = "renamed to `sent_alerts`")]
-    #[doc(hidden)]
-    pub fn told<'a>(
-        &self,
-        notification: &'a Notification,
-    ) -> impl Iterator<Item = &'a NotificationAlert> {
-        self.sent_alerts(notification)
-    }
 }
 
 /// Defines `Kind` from the rows of the registry in `notify.rs`, and passes them on to `methods!`.

@@ -112,12 +112,6 @@ impl Job {
     pub fn sent_alerts(&self) -> impl Iterator<Item = &NotificationAlert> {
         self.integration.sent_alerts(&self.notification)
     }
-
-    #[deprecated(note = "renamed to `sent_alerts`")]
-    #[doc(hidden)]
-    pub fn told(&self) -> impl Iterator<Item = &NotificationAlert> {
-        self.sent_alerts()
-    }
 }
 
 // Released names, which new code does not use.

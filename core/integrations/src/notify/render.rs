@@ -14,7 +14,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::cell::{OnceCell, RefCell};
+use core::cell::{Cell, OnceCell, RefCell};
 
 use serde_json::Value as Json;
 
@@ -65,6 +65,8 @@ pub(super) struct Diagnostics {
     pub(super) warnings: RefCell<Vec<String>>,
     /// Whether only templates that can fail the notification are rendered, to save time.
     pub(super) skips_optional: bool,
+    /// Whether a required field failed because it calls a template that is not defined.
+    pub(super) lacks_template: Cell<bool>,
 }
 
 impl Diagnostics {
@@ -162,12 +164,6 @@ impl<'a> Render<'a> {
         self.repair_message(field, text, form)
     }
 
-    #[deprecated(note = "renamed to `message`")]
-    #[doc(hidden)]
-    pub fn told(&mut self, field: &str, template: &str, form: &FieldFormat) -> String {
-        self.message(field, template, form)
-    }
-
     /// Applies the constraints of a field whose substitute is the fallback message.
     pub(super) fn repair_message(
         &mut self,
@@ -237,18 +233,6 @@ impl<'a> Render<'a> {
         best.unwrap_or_else(|| cut_to_fit(&whole, fits))
     }
 
-    #[deprecated(note = "renamed to `message_within`")]
-    #[doc(hidden)]
-    pub fn told_within(
-        &mut self,
-        field: &str,
-        template: &str,
-        form: &FieldFormat,
-        fits: &dyn Fn(&str) -> bool,
-    ) -> String {
-        self.message_within(field, template, form, fits)
-    }
-
     /// Renders a human-readable structure, like [`structure`](Self::structure). If a template in it
     /// fails, returns the fallback message.
     pub fn message_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
@@ -256,12 +240,6 @@ impl<'a> Render<'a> {
         json.unwrap_or_else(|error| {
             Json::String(fallback_message::write(&self.data, field, &error.to_string(), form))
         })
-    }
-
-    #[deprecated(note = "renamed to `message_structure`")]
-    #[doc(hidden)]
-    pub fn told_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
-        self.message_structure(field, any, form)
     }
 
     /// Returns the fallback message for a human-readable field that cannot be sent for a reason
@@ -276,12 +254,6 @@ impl<'a> Render<'a> {
     pub fn optional(&mut self, field: &str, template: &str, instead: &str) -> String {
         let text = self.render(Role::Beside, field, template, false);
         self.repair(field, text.unwrap_or_else(|_| instead.into()), instead)
-    }
-
-    #[deprecated(note = "renamed to `optional`")]
-    #[doc(hidden)]
-    pub fn beside(&mut self, field: &str, template: &str, instead: &str) -> String {
-        self.optional(field, template, instead)
     }
 
     /// Renders a required field.
@@ -381,7 +353,7 @@ impl<'a> Render<'a> {
                 // Several runaway templates together must not use up the notification's time.
                 self.env.limits.steps /= 10;
             }
-            self.fail(role, field, template, error.to_string());
+            self.fail_template(role, field, template, error);
         })
     }
 
@@ -399,7 +371,17 @@ impl<'a> Render<'a> {
             return Ok(Json::Null);
         }
         let json = json.and_then(|json| render_json(&json, self.set, self.value(), &self.env));
-        json.inspect_err(|error| self.fail(role, field, "", error.to_string()))
+        json.inspect_err(|error| match error {
+            StructureError::Template(error) => self.fail_template(role, field, "", error),
+            StructureError::NotJson(why) => self.fail(role, field, "", why.clone()),
+        })
+    }
+
+    fn fail_template(&mut self, role: Role, field: &str, template: &str, error: &ExecError) {
+        if let Some(diagnostics) = self.diagnostics.filter(|_| role == Role::Needed) {
+            diagnostics.lacks_template.set(error.is_undefined_template());
+        }
+        self.fail(role, field, template, error.to_string());
     }
 
     fn fail(&mut self, role: Role, field: &str, template: &str, error: String) {

@@ -1,6 +1,12 @@
 //! Sample renders: runs an integration with sample alerts to find broken templates at load time.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::cell::RefCell;
 
 pub use super::render::{Role, TemplateFailure};
@@ -15,7 +21,7 @@ use crate::{
     client::{files::Files, redactor::Redactor, secret_cache::SecretCache},
     label::Labels,
     nflog::Reason,
-    template::{Set, Value},
+    template::{ExecError, Set, Value},
     time::{Stamp, Timestamp},
     yaml::Out,
 };
@@ -43,7 +49,7 @@ pub struct SampleRenderer<'a> {
     templates: &'a Set,
     /// The static errors by template and whether it is HTML. Cached, since receivers share many
     /// templates.
-    known: BTreeMap<(String, bool), Vec<String>>,
+    known: BTreeMap<(String, bool), Vec<ExecError>>,
 }
 
 /// Builds an integration's first request for sample alerts, and returns the first template that
@@ -91,7 +97,7 @@ impl<'a> SampleRenderer<'a> {
                 }
                 let errors = self.static_errors(receiver, integration, &template, is_html);
                 defects.extend(errors.iter().map(|error| {
-                    let broken = TemplateFailure { field: String::new(), error: error.clone() };
+                    let broken = TemplateFailure { field: String::new(), error: error.to_string() };
                     TemplateDefect { template: template.clone(), role, broken, is_certain: true }
                 }));
             }
@@ -113,6 +119,14 @@ impl<'a> SampleRenderer<'a> {
         defects
     }
 
+    /// Returns whether a defect is a call of a template that is not defined.
+    #[doc(hidden)]
+    pub fn lacks_template(&self, defect: &TemplateDefect) -> bool {
+        let errors = [false, true].map(|html| self.known.get(&(defect.template.clone(), html)));
+        let mut errors = errors.into_iter().flatten().flatten();
+        errors.any(|it| it.is_undefined_template() && it.to_string() == defect.broken.error)
+    }
+
     /// Returns the set with the template strings of all sample renders so far compiled in advance.
     #[doc(hidden)]
     pub fn prepared_set(&self) -> Set {
@@ -132,7 +146,7 @@ impl<'a> SampleRenderer<'a> {
         integration: &Arc<Integration>,
         template: &str,
         is_html: bool,
-    ) -> &[String] {
+    ) -> &[ExecError] {
         let templates = self.templates;
         self.known.entry((template.into(), is_html)).or_insert_with(|| {
             // One alert of each state, so that no list is empty.

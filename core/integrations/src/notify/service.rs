@@ -248,12 +248,6 @@ impl<'a> AttemptContext<'a> {
         self.diagnostics.add_warning(text.into());
     }
 
-    #[deprecated(note = "renamed to `warn`")]
-    #[doc(hidden)]
-    pub fn remark(&self, text: impl Into<String>) {
-        self.warn(text)
-    }
-
     /// Returns a digest that is unique to the notification and the same for all of its attempts, so
     /// that a service can detect a duplicate after a lost response.
     pub fn digest(&self) -> [u8; 32] {

@@ -46,21 +46,24 @@ fn require(at: &Cursor<'_>, holds: bool, error: &str) -> Result<(), Abort> {
     if holds || at.complaints() > 0 { Ok(()) } else { Err(at.fail(error)) }
 }
 
-/// Calls `read` with each string of a list.
-fn each(at: &Cursor<'_>, mut read: impl FnMut(&str) -> Result<(), String>) -> Result<(), Abort> {
-    at.items(|_, at| read(at.text().unwrap_or_default()).map_err(|error| at.fail(error))).map(drop)
+/// Calls `read` with the position and the text of each item of a list.
+fn each(
+    at: &Cursor<'_>,
+    mut read: impl FnMut(&Cursor<'_>, &str) -> Result<(), Abort>,
+) -> Result<(), Abort> {
+    at.items(|_, at| read(&at, at.text().unwrap_or_default())).map(drop)
 }
 
 fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
     let mut proxy = Proxy::default();
     at.fields(&["from", "user_header", "groups_header"], |key, at| match key {
-        "from" => each(&at, |text| {
+        "from" => each(&at, |at, text| {
             proxy.from.push(Range::parse(text).ok_or_else(|| {
-                format!(
+                at.fail(format!(
                     "{} is not a valid network; write an IP address or a CIDR range, such as \
                      127.0.0.1/32",
                     quote(text)
-                )
+                ))
             })?);
             Ok(())
         }),
@@ -85,11 +88,11 @@ fn read_header(at: &Cursor<'_>) -> Result<String, Abort> {
 
 fn read_permissions(at: &Cursor<'_>) -> Result<Permissions, Abort> {
     let mut permissions = Permissions::default();
-    each(at, |name| {
+    each(at, |at, name| {
         let known = Permission::NAMED.into_iter().find(|it| it.as_str() == name);
         permissions.extend(Permissions::of(known.ok_or_else(|| {
             let names = Permission::NAMED.map(Permission::as_str).join(", ");
-            format!("unknown permission {}; use one of {names}", quote(name))
+            at.fail(format!("unknown permission {}; use one of {names}", quote(name)))
         })?));
         Ok(())
     })?;
@@ -100,8 +103,8 @@ fn read_grant(at: &Cursor<'_>, rules: &mut Rules) -> Result<(), Abort> {
     let (mut users, mut groups) = (Vec::new(), Vec::new());
     let mut grant = Grant { may: Permissions::default(), scope: None };
     at.fields(&["users", "groups", "may", "scope"], |key, at| match key {
-        "users" => each(&at, |name| user_name(name).map(|name| users.push(name))),
-        "groups" => each(&at, |name| group_name(name).map(|name| groups.push(name))),
+        "users" => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
+        "groups" => each(&at, |at, name| group_name(at, name).map(|name| groups.push(name))),
         "may" => read_permissions(&at).map(|may| grant.may = may),
         _ => read_scope(&at).map(|scope| grant.scope = Some(scope)),
     })?;
@@ -124,23 +127,25 @@ fn read_grant(at: &Cursor<'_>, rules: &mut Rules) -> Result<(), Abort> {
     Ok(())
 }
 
-fn user_name(name: &str) -> Result<Arc<str>, String> {
+fn user_name(at: &Cursor<'_>, name: &str) -> Result<Arc<str>, Abort> {
     if is_valid_name(name) {
         return Ok(name.into());
     }
-    Err(format!("invalid name; use 1 to {ACCESS_NAME_BYTES_MAX} bytes without control characters"))
+    Err(at.fail(format!(
+        "invalid name; use 1 to {ACCESS_NAME_BYTES_MAX} bytes without control characters"
+    )))
 }
 
-fn group_name(name: &str) -> Result<Arc<str>, String> {
-    let name = user_name(name)?;
+fn group_name(at: &Cursor<'_>, name: &str) -> Result<Arc<str>, Abort> {
+    let name = user_name(at, name)?;
     if fits_a_header(&name) && name.trim_ascii() == &*name {
         return Ok(name);
     }
-    Err(format!(
+    Err(at.fail(format!(
         "the group {} cannot be read from a header; use printable ASCII without `,`, `?` and \
          outer spaces",
         quote(&name)
-    ))
+    )))
 }
 
 fn read_scope(at: &Cursor<'_>) -> Result<Scope, Abort> {
@@ -148,9 +153,9 @@ fn read_scope(at: &Cursor<'_>) -> Result<Scope, Abort> {
     let mut labels = Vec::new();
     at.entries(|name, at| {
         let mut values = Vec::new();
-        each(&at, |value| {
+        each(&at, |at, value| {
             if value.is_empty() {
-                return Err("the value is empty; a scope needs a label that alerts have".into());
+                return Err(at.fail("the value is empty; a scope needs a label that alerts have"));
             }
             values.push(String::from(value));
             Ok(())

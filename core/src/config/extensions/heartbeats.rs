@@ -1,6 +1,6 @@
 //! `heartbeats`: signals whose absence raises an alert.
 
-use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, format, sync::Arc, vec::Vec};
 
 use super::name;
 use crate::{
@@ -69,7 +69,7 @@ fn add_entry(
                 format!("label {twice:?} is in both expect and labels; remove it from labels");
             return Err(at.fail(text));
         }
-        let condition = condition(&matchers, &expect).map_err(|text| at.fail(text))?;
+        let condition = condition(at, &matchers, &expect)?;
         let own = [("alertname", ALERT_NAME), (NAME_LABEL, &*name)];
         let alert_labels = Labels::from_pairs(labels.iter().chain(expect.iter()).chain(own));
         let (name, matchers) = (name.clone(), matchers.clone());
@@ -79,14 +79,14 @@ fn add_entry(
 }
 
 /// Returns the matchers that the alerts of a heartbeat satisfy; none if it has no matchers.
-fn condition(matchers: &Matchers, expect: &Labels) -> Result<Matchers, String> {
+fn condition(at: &Cursor<'_>, matchers: &Matchers, expect: &Labels) -> Result<Matchers, Abort> {
     let mut all = matchers.as_slice().to_vec();
     for (name, value) in expect.iter().filter(|_| !matchers.is_empty()) {
         let excludes = |it: &&Matcher| it.name() == name && !it.matches_value(value.as_bytes());
         if let Some(matcher) = matchers.iter().find(excludes) {
-            return Err(format!(
+            return Err(at.fail(format!(
                 "no alert can match both {matcher} and the expected {expect}; change one of them"
-            ));
+            )));
         }
         all.push(Matcher::new(name, Op::Equal, value).expect("it has no regular expression"));
     }

@@ -16,7 +16,8 @@ use crate::{
 /// An upper bound on the time between a flush and its first attempt.
 const LEAD: Duration = Duration::from_secs(1);
 
-/// A response that takes longer is replayed with its duration in any case.
+/// A comparison replays a response with its duration if it takes longer than this, or if an alert
+/// changed in the meantime. The requests of another configuration have other times anyway.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// A period in which requests fail.
@@ -45,7 +46,8 @@ type Slot = (String, String);
 pub(super) struct Responses {
     /// When alerts fired or resolved, ascending, in microseconds.
     changes: Vec<i64>,
-    /// Whether `failures` get the periods of single groups, or those of `outages`.
+    /// Whether each request is repeated as recorded. If not, `failures` get the periods of
+    /// `outages` instead of those of single groups, and most responses take no time.
     is_per_group: bool,
     failures: Vec<Failure>,
     outages: Vec<Outage>,
@@ -129,7 +131,8 @@ impl Responses {
                 .then(|| self.refuse(&target, notification, last_attempt, now))?;
         }
         let next = self.changes.partition_point(|at| *at < last_attempt.as_micros());
-        if now.since(last_attempt) > SLOW
+        if self.is_per_group
+            || now.since(last_attempt) > SLOW
             || self.changes.get(next).is_some_and(|at| *at < now.as_micros())
         {
             let Target { receiver, integration, group_key } = target.clone();

@@ -13,12 +13,15 @@ use core::time::Duration;
 
 use crate::{
     client::{Exchange, HttpResponse, Secret, secret::TemplateUrl},
-    config::{Config, is_undefined_template},
+    config::Config,
     decision_log::IntegrationId,
     history::script::Script,
     node::{Input, Output, Work, WorkResult},
     notify::{Kind, WebhookConfig},
-    simulation::{World, logging_kind, replace_integrations, successful_result, unsendable},
+    simulation::{
+        World, logging_kind, replace_integrations, successful_result,
+        unsendable::{self, Unsendable},
+    },
     time::{Instant, Now, Timestamp},
     wire::json::write_string,
 };
@@ -197,13 +200,14 @@ impl World for ReplayWorld {
             work => return work.run(),
         };
         self.alerts_rendered += step.job.notification.alerts.len();
-        if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
+        let unsendable = self.real.as_ref().and_then(|real| unsendable::error(real, &step));
+        if let Some(Unsendable { error, lacks_template, .. }) = unsendable {
             let who = IntegrationId {
                 name: step.job.integration.name,
                 index: step.job.integration.index,
             };
             let slot = (step.job.notification.receiver.to_string(), who.to_string());
-            if !(self.lacks_templates && is_undefined_template(&error)) {
+            if !(self.lacks_templates && lacks_template) {
                 self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());
                 return unsendable::refuse(*step, error);
             }

@@ -1,13 +1,13 @@
 //! The resource limits of a what-if on a server. The node enforces the limits on history size and
 //! time.
 
-use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
+use alloc::{collections::BTreeSet, vec::Vec};
 
 use crate::{
     config::Config,
     history::script::Script,
     limits::{WHAT_IF_OUTPUT_BYTES, WHAT_IF_OUTPUT_FACTOR, WHAT_IF_STATE_BYTES_MAX},
-    simulation::past::Replay,
+    simulation::{ReplayError, past::Replay},
 };
 
 /// Estimated bytes of a group, and of its log entry and delivery for each integration.
@@ -26,7 +26,7 @@ impl Budget {
     }
 
     /// Estimates the groups of a replay before it begins, since one turn can create all of them.
-    pub(super) fn check_state(script: &Script, config: &Config) -> Result<(), String> {
+    pub(super) fn check_state(script: &Script, config: &Config) -> Result<(), ReplayError> {
         let integrations = |name: &str| config.receiver(name).map_or(0, |it| it.integrations.len());
         let count = |route| config.receivers_of(route).map(|it| integrations(it)).sum();
         let counts: Vec<usize> = config.tree.iter().map(count).collect();
@@ -43,25 +43,17 @@ impl Budget {
                 bytes += cost(MEMBER_BYTES);
             }
             if bytes > WHAT_IF_STATE_BYTES_MAX {
-                let limit = WHAT_IF_STATE_BYTES_MAX >> 20;
-                return Err(format!(
-                    "the replay's groups would exceed the budget of {limit} MB; choose a shorter \
-                     period, or use campanactl what-if"
-                ));
+                return Err(ReplayError::StateBudget(WHAT_IF_STATE_BYTES_MAX));
             }
         }
         Ok(())
     }
 
     /// Checks how much a replay has sent so far.
-    pub(super) fn check_output(&self, replay: &Replay) -> Result<(), String> {
+    pub(super) fn check_output(&self, replay: &Replay) -> Result<(), ReplayError> {
         if replay.written() <= self.output_bytes_max {
             return Ok(());
         }
-        Err(format!(
-            "the replay's notifications exceed the budget of {} MB; check group_interval and \
-             repeat_interval, or use campanactl what-if",
-            self.output_bytes_max >> 20
-        ))
+        Err(ReplayError::OutputBudget(self.output_bytes_max))
     }
 }

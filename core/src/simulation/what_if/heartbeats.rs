@@ -23,7 +23,7 @@ use crate::{
     limits::{HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX},
     nflog::Key,
     on_call::Heartbeat,
-    simulation::past::read_recorded_config,
+    simulation::{ReplayError, past::read_recorded_config},
     time::{Stamp, Timestamp, duration::format_prometheus},
 };
 
@@ -56,7 +56,7 @@ type Versions = BTreeMap<Key, Vec<(Timestamp, Arc<Heartbeat>)>>;
 ///
 /// # Errors
 /// A recorded configuration is invalid.
-pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, String> {
+pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, ReplayError> {
     let (recorded, mut changes) = (versions(script)?, Changes::default());
     let new = candidate.extensions().heartbeats.as_slice();
     let new: BTreeMap<Key, &Heartbeat> = new.iter().map(|it| (it.key(), &**it)).collect();
@@ -87,7 +87,7 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, St
     Ok(changes)
 }
 
-fn versions(script: &Script) -> Result<Versions, String> {
+fn versions(script: &Script) -> Result<Versions, ReplayError> {
     let later = script.steps.iter().filter_map(|step| match &step.action {
         Action::Step(Step::Config(text)) => Some((step.at, text)),
         Action::Restart(restart) => Some((step.at, &restart.config)),

@@ -96,7 +96,7 @@ mod tests {
 
     fn render(text: &str, alerts: &[&str]) -> String {
         let (set, data) = (Set::new(), data(alerts));
-        assert_eq!(set.static_errors(text, false, &data), Vec::<String>::new());
+        assert_eq!(set.static_errors(text, false, &data), []);
         set.render(text, &data, &Env::default()).expect("it renders")
     }
 

@@ -8,8 +8,9 @@ use alloc::{
 
 use super::{
     ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
+    call_error::CallError,
     env::Env,
-    error::ExecError,
+    error::{ExecError, ExecErrorKind},
     html::escape::{self, Escaped},
     print,
     quote::quote,
@@ -87,17 +88,32 @@ pub(super) fn run<'a>(
     Ok(exec.out)
 }
 
-/// Formats an execution error with its location.
-pub(super) fn failure(tree: &Tree, at: At<'_>, message: &str) -> String {
+/// Returns an execution error with its location.
+pub(super) fn failure(tree: &Tree, at: At<'_>, kind: ExecErrorKind, message: &str) -> ExecError {
     let location = tree.source.location(at.pos());
     let name = quote(&tree.name);
-    format!("template: {location}: executing {name} at <{at}>: {message}")
+    ExecError::new(kind, format!("template: {location}: executing {name} at <{at}>: {message}"))
+}
+
+/// Returns the error of a call of a template that is not defined.
+#[cold]
+pub(super) fn undefined_template(tree: &Tree, call: &Call) -> ExecError {
+    let message = format!("template {} not defined", quote(&call.name));
+    failure(tree, At::Call(call), ExecErrorKind::UndefinedTemplate, &message)
 }
 
 impl<'a> Exec<'a> {
     #[cold]
     pub(super) fn error<T>(&self, message: impl AsRef<str>) -> Result<T> {
-        Err(ExecError(failure(self.tree, self.at, message.as_ref())))
+        Err(failure(self.tree, self.at, ExecErrorKind::Other, message.as_ref()))
+    }
+
+    /// Returns the error of a call of the function `name`.
+    #[cold]
+    fn call_error(&self, name: &str, error: &CallError) -> ExecError {
+        let is_limit = matches!(error, CallError::Limit(_));
+        let kind = if is_limit { ExecErrorKind::Limit } else { ExecErrorKind::Other };
+        failure(self.tree, self.at, kind, &format!("error calling {name}: {error}"))
     }
 
     /// Charges steps, and fails if a limit is exceeded.
@@ -131,7 +147,7 @@ impl<'a> Exec<'a> {
         } else {
             format!("exceeded {} bytes of output", limits.output)
         };
-        ExecError(failure(self.tree, self.at, &message))
+        failure(self.tree, self.at, ExecErrorKind::Limit, &message)
     }
 
     fn list(&mut self, dot: &Val, list: &'a List) -> Result<Flow> {
@@ -301,7 +317,7 @@ impl<'a> Exec<'a> {
             name => self.templates.get(name),
         };
         let Some(tree) = known else {
-            return self.error(format!("template {} not defined", quote(&call.name)));
+            return Err(undefined_template(self.tree, call));
         };
         self.enter()?;
         let dot = match &call.pipe {

@@ -4,13 +4,13 @@
 //! Nothing is executed. The walk follows every branch and template call with a sample value of each
 //! type, and reports nothing about values of unknown type.
 
-use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
+use alloc::{collections::BTreeSet, format, vec::Vec};
 
 use super::{
     acknowledge,
     ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Templates, Tree},
+    error::{ExecError, ExecErrorKind},
     exec, html, method, parse,
-    quote::quote,
     set::{Set, check_length},
     value::{Text, Value},
 };
@@ -20,19 +20,19 @@ use crate::limits::TEMPLATE_ERRORS_MAX;
 type Sample = Option<Value>;
 
 impl Set {
-    /// Returns the static errors of a template string, with the messages that rendering would give;
+    /// Returns the static errors of a template string, which are those that rendering would give;
     /// empty if none is certain. No list in `data` may be empty.
-    pub fn static_errors(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
+    pub fn static_errors(&self, text: &str, is_html: bool, data: &Value) -> Vec<ExecError> {
         if text.is_empty() {
             return Vec::new();
         }
         if let Err(error) = check_length("", text).and_then(|()| parse::parse("", text)) {
-            return [format!("{error}")].into();
+            return [ExecError::from(error)].into();
         }
         let set = match self.with_text(text) {
             Ok(Some(set)) => set,
             Ok(None) => return Vec::new(),
-            Err(error) => return [format!("{error}")].into(),
+            Err(error) => return [error].into(),
         };
         let Some(tree) = set.templates.get("") else { return Vec::new() };
         let found = Walk::new(&set.templates, tree).run(data);
@@ -40,15 +40,9 @@ impl Set {
             && is_html
             && let Err(error) = html::escape::escape(&set.templates, "")
         {
-            return [format!("{error}")].into();
+            return [error].into();
         }
         found
-    }
-
-    #[deprecated(note = "renamed to `static_errors`")]
-    #[doc(hidden)]
-    pub fn flaws(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
-        self.static_errors(text, is_html, data)
     }
 }
 
@@ -63,7 +57,7 @@ struct Walk<'a> {
     /// The templates that were already queued, with their argument types.
     called: BTreeSet<(Text, &'static str)>,
     variables: Vec<(Text, Sample)>,
-    found: Vec<String>,
+    found: Vec<ExecError>,
 }
 
 impl<'a> Walk<'a> {
@@ -79,7 +73,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn run(mut self, data: &Value) -> Vec<String> {
+    fn run(mut self, data: &Value) -> Vec<ExecError> {
         self.pending.push((self.root, Some(data.clone())));
         while let Some((tree, dot)) = self.pending.pop() {
             self.tree = tree;
@@ -90,9 +84,12 @@ impl<'a> Walk<'a> {
     }
 
     fn note(&mut self, at: At<'_>, why: &str) {
-        let text = exec::failure(self.tree, at, why);
-        if self.found.len() < TEMPLATE_ERRORS_MAX && !self.found.contains(&text) {
-            self.found.push(text);
+        self.add(exec::failure(self.tree, at, ExecErrorKind::Other, why));
+    }
+
+    fn add(&mut self, error: ExecError) {
+        if self.found.len() < TEMPLATE_ERRORS_MAX && !self.found.contains(&error) {
+            self.found.push(error);
         }
     }
 
@@ -115,10 +112,7 @@ impl<'a> Walk<'a> {
                     };
                     match known {
                         Some(tree) => self.call(tree, with),
-                        None => {
-                            let why = format!("template {} not defined", quote(&call.name));
-                            self.note(At::Call(call), &why);
-                        }
+                        None => self.add(exec::undefined_template(self.tree, call)),
                     }
                 }
             }
@@ -262,7 +256,10 @@ impl<'a> Walk<'a> {
 
 #[cfg(test)]
 mod tests {
-    use alloc::{string::ToString as _, vec};
+    use alloc::{
+        string::{String, ToString as _},
+        vec,
+    };
 
     use super::*;
     use crate::template::{Data, Env};
@@ -313,7 +310,7 @@ mod tests {
         for text in texts {
             for is_html in [false, true] {
                 let found = set.static_errors(&text, is_html, &data());
-                assert_eq!(found, Vec::<String>::new(), "{text}");
+                assert_eq!(found, [], "{text}");
             }
         }
     }
@@ -338,10 +335,10 @@ mod tests {
             let found = set.static_errors(text, false, &data());
             assert_eq!(found.len(), whys.len(), "{text}: {found:?}");
             for (found, why) in found.iter().zip(whys) {
-                assert!(found.contains(why), "{text}: {found}");
+                assert!(found.to_string().contains(why), "{text}: {found}");
             }
             let error = set.render(text, &data(), &Env::default()).expect_err("it fails");
-            assert_eq!(error.to_string(), found[0]);
+            assert_eq!(error, found[0]);
         }
     }
 
@@ -352,14 +349,33 @@ mod tests {
         assert_eq!(set.render(text, &data(), &Env::default()).as_deref(), Ok(""));
         let found = set.static_errors(text, false, &data());
         assert_eq!(found.len(), 1, "{found:?}");
-        assert!(found[0].contains("f.tmpl:6:") && found[0].ends_with(r#""nowhere" not defined"#));
+        let error = found[0].to_string();
+        assert!(error.contains("f.tmpl:6:") && error.ends_with(r#""nowhere" not defined"#));
+    }
+
+    #[test]
+    fn the_kind_of_an_error_does_not_depend_on_its_message() {
+        let (set, data, env) = (set(), data(), Env::default());
+        for (text, is_undefined) in [
+            (r#"{{ template "nowhere" . }}"#, true),
+            (r#"{{ range .Alerts }}{{ template "nowhere" . }}{{ end }}"#, true),
+            ("{{ nope . }}", false),
+            (r#"{{ slice "no such template >: exceeded " 99 }}"#, false),
+        ] {
+            for result in [set.render(text, &data, &env), set.render_html(text, &data, &env)] {
+                let error = result.expect_err(text);
+                let kind = (error.is_undefined_template(), error.is_limit());
+                assert_eq!(kind, (is_undefined, false), "{error}");
+            }
+        }
     }
 
     #[test]
     fn html_that_cannot_be_escaped_is_found() {
         let text = "<a href='{{ .Status }}";
-        assert_eq!(set().static_errors(text, false, &data()), Vec::<String>::new());
+        assert_eq!(set().static_errors(text, false, &data()), []);
         let found = set().static_errors(text, true, &data());
-        assert!(found.len() == 1 && found[0].contains("non-text context"), "{found:?}");
+        assert_eq!(found.len(), 1, "{found:?}");
+        assert!(found[0].to_string().contains("non-text context"), "{found:?}");
     }
 }

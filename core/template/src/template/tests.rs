@@ -233,7 +233,8 @@ proptest::proptest! {
 #[test]
 fn limits_stop_runaway_templates() {
     let data = Value::Nil;
-    let error = |text: &str| Set::new().render(text, &data, &Env::default()).unwrap_err().0;
+    let error =
+        |text: &str| Set::new().render(text, &data, &Env::default()).unwrap_err().to_string();
     assert!(error("{{ template \"\" . }}").contains("exceeded maximum template depth"));
     assert!(error("{{ range 100000000 }}{{ end }}").contains("steps"));
     assert!(error("{{ range 100000000 }}aaaaaaaaaaaaaaaaaaaaaaaaaa{{ end }}").contains("exceeded"));

@@ -117,12 +117,6 @@ impl<'a> Cursor<'a> {
         SourceLocation { line, column, path: Arc::from(self.path()) }
     }
 
-    #[deprecated(note = "renamed to `source_location`")]
-    #[doc(hidden)]
-    pub fn spot(&self) -> SourceLocation {
-        self.source_location()
-    }
-
     /// Creates an error for this value.
     pub fn problem(&self, text: impl Into<String>) -> Problem {
         let (line, column) = self.location();

@@ -33,7 +33,7 @@ pub(super) struct Files<'a> {
 impl<'a> Files<'a> {
     /// Reads the files that the flags name, and takes the others from a recorded configuration.
     pub(super) fn new(session: &'a Session, recorded: &str) -> Result<Self, Failure> {
-        let shared = shareable(recorded)?;
+        let shared = shareable(recorded).map_err(|error| error.to_string())?;
         let (main, extensions) = split_extensions(&shared);
         let embedded = |text: &str| File { path: None, text: text.to_owned() };
         let given = |flag| -> Result<_, Failure> {

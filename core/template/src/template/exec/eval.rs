@@ -181,7 +181,7 @@ impl<'a> Exec<'a> {
             Ok(value) => Ok(value.into()),
             Err(error) => {
                 self.at = at;
-                self.error(format!("error calling {name}: {error}"))
+                Err(self.call_error(name, &error))
             }
         }
     }
@@ -261,7 +261,7 @@ impl<'a> Exec<'a> {
             Err(error) => error,
         };
         self.at = at;
-        self.error(format!("error calling {name}: {error}"))
+        Err(self.call_error(name, &error))
     }
 
     fn short_circuit(

@@ -17,7 +17,7 @@ use super::{
         ast::{Action, Branch, Call, List, Node, Source, Templates, Tree},
         call_error::CallError,
         env::Env,
-        error::ExecError,
+        error::{ExecError, ExecErrorKind},
         escaper::Escaper,
         quote::quote,
         value::{Safe, Text, Value},
@@ -30,8 +30,15 @@ use super::{
 
 /// An escaping error and its location.
 struct EscapeError {
+    kind: ExecErrorKind,
     location: String,
     why: String,
+}
+
+impl EscapeError {
+    const fn new(location: String, why: String) -> Self {
+        Self { kind: ExecErrorKind::Other, location, why }
+    }
 }
 
 type Result<T> = core::result::Result<T, EscapeError>;
@@ -98,11 +105,12 @@ pub(in super::super) fn escape(
         depth: 0,
     };
     match walk.tree(&Context::default(), name, "") {
-        Err(EscapeError { location, why }) => {
-            Err(ExecError(format!("html/template:{location} {why}")))
+        Err(EscapeError { kind, location, why }) => {
+            Err(ExecError::new(kind, format!("html/template:{location} {why}")))
         }
         Ok((end, _)) if end.state != State::Text => {
-            Err(ExecError(format!("html/template: ends in a non-text context: {end}")))
+            let message = format!("html/template: ends in a non-text context: {end}");
+            Err(ExecError::new(ExecErrorKind::Other, message))
         }
         Ok(_) => Ok(walk.done),
     }
@@ -139,13 +147,15 @@ impl Walk<'_> {
         if let Some(end) = self.output.get(&mangled) {
             return Ok((end.clone(), mangled));
         }
-        let error = |why: String| Err(EscapeError { location: location.into(), why });
+        let error = |kind, why| Err(EscapeError { kind, location: location.into(), why });
         let Some(tree) = self.templates.get(name).cloned() else {
-            return error(format!("no such template {}", quote(name)));
+            let why = format!("no such template {}", quote(name));
+            return error(ExecErrorKind::UndefinedTemplate, why);
         };
         self.depth += 1;
         if self.depth > crate::limits::TEMPLATE_NESTING_MAX {
-            return error(format!("templates nested too deeply at {}", quote(name)));
+            let why = format!("templates nested too deeply at {}", quote(name));
+            return error(ExecErrorKind::Other, why);
         }
         let outer = self.source.replace(tree.source.clone());
         let (mut end, wrong) = self.body(start, &tree, &mangled, start)?;
@@ -154,7 +164,7 @@ impl Walk<'_> {
             let (again, wrong) = self.body(&end, &tree, &mangled, &end)?;
             if wrong {
                 let why = format!("cannot compute output context for template {name}");
-                return Err(EscapeError { location: self.location(0), why });
+                return Err(EscapeError::new(self.location(0), why));
             }
             end = again;
         }
@@ -202,10 +212,8 @@ impl Walk<'_> {
     fn node(&mut self, context: Context, node: &Node) -> Result<(Context, Node)> {
         Ok(match node {
             Node::Text(pos, text) => {
-                let (context, text) = escape_text(context, text).map_err(|error| EscapeError {
-                    location: String::new(),
-                    why: error.to_string(),
-                })?;
+                let (context, text) = escape_text(context, text)
+                    .map_err(|error| EscapeError::new(String::new(), error.to_string()))?;
                 (context, Node::Text(*pos, text.into()))
             }
             Node::Action(action) => {
@@ -242,10 +250,7 @@ impl Walk<'_> {
     }
 
     fn join(&self, a: &Context, b: &Context, branch: &Branch, name: &str) -> Result<Context> {
-        a.join(b).ok_or_else(|| EscapeError {
-            location: self.location(branch.pos),
-            why: different(name, a, b),
-        })
+        a.join(b).ok_or_else(|| EscapeError::new(self.location(branch.pos), different(name, a, b)))
     }
 
     fn branch(&mut self, start: Context, branch: &Branch, name: &str) -> Result<(Context, Branch)> {
@@ -282,6 +287,7 @@ impl Walk<'_> {
         let again = |error: EscapeError| EscapeError {
             location: at_line(branch.line),
             why: format!("on range loop re-entry: {}", error.why),
+            ..error
         };
         self.ranges.push(Jumps::default());
         let (end_again, _) = self.list(end.clone(), &branch.list).map_err(again)?;
@@ -299,7 +305,7 @@ impl Walk<'_> {
             return Ok((context, action.clone()));
         }
         let mut context = context.nudge();
-        let error = |why: String| Err(EscapeError { location: self.location(action.pos), why });
+        let error = |why: String| Err(EscapeError::new(self.location(action.pos), why));
         if let Some(name) = disallowed(&context, action) {
             return error(format!("predefined escaper {} disallowed in template", quote(name)));
         }
@@ -315,9 +321,11 @@ fn join_jumps(end: Context, jumps: &Jumps) -> Result<Context> {
     let mut end = end;
     for (contexts, word) in [(&jumps.breaks, "break"), (&jumps.continues, "continue")] {
         for (context, location) in contexts {
-            end = end.join(context).ok_or_else(|| EscapeError {
-                location: location.clone(),
-                why: format!("at range loop {word}: {}", different("range", &end, context)),
+            end = end.join(context).ok_or_else(|| {
+                EscapeError::new(
+                    location.clone(),
+                    format!("at range loop {word}: {}", different("range", &end, context)),
+                )
             })?;
         }
     }
