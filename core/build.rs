@@ -36,10 +36,10 @@ fn packaged(directory: &Path) -> Option<String> {
     revision(rest.split('"').nth(1)?)
 }
 
-/// The revision that git has checked out in a folder.
+/// Returns the revision that git has checked out in a directory.
 fn checked_out(directory: &Path) -> Option<String> {
     let mut git = directory.join(".git");
-    // Of a further work tree, only this is in its folder.
+    // A linked worktree's git directory has only its own `HEAD`.
     if let Ok(text) = fs::read_to_string(&git) {
         git = directory.join(text.strip_prefix("gitdir:")?.trim());
     }

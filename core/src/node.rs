@@ -560,7 +560,7 @@ impl Node {
             }
             WorkResult::Rehearsed(report) => {
                 if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
-                    self.ignore("rehearsal", id.0);
+                    self.ignore("dry run", id.0);
                 }
             }
             WorkResult::Regrouped(next) => {

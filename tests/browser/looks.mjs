@@ -25,7 +25,7 @@ export function pages({ fingerprint, silences }) {
   ];
 }
 
-// Checks every page, and saves a screenshot of each.
+// Checks every page, and saves a screenshot of each if CAMPANA_SCREENSHOTS is set.
 export async function lookAt(page, world) {
   for (const [name, path, sign] of pages(world)) {
     try {

@@ -110,13 +110,11 @@ fn both_servers_pass_the_browser_tests() {
     }
     // Interleave the servers, so that the slow variants start early on both.
     servers.sort_by_key(|server| VARIANTS.iter().position(|variant| server["look"] == *variant));
-    let screenshots = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/screenshots");
     let status = Command::new("node")
         .arg("run.mjs")
         .args(env::var_os("CAMPANA_BROWSER_ONLY"))
         .current_dir(directory())
         .env("CAMPANA_BROWSER_SERVERS", json!(servers).to_string())
-        .env("CAMPANA_SCREENSHOTS", screenshots)
         .env(CHROMIUM, chromium)
         .status()
         .expect("node starts");

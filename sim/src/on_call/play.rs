@@ -17,7 +17,7 @@ const RESOLVED_FOR: u64 = 900;
 /// What happened in a run.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
-    /// For each reaction, when it was in force; `None` if no member accepted it.
+    /// For each reaction, when it was active; `None` if no member accepted it.
     pub(super) reactions: Vec<Option<Range<u64>>>,
     /// The accepted notifications by receiver, each with its time.
     pub(super) notifications: BTreeMap<&'static str, Vec<(f64, Notification)>>,

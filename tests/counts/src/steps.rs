@@ -6,7 +6,7 @@
 
 use std::hint::black_box;
 
-/// The length of a chain.
+/// The number of digits in a chain.
 const DIGITS: u32 = 18;
 
 /// A step, and the function in which it is counted.
@@ -25,17 +25,20 @@ impl Counter {
     }
 }
 
-/// Calls the functions of the remaining digits, lowest first, and then the step.
-#[inline(always)]
+// The last statements keep the compiler from merging these functions, and from making tail calls.
+
+/// Calls the functions of the remaining digits, lowest first, and then the step. It separates equal
+/// digits, which callgrind would otherwise list once.
+#[inline(never)]
 fn descend(number: u32, digits: u32, call: Call<'_>) {
     match (digits, number & 1) {
         (0, _) => call.0(call.1),
         (_, 0) => zero(number >> 1, digits - 1, call),
         _ => one(number >> 1, digits - 1, call),
     }
+    black_box(2);
 }
 
-// The last statements keep the compiler from merging the two functions, and from making tail calls.
 #[inline(never)]
 fn zero(number: u32, digits: u32, call: Call<'_>) {
     descend(number, digits, call);
@@ -50,8 +53,8 @@ fn one(number: u32, digits: u32, call: Call<'_>) {
 
 /// Returns the callgrind options that separate the calls of the function `counted`.
 pub(crate) fn options(counted: &str) -> Vec<String> {
-    let fixed = ["skip-direct-rec=no", "separate-recs=1", "compress-strings=no", "dump-line=no"];
-    let callers = format!("separate-callers{DIGITS}={counted}");
+    let fixed = ["separate-recs=1", "compress-strings=no", "dump-line=no"];
+    let callers = format!("separate-callers{}={counted}", 2 * DIGITS);
     fixed.into_iter().chain([&*callers]).map(|option| format!("--{option}")).collect()
 }
 
@@ -62,7 +65,8 @@ pub(crate) fn options(counted: &str) -> Vec<String> {
 pub(crate) fn instructions(profile: &str, counted: &str) -> Result<Vec<u64>, String> {
     let (prefix, mut lines, mut steps) = (format!("cfn={counted}'"), profile.lines(), Vec::new());
     while let Some(callers) = lines.find_map(|line| line.strip_prefix(&prefix)) {
-        let digits = callers.split('\'').map(|name| usize::from(name.ends_with("::one")));
+        let digits =
+            callers.split('\'').skip(1).step_by(2).map(|name| usize::from(name.ends_with("::one")));
         let number = digits.fold(0, |number, digit| number << 1 | digit);
         let cost = lines.nth(1).and_then(|line| line.split(' ').next_back()?.parse().ok());
         steps.push((number, cost.ok_or_else(|| format!("step {number} has no cost"))?));

@@ -1,4 +1,4 @@
-//! The shape of lines, and how the checks of this folder read code.
+//! The shape of lines, and how the checks of this directory read code.
 
 use super::{
     report,

@@ -38,7 +38,7 @@ pub(crate) fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
 }
 
-/// Lists all files of the repository below a folder, sorted, without builds and version control.
+/// Lists all files of the repository below a directory, sorted, except builds and `.git`.
 pub(crate) fn files(below: &str) -> Vec<String> {
     fn walk(directory: &Path, all: &mut Vec<PathBuf>) {
         let Ok(entries) = fs::read_dir(directory) else { return };

@@ -14,7 +14,7 @@ const UNFINISHED: [(&str, &str); 5] = [
     ("panic!(\"not implemented", "finish it"),
 ];
 
-/// Where a file's name tells nothing: binary and recorded data.
+/// The name endings of text files; the others hold binary or recorded data.
 const TEXT_ENDINGS: [&str; 7] = ["rs", "toml", "md", "yml", "yaml", "sh", "run"];
 
 fn places<'a>(source: &'a Source, word: &'a str) -> impl Iterator<Item = String> + 'a {
