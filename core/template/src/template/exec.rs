@@ -1,17 +1,12 @@
 //! Runs a template, following Go's `text/template/exec` in its rules, errors and positions.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{format, string::String, vec::Vec};
 
 use super::{
-    ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
+    ast::{At, Branch, Call, List, Node, Pipe, Templates, Tree},
     call_error::CallError,
     env::Env,
     error::{ExecError, ExecErrorKind},
-    html::escape::{self, Escaped},
     print,
     quote::quote,
     value::{Kv, Val, Value, entries},
@@ -176,43 +171,6 @@ impl<'a> Exec<'a> {
             Node::Template(call) => self.call_template(dot, call)?,
         }
         Ok(Flow::Next)
-    }
-
-    fn action(&mut self, dot: &Val, action: &'a Action) -> Result<()> {
-        if let Some(text) = eval::plain_field(&dot.value, &action.pipe) {
-            self.at = At::Action(action);
-            self.charge(1)?;
-            if action.escapers.is_empty() {
-                self.out.push_str(text);
-                return Ok(());
-            }
-            return self.write_escaped(escape::apply_to_text(&action.escapers, text, self.env));
-        }
-        let value = self.pipeline(dot, &action.pipe)?;
-        if !action.pipe.decl.is_empty() {
-            return Ok(());
-        }
-        self.at = At::Action(action);
-        if !action.escapers.is_empty() {
-            self.write_escaped(escape::apply(&action.escapers, &value.value, self.env))?;
-        } else if matches!(value.value, Value::Nil) {
-            self.out.push_str("<no value>");
-        } else if let Value::Str(text) = &value.value {
-            self.out.push_str(text);
-        } else {
-            let text =
-                print::sprint_results(core::slice::from_ref(&value.value), self.env.limits.output);
-            self.out.push_str(&text);
-        }
-        Ok(())
-    }
-
-    fn write_escaped(&mut self, escaped: Escaped<'_>) -> Result<()> {
-        match escaped {
-            Ok(text) => self.out.push_str(&text),
-            Err(error) => return self.error(error.to_string()),
-        }
-        Ok(())
     }
 
     fn branch(&mut self, dot: &Val, branch: &'a Branch, with: bool) -> Result<Flow> {

@@ -40,7 +40,6 @@ class Handler:
 
     async def handle_EHLO(self, server, session, envelope, hostname, responses):
         session.host_name = hostname
-        # 1.4 of aiosmtpd offers nothing to be told about the body in 8 bits only.
         return responses
 
     async def handle_RCPT(self, server, session, envelope, address, options):

@@ -1,15 +1,16 @@
-//! Evaluation of pipelines: commands, field chains, calls and arguments.
+//! Evaluation of actions and pipelines: commands, field chains, calls and arguments.
 
 use alloc::{borrow::Cow, format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     super::{
         acknowledge,
-        ast::{At, Command, Number, Operand, OperandKind, Pipe},
+        ast::{Action, At, Command, Number, Operand, OperandKind, Pipe},
         call_error::CallError,
         clock::Zone,
         func::{Call, Function, Param, lookup},
-        method,
+        html::escape::{self, Escaped},
+        method, print,
         quote::quote,
         value::{Field, Text, Val, Value},
     },
@@ -18,6 +19,44 @@ use super::{
 use crate::limits::TEMPLATE_VALUE_DEPTH_MAX;
 
 impl<'a> Exec<'a> {
+    /// Evaluates an action and prints its value.
+    pub(super) fn action(&mut self, dot: &Val, action: &'a Action) -> Result<()> {
+        if let Some(text) = plain_field(&dot.value, &action.pipe) {
+            self.at = At::Action(action);
+            self.charge(1)?;
+            if action.escapers.is_empty() {
+                self.out.push_str(text);
+                return Ok(());
+            }
+            return self.write_escaped(escape::apply_to_text(&action.escapers, text, self.env));
+        }
+        let value = self.pipeline(dot, &action.pipe)?;
+        if !action.pipe.decl.is_empty() {
+            return Ok(());
+        }
+        self.at = At::Action(action);
+        if !action.escapers.is_empty() {
+            self.write_escaped(escape::apply(&action.escapers, &value.value, self.env))?;
+        } else if matches!(value.value, Value::Nil) {
+            self.out.push_str("<no value>");
+        } else if let Value::Str(text) = &value.value {
+            self.out.push_str(text);
+        } else {
+            let text =
+                print::sprint_results(core::slice::from_ref(&value.value), self.env.limits.output);
+            self.out.push_str(&text);
+        }
+        Ok(())
+    }
+
+    fn write_escaped(&mut self, escaped: Escaped<'_>) -> Result<()> {
+        match escaped {
+            Ok(text) => self.out.push_str(&text),
+            Err(error) => return self.error(error.to_string()),
+        }
+        Ok(())
+    }
+
     fn not_a_function(&self, args: &[Operand], last: Option<&Val>) -> Result<()> {
         if args.len() > 1 || last.is_some() {
             return self.error(format!("can't give argument to non-function {}", args[0]));
@@ -369,7 +408,7 @@ impl<'a> Exec<'a> {
 
 /// Returns the string that a pipeline such as `.Name` or `.Labels.job` evaluates to, and `None` for
 /// any other pipeline. Most actions are like this, and need no copy of any value.
-pub(super) fn plain_field<'v>(dot: &'v Value, pipe: &Pipe) -> Option<&'v str> {
+fn plain_field<'v>(dot: &'v Value, pipe: &Pipe) -> Option<&'v str> {
     let ([], [command]) = (&*pipe.decl, &*pipe.cmds) else { return None };
     let [Operand { kind: OperandKind::Field(names), .. }] = &*command.args else { return None };
     match (dot.borrow_field(names.first()?)?, &names[1..]) {
