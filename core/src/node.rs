@@ -261,7 +261,7 @@ impl Node {
     /// clients. Without this call, the node refuses every call while its configuration has rules.
     #[doc(hidden)]
     pub fn trust_calls(&mut self) {
-        self.auditor.trusts_calls = true;
+        self.auditor.trust_calls();
     }
 
     /// Returns the access rules of the active configuration.
@@ -412,7 +412,7 @@ impl Node {
             self.effects.push(Output::Reply(id, Reply::Stopping));
             return;
         }
-        if !self.auditor.trusts_calls && self.access_rules().is_some() {
+        if !self.auditor.trusts_calls() && self.access_rules().is_some() {
             return self.effects.push(Output::Reply(id, Reply::NotStored(UNCHECKED.into())));
         }
         match call {
@@ -872,7 +872,7 @@ impl Node {
                     }
                 }
             }
-            Task::Reconfigure { changed, next, recalls } => {
+            Task::Reconfigure { changed, next, then_rejoins } => {
                 let indexes = self.tasks.next(next, self.state.groups().end());
                 let next = indexes.end;
                 for id in indexes.map(GroupId) {
@@ -881,18 +881,22 @@ impl Node {
                     }
                 }
                 if next < self.state.groups().end() {
-                    return Some(Task::Reconfigure { changed, next, recalls });
+                    return Some(Task::Reconfigure { changed, next, then_rejoins });
                 }
-                self.run_batch(now, recalls.then_some(Task::Recall { next: 0, settles: false })?)
+                self.run_batch(
+                    now,
+                    then_rejoins
+                        .then_some(Task::RejoinResolved { next: 0, ends_cluster_wait: false })?,
+                )
             }
-            Task::Recall { next, settles } => {
+            Task::RejoinResolved { next, ends_cluster_wait } => {
                 let indexes = self.tasks.next(next, self.state.alerts().end());
                 let next = indexes.end;
-                self.recall(now, indexes);
+                self.rejoin_resolved(now, indexes);
                 if next < self.state.alerts().end() {
-                    return Some(Task::Recall { next, settles });
+                    return Some(Task::RejoinResolved { next, ends_cluster_wait });
                 }
-                if settles {
+                if ends_cluster_wait {
                     self.notifier.settle(now.instant);
                     self.record_detail(now, Detail::Settled);
                 }

@@ -65,8 +65,8 @@ pub struct HostSpec {
     pub local_zone: LocalZone,
     /// Transforms every configuration before it is applied.
     pub adapt: fn(Config) -> Config,
-    /// Configurations as they are before `adapt`, with their template files. While one of them is
-    /// active, a notification fails if its real integration could not render or address it.
+    /// The user's configurations with their template files, before `adapt` replaces their
+    /// integrations. A simulated notification fails if the original integration could not send it.
     pub originals: Vec<Arc<Config>>,
     /// If set, only the heartbeats with these names are monitored.
     pub heartbeats: Option<Vec<String>>,

@@ -26,13 +26,22 @@ pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
 #[derive(Debug, Default)]
 pub(super) struct Auditor {
     /// Whether the runtime applies the access rules, so that a call without an actor is allowed.
-    pub(super) trusts_calls: bool,
+    trusts_calls: bool,
     actor: Option<Arc<Actor>>,
     records: Vec<AuditRecord>,
     refusals: RefusalLimit,
 }
 
 impl Auditor {
+    /// Allows calls without an actor from now on.
+    pub(super) const fn trust_calls(&mut self) {
+        self.trusts_calls = true;
+    }
+
+    pub(super) const fn trusts_calls(&self) -> bool {
+        self.trusts_calls
+    }
+
     /// Checks a call against the scopes of its actor, and makes the actor its author. The refused
     /// silences of an import become errors. [`end`](Self::end) must follow.
     ///

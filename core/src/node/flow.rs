@@ -199,7 +199,7 @@ impl Node {
 
     /// Brings the resolved alerts at these indexes back into their groups if a receiver may
     /// consider them firing.
-    pub(super) fn recall(&mut self, now: Now, indexes: Range<u32>) {
+    pub(super) fn rejoin_resolved(&mut self, now: Now, indexes: Range<u32>) {
         for id in indexes.map(AlertId) {
             let Some(entry) = self.state.alerts().get(id) else { continue };
             if is_outside(now.wall, entry)
@@ -868,7 +868,9 @@ impl Node {
                 }
                 Notice::MemberLeft => self.notifier.reconsider(now.instant),
                 // Alerts that peers notified in the meantime may already have resolved here.
-                Notice::Settled => self.begin_task(now, Task::Recall { next: 0, settles: true }),
+                Notice::Settled => {
+                    self.begin_task(now, Task::RejoinResolved { next: 0, ends_cluster_wait: true })
+                }
                 Notice::Departed => self.on_departed(),
                 Notice::Log(event) => {
                     self.record(now, |history, cx| history.record_member(cx, &event));

@@ -313,7 +313,7 @@ impl Node {
             .collect();
         self.record(now, |history, cx| history.record_reload(cx, &changed));
         // New groups have their resolved alerts back already.
-        self.begin_task(now, Task::Reconfigure { changed, next: 0, recalls: !is_regrouped });
+        self.begin_task(now, Task::Reconfigure { changed, next: 0, then_rejoins: !is_regrouped });
     }
 
     /// Reports the active configuration to the observers.
@@ -587,7 +587,7 @@ impl Node {
 
     /// Ends the wait for the cluster.
     pub(crate) fn replay_settled(&mut self, now: Now) {
-        self.begin_task(now, Task::Recall { next: 0, settles: true });
+        self.begin_task(now, Task::RejoinResolved { next: 0, ends_cluster_wait: true });
     }
 
     /// Retries the notifications of a failure that is over. The real backoff was random.

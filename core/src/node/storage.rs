@@ -1,4 +1,4 @@
-//! Storage: journal appends, periodic checkpoints, and the acknowledgements that wait for them.
+//! Storage: journal appends, periodic checkpoints, and the responses that wait for them.
 //!
 //! A change is durable before the reply that acknowledges it is sent. A delivered notification is
 //! recorded in memory, journaled and gossiped at the same time, and logged once it is on disk: it

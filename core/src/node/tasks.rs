@@ -43,15 +43,15 @@ pub(super) enum Task {
         changed: BTreeSet<Arc<str>>,
         /// The index of the next group to visit.
         next: u32,
-        /// Whether a [`Recall`](Self::Recall) follows.
-        recalls: bool,
+        /// Whether a [`RejoinResolved`](Self::RejoinResolved) follows.
+        then_rejoins: bool,
     },
     /// Returns resolved alerts to the groups whose receivers may still consider them firing.
-    Recall {
+    RejoinResolved {
         /// The index of the next alert to visit.
         next: u32,
         /// Whether notifications wait for this task, because the cluster has just settled.
-        settles: bool,
+        ends_cluster_wait: bool,
     },
     /// Removes resolved alerts.
     SweepAlerts {

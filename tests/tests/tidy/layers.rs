@@ -10,13 +10,13 @@ use super::{
     source::{Source, after_closing, line_of, sources, words},
 };
 
-/// The ranks of core, low to high, and inside of a rank the modules in an order of their own.
+/// The layers of core, low to high, and inside of a layer the modules in an order of their own.
 ///
-/// A module may use modules of lower ranks, and of its own rank those that stand before it. So
-/// there is no cycle anywhere. The order inside of the ranks follows from what the modules are: a
+/// A module may use modules of lower layers, and of its own layer those that stand before it. So
+/// there is no cycle anywhere. The order inside of the layers follows from what the modules are: a
 /// silence and an inhibition select alerts, a checkpoint (`persist`) holds what the others keep, a
 /// delivery carries out notifications that a route asked for, the API serves the web UI.
-const RANKS: [&[&str]; 11] = [
+const LAYERS: [&[&str]; 11] = [
     &["time", "id", "rng", "hash", "map", "cow", "timer", "word", "limits"],
     &["wire", "event", "instrument"],
     &["label"],
@@ -50,11 +50,11 @@ const EXCEPTIONS: [(&str, &str, &str); 0] = [];
 
 #[test]
 fn modules_of_core_use_lower_layers_only() {
-    let order: BTreeMap<&str, (usize, usize)> = RANKS
+    let order: BTreeMap<&str, (usize, usize)> = LAYERS
         .iter()
         .enumerate()
-        .flat_map(|(rank, names)| {
-            names.iter().enumerate().map(move |(place, name)| (*name, (rank, place)))
+        .flat_map(|(layer, names)| {
+            names.iter().enumerate().map(move |(place, name)| (*name, (layer, place)))
         })
         .collect();
     let mut problems = Vec::new();
@@ -64,7 +64,7 @@ fn modules_of_core_use_lower_layers_only() {
             continue;
         }
         let Some(&here) = order.get(user) else {
-            problems.push(format!("{}: module {user} has no rank; add it to RANKS", source.path));
+            problems.push(format!("{}: module {user} has no layer; add it to LAYERS", source.path));
             continue;
         };
         for (used, at) in used_modules(source) {
@@ -72,21 +72,21 @@ fn modules_of_core_use_lower_layers_only() {
             let excused =
                 |exception: &(&str, &str, &str)| (exception.0, exception.1) == (user, &used);
             match order.get(used.as_str()) {
-                None => problems.push(format!("{place}: crate::{used} has no rank")),
+                None => problems.push(format!("{place}: crate::{used} has no layer")),
                 Some(_) if used == user || EXCEPTIONS.iter().any(excused) => {}
                 Some(there) if there < &here => {}
                 Some(there) if there.0 == here.0 => problems.push(format!(
-                    "{place}: {user} uses {used}, which comes after it in rank {}",
+                    "{place}: {user} uses {used}, which comes after it in layer {}",
                     here.0
                 )),
                 Some(there) => problems.push(format!(
-                    "{place}: {user} (rank {}) uses {used} (rank {}) above it",
+                    "{place}: {user} (layer {}) uses {used} (layer {}) above it",
                     here.0, there.0
                 )),
             }
         }
     }
-    report("a module of core uses lower ranks, and its own rank downwards", &problems);
+    report("a module of core uses lower layers, and its own layer downwards", &problems);
 }
 
 /// Returns the top-level module of a path below `src/`.
@@ -139,7 +139,7 @@ fn heads(rest: &str, at: usize, used: &mut Vec<(String, usize)>) {
     if !rest.starts_with('{') {
         let name: String =
             rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
-        // An item that the root re-exports has no rank, so it must be named by its module.
+        // An item that the root re-exports has no layer, so it must be named by its module.
         if !name.is_empty() {
             used.push((name, at));
         }

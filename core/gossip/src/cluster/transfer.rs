@@ -42,7 +42,7 @@ const RETRY_WHOLE: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub(super) struct Transfers {
     /// Members that have more state than they have sent.
-    owed: BTreeMap<SocketAddr, Owed>,
+    outstanding: BTreeMap<SocketAddr, Outstanding>,
     /// Members to which chunks are pushed, because they do not request them.
     pushes: BTreeMap<MemberId, ChunkPush>,
     /// Whether a member with more state is gone, and no other has completed a transfer since.
@@ -56,7 +56,7 @@ pub(super) struct Transfers {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Owed {
+struct Outstanding {
     /// The cursor to resume from; `None` to request the full state again.
     after: Option<FrameCursor>,
     retry_at: Option<Instant>,
@@ -72,7 +72,7 @@ struct ChunkPush {
 impl Transfers {
     /// Returns the cursor from which a member's next chunk is requested.
     pub(super) fn requested_after(&self, peer: SocketAddr) -> Option<FrameCursor> {
-        self.owed.get(&peer)?.after
+        self.outstanding.get(&peer)?.after
     }
 
     /// Returns whether chunks are being requested from a member. Until all have arrived, its digest
@@ -94,7 +94,7 @@ impl Transfers {
 
     /// Returns how many members have, or had, state that this node lacks.
     pub(super) fn missing(&self) -> usize {
-        self.owed.len() + usize::from(self.has_lost_source)
+        self.outstanding.len() + usize::from(self.has_lost_source)
     }
 
     /// Returns whether a received state has yet to be merged.
@@ -103,9 +103,9 @@ impl Transfers {
     }
 
     fn next_retry(&self) -> Option<Instant> {
-        let owed = self.owed.values().filter_map(|owed| owed.retry_at);
+        let outstanding = self.outstanding.values().filter_map(|outstanding| outstanding.retry_at);
         let pushes = self.pushes.values().filter(|push| !push.is_busy);
-        owed.chain(pushes.filter_map(|push| push.retry_at)).min()
+        outstanding.chain(pushes.filter_map(|push| push.retry_at)).min()
     }
 
     /// Returns whether no state of other members is known to be missing or unmerged.
@@ -144,14 +144,15 @@ impl Transfers {
         after: FrameCursor,
         is_chunk: bool,
     ) {
-        let new = Owed { after: Some(after), retry_at: None };
-        let known = self.owed.get(&peer).is_some_and(|owed| owed.after.is_some());
+        let new = Outstanding { after: Some(after), retry_at: None };
+        let known =
+            self.outstanding.get(&peer).is_some_and(|outstanding| outstanding.after.is_some());
         if is_chunk {
             self.progress = now;
         }
         // A regular exchange between two chunks does not restart the transfer.
         if is_chunk || !known {
-            self.owed.insert(peer, new);
+            self.outstanding.insert(peer, new);
         }
         if !known && local.status == Status::Settling {
             let peer = peer.to_string();
@@ -162,11 +163,11 @@ impl Transfers {
 
     /// Records that a member has sent all of its state.
     pub(super) fn complete_transfer(&mut self, local: &mut Local, now: Instant, peer: SocketAddr) {
-        if self.owed.remove(&peer).is_some() {
+        if self.outstanding.remove(&peer).is_some() {
             self.progress = now;
         }
         self.has_lost_source = false;
-        if !self.owed.is_empty() {
+        if !self.outstanding.is_empty() {
             local.timers.set(Timer::Chunk, now);
         }
     }
@@ -181,16 +182,18 @@ impl Transfers {
         error: &ExchangeError,
     ) {
         let is_member = local.member_at(peer).is_some();
-        let known = self.owed.get(&peer).copied();
+        let known = self.outstanding.get(&peer).copied();
         match known
-            .or((reason != SyncReason::Chunk).then_some(Owed { after: None, retry_at: None }))
+            .or((reason != SyncReason::Chunk)
+                .then_some(Outstanding { after: None, retry_at: None }))
         {
-            Some(owed) if is_member => {
-                let pause = if owed.after.is_some() { RETRY } else { RETRY_WHOLE };
-                self.owed.insert(peer, Owed { retry_at: Some(now + pause), ..owed });
+            Some(outstanding) if is_member => {
+                let pause = if outstanding.after.is_some() { RETRY } else { RETRY_WHOLE };
+                self.outstanding
+                    .insert(peer, Outstanding { retry_at: Some(now + pause), ..outstanding });
             }
             Some(_) => {
-                self.owed.remove(&peer);
+                self.outstanding.remove(&peer);
                 self.has_lost_source = true;
             }
             None => {}
@@ -252,7 +255,7 @@ impl Transfers {
         if let Some(member) = local.members.get_mut(member) {
             member.requests_chunks = false;
         }
-        if self.owed.remove(&addr).is_some() {
+        if self.outstanding.remove(&addr).is_some() {
             self.has_lost_source = true;
             local.timers.set(Timer::Chunk, now);
         }
@@ -294,7 +297,7 @@ impl Transfers {
         if streams.exchanges.values().any(|e| matches!(e.kind, Kind::Sync(SyncReason::Chunk))) {
             return;
         }
-        if self.owed.is_empty() && self.has_lost_source {
+        if self.outstanding.is_empty() && self.has_lost_source {
             // The member with more state is gone, but it may have sent that state to another
             // member.
             let me = local.me;
@@ -302,11 +305,11 @@ impl Transfers {
             let chosen = local.members.random(&mut local.rng, 1, is_other);
             if let Some(member) = chosen.first().and_then(|&id| local.members.get(id)) {
                 let after = member.requests_chunks.then(FrameCursor::default);
-                self.owed.insert(member.addr, Owed { after, retry_at: None });
+                self.outstanding.insert(member.addr, Outstanding { after, retry_at: None });
             }
         }
-        let is_due = |owed: &Owed| owed.retry_at.is_none_or(|at| at <= now);
-        let due = self.owed.iter().find(|(_, owed)| is_due(owed));
+        let is_due = |outstanding: &Outstanding| outstanding.retry_at.is_none_or(|at| at <= now);
+        let due = self.outstanding.iter().find(|(_, outstanding)| is_due(outstanding));
         if let Some(to) = due.map(|(&addr, _)| addr) {
             streams.open(local, now, to, Kind::Sync(SyncReason::Chunk));
         }

@@ -124,7 +124,8 @@ macro_rules! kinds {
 }
 
 /// The settings of an integration in the registry.
-trait Registered {
+pub(super) trait Registered {
+    /// Wraps the settings.
     fn into_kind(self) -> Kind;
 }
 

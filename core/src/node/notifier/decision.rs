@@ -36,20 +36,20 @@ enum Verdict {
 }
 
 impl Notifier {
-    /// Decides whether a notification is sent now, later or never. `news` is the result of the
-    /// deduplication; `is_warming` says that alerts were left out for the warm-up.
+    /// Decides whether a notification is sent now, later or never. `is_warming` says that alerts
+    /// were left out for the warm-up.
     fn verdict(
         &mut self,
         cx: &Context<'_>,
         open: &Open,
-        news: Decision,
+        dedup_result: Decision,
         is_warming: bool,
     ) -> Verdict {
         let now = cx.state.now;
         if let Some((wait, until)) = self.cluster_wait(cx, open.since) {
             return Verdict::Wait(wait, until);
         }
-        let reason = match news {
+        let reason = match dedup_result {
             Decision::Skip(_) if is_warming => return Verdict::Wait(Wait::WarmUp, None),
             Decision::Skip(reason) => return Verdict::Skip(reason),
             Decision::Notify(reason) => reason,
@@ -131,17 +131,18 @@ impl Notifier {
         });
         let owed = draft.as_ref().map_or_else(|| cx.log.owed(&plan.log_key), |it| &it.owed);
         let entry = cx.log.get(&plan.log_key);
-        let news = match dedup(cx, &plan, entry, owed) {
+        let dedup_result = match dedup(cx, &plan, entry, owed) {
             Decision::Notify(Reason::RepeatIntervalElapsed)
                 if draft.as_ref().is_some_and(|it| !it.may_repeat) =>
             {
                 Decision::Skip(SkipReason::RepeatNotDue { due_at: now.wall })
             }
-            news => news,
+            dedup_result => dedup_result,
         };
         self.throttles.leave_queue(id);
-        let verdict = self.verdict(cx, &open, news, draft.as_ref().is_some_and(|it| it.is_warming));
-        self.report(&mut open, entry.is_some(), news, verdict);
+        let verdict =
+            self.verdict(cx, &open, dedup_result, draft.as_ref().is_some_and(|it| it.is_warming));
+        self.report(&mut open, entry.is_some(), dedup_result, verdict);
         let basis = Basis { wall: now.wall, entry: entry.map(|entry| entry.timestamp) };
         let stored = match verdict {
             Verdict::Send(_) if is_for_deferred(cx, &plan, entry) => {
@@ -187,18 +188,25 @@ impl Notifier {
         self.decided = Some((id, basis, decision, stored));
     }
 
-    fn report(&mut self, open: &mut Open, has_entry: bool, news: Decision, verdict: Verdict) {
+    fn report(
+        &mut self,
+        open: &mut Open,
+        has_entry: bool,
+        dedup_result: Decision,
+        verdict: Verdict,
+    ) {
         let wait = if let Verdict::Wait(wait, _) = verdict { Some(wait) } else { None };
         if wait.is_none_or(Wait::is_receiver) {
             let is_first = self.deliveries.take_new(open.id);
             if is_first {
                 self.reports.push_back(Report::LookedUp(has_entry));
             }
-            if is_first || matches!(news, Decision::Skip(_)) {
-                self.reports.push_back(Report::Decided(open.id, news));
+            if is_first || matches!(dedup_result, Decision::Skip(_)) {
+                self.reports.push_back(Report::Decided(open.id, dedup_result));
             }
         }
-        let wait = wait.filter(|wait| *wait == Wait::WarmUp || matches!(news, Decision::Notify(_)));
+        let wait = wait
+            .filter(|wait| *wait == Wait::WarmUp || matches!(dedup_result, Decision::Notify(_)));
         let has_changed = core::mem::replace(&mut open.wait, wait) != wait;
         self.reports
             .extend(wait.filter(|_| has_changed).map(|wait| Report::Delayed(open.id, wait)));

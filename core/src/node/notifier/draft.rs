@@ -86,7 +86,7 @@ impl Rules<'_> {
             self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < now.wall);
         let mut draft = Draft::default();
         let mut owed = Vec::new();
-        // The indexes of the alerts that change, and whether each is left out or revived.
+        // The indexes of the alerts that change, and whether each is left out or sent as firing.
         let mut changes: Vec<(usize, bool)> = Vec::new();
         for (index, copy) in plan.notification.alerts.iter().enumerate() {
             let (alert, was_owed) = (&copy.alert, has(self.owed, copy.hash));
@@ -183,14 +183,14 @@ impl Evidence<'_> {
         starts_at <= self.now.wall && self.fired_at.kept(copy.hash).is_some_and(|at| at < starts_at)
     }
 
-    /// Returns whether this episode of an alert was delivered as firing and then as resolved.
+    /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
     fn has_resolved_episode(&self, copy: &NotificationAlert) -> bool {
         self.resolutions.after_delivery(copy.hash).is_some_and(|at| at >= copy.alert.starts_at.at)
     }
 
-    /// Returns whether a firing alert yields: it resolved after its last post here, or it was
-    /// restored and a newer entry does not have it. An owed one yields only to a resolution that
-    /// followed its delivery.
+    /// Returns whether the log shows that an alert which fires here is out of date: it resolved
+    /// after its last post here, or it was restored and a newer entry does not have it. For an owed
+    /// alert, only a resolution that followed its delivery counts.
     fn overrules_firing(
         &self,
         copy: &NotificationAlert,
