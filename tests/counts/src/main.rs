@@ -172,7 +172,8 @@ fn measure_large() -> Result<Vec<Row>, String> {
     // The allocator's work in one step depends on all earlier allocations, down to the length of
     // this binary's path, so it is excluded. Allocation counts and bytes have their own budgets.
     let apart = ["malloc", "calloc", "realloc", "free"].map(|it| format!("--toggle-collect={it}"));
-    let options = [&apart[..], &steps::options(COUNTED)].concat();
+    // callgrind forgets the earlier options of a function if those of others come in between.
+    let options = [&steps::options(COUNTED), &apart[..]].concat();
     let (stdout, profile) = count("longest", &options)?;
     let mut counted = steps::instructions(&profile, COUNTED)?.into_iter();
     let mut rows = Vec::new();
