@@ -536,11 +536,7 @@ impl Node {
                     && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)
                 {
                     let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
-                    self.receiver_tests.record_step(
-                        delivery,
-                        step.attempt.last_response(),
-                        failures,
-                    );
+                    self.receiver_tests.record_step(delivery, &step.attempt, failures);
                 }
                 if !self.notifier.deliveries_mut().on_worked(
                     now.instant,

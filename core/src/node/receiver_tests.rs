@@ -1,13 +1,7 @@
 //! Receiver tests: synthetic notifications that take the same delivery path as real ones. They do
 //! not affect groups, the notification log or peers.
 
-use alloc::{
-    collections::BTreeMap,
-    format,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{Output, effects::Effects, observers, submission::NO_FLUSH};
 use crate::{
@@ -19,7 +13,7 @@ use crate::{
     label::Labels,
     limits::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
     nflog,
-    notify::{Integration, Notification, NotificationAlert, render::TemplateFailure},
+    notify::{Attempt, Integration, Notification, NotificationAlert, render::TemplateFailure},
     time::{Now, Stamp, Timestamp},
 };
 
@@ -66,18 +60,22 @@ impl ReceiverTests {
         self.deliveries.is_empty()
     }
 
-    /// Stores the service's response to a test notification, and the templates that failed. The
-    /// service then gets the fallback message, which does not pass the test.
+    /// Stores the service's response to a test notification, and the templates that failed. Neither
+    /// the fallback message nor a message that misses some recipients passes the test.
     pub(super) fn record_step(
         &mut self,
         id: DeliveryId,
-        response: Option<String>,
+        attempt: &Attempt,
         failures: &[TemplateFailure],
     ) {
         let Some(delivery) = self.deliveries.get(&id) else { return };
         let Some(test) = self.running.get_mut(&delivery.call) else { return };
         let outcome = test.outcome_mut(*delivery).get_or_insert_default();
-        outcome.answer = response;
+        outcome.answer = attempt.last_response();
+        if !attempt.unreached().is_empty() {
+            let unreached = attempt.unreached().join("; ");
+            outcome.error = Some(format!("not every recipient was notified: {unreached}"));
+        }
         if !failures.is_empty() {
             let failures = failures.iter().map(|it| format!("{}: {}", it.field, it.error));
             let failures = Vec::from_iter(failures).join("; ");

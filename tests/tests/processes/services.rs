@@ -159,6 +159,19 @@ fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
         let line = format!("{name}{{integration=\"{integration}\"}} {count}\n");
         wait_until(&host, || metrics().contains(&line));
     }
+
+    let output = test_receiver(&host);
+    let error = "not every recipient was notified: Twilio rejected the request for +15555550101";
+    assert!(String::from_utf8_lossy(&output.stdout).contains(error), "{output:?}");
+    assert_eq!(output.status.code(), Some(1));
+}
+
+fn test_receiver(host: &Host) -> std::process::Output {
+    Command::new(built_program("campanactl"))
+        .args([&format!("--alertmanager.url={}", host.program().url()), "--no-version-check"])
+        .args(["receiver", "test", "team"])
+        .output()
+        .expect("it runs")
 }
 
 /// The mocks check the sizes. The long `group_interval` gives a busy machine time to render.
@@ -196,11 +209,7 @@ fn refusals_show_in_health_until_a_reload_corrects_the_secrets(executable: &Path
     }
     assert_eq!(accepted(&mocks), BTreeMap::new());
 
-    let output = Command::new(built_program("campanactl"))
-        .args([&format!("--alertmanager.url={}", host.program().url()), "--no-version-check"])
-        .args(["receiver", "test", "team"])
-        .output()
-        .expect("it runs");
+    let output = test_receiver(&host);
     let output = String::from_utf8_lossy(&output.stdout);
     for (name, error) in expected {
         assert!(output.lines().any(|it| it.contains(name) && it.contains(error)), "{output}");

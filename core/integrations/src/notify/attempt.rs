@@ -59,6 +59,8 @@ pub struct Attempt {
     warnings: Option<AttemptWarnings>,
     /// All warnings of this attempt so far, for deduplication.
     seen_warnings: Vec<String>,
+    /// See [`Attempt::unreached`].
+    unreached: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
     single_request: Option<Box<Request>>,
     /// The memory as it was when its changes were last taken.
@@ -114,6 +116,7 @@ impl Attempt {
             has_reported_fallback: false,
             warnings: None,
             seen_warnings: Vec::new(),
+            unreached: Vec::new(),
             single_request: None,
         }
     }
@@ -211,6 +214,12 @@ impl Attempt {
         self.warnings.take()
     }
 
+    /// Returns the warnings so far about recipients who do not get the notification.
+    #[doc(hidden)]
+    pub fn unreached(&self) -> &[String] {
+        &self.unreached
+    }
+
     /// Returns the wall clock of the attempt.
     #[doc(hidden)]
     pub const fn now(&self) -> Timestamp {
@@ -306,6 +315,8 @@ impl Attempt {
             return;
         }
         self.seen_warnings.extend(texts.iter().cloned());
+        let unreached = diagnostics.unreached.borrow();
+        self.unreached.extend(texts.iter().filter(|text| unreached.contains(text)).cloned());
         // One step can call the integration twice, if a token is cached.
         texts.splice(..0, self.warnings.take().into_iter().flat_map(|earlier| earlier.texts));
         self.warnings = Some(AttemptWarnings {

@@ -267,7 +267,7 @@ impl EmailConfig {
         let [from] = <[String; 1]>::try_from(from).map_err(|from| {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
-        let to = recipients(&render, &lists)?;
+        let to = recipients(context, &lists)?;
         let content = mime::message(&headers, &boundary(context), &text, &html);
         Ok(Mail { from, to, content })
     }
@@ -348,7 +348,10 @@ fn invalid_header(name: &str) -> String {
 }
 
 /// Returns the valid addresses of some named lists, each address once.
-fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<String>, Outcome> {
+fn recipients(
+    context: &AttemptContext<'_>,
+    lists: &[(&str, String)],
+) -> Result<Vec<String>, Outcome> {
     let mut recipients: Vec<String> = Vec::new();
     let mut errors = Vec::new();
     for (field, list) in lists {
@@ -363,7 +366,9 @@ fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<Strin
     if recipients.is_empty() {
         return Err(fail(errors.first().map_or("parse 'to' addresses: no address", |it| it)));
     }
-    errors.iter().for_each(|error| render.warn(format!("{error}; sent to the valid addresses")));
+    for error in errors {
+        context.warn_unreached(format!("{error}; sent to the valid addresses"));
+    }
     Ok(recipients)
 }
 
@@ -380,7 +385,7 @@ fn conclude(context: &AttemptContext<'_>, response: &HttpResponse) -> NextAction
         return retry(String::from_utf8_lossy(&response.body)).into();
     }
     for refused in values(smtp::REFUSED) {
-        context.warn(format!("the mail server rejected a recipient: {refused}"));
+        context.warn_unreached(format!("the mail server rejected a recipient: {refused}"));
     }
     let mut store = context.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {

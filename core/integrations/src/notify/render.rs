@@ -63,6 +63,8 @@ pub(super) struct Diagnostics {
     pub(super) rendered: Option<RefCell<Vec<RenderedTemplate>>>,
     /// Warnings for the operator.
     pub(super) warnings: RefCell<Vec<String>>,
+    /// Those among the warnings that name recipients who do not get the notification.
+    pub(super) unreached: RefCell<Vec<String>>,
     /// Whether only templates that can fail the notification are rendered, to save time.
     pub(super) skips_optional: bool,
     /// Whether a required field failed because it calls a template that is not defined.
@@ -76,6 +78,12 @@ impl Diagnostics {
         if !warnings.contains(&text) {
             warnings.push(text);
         }
+    }
+
+    /// Adds a warning about recipients who do not get the notification, although others do.
+    pub(super) fn add_unreached(&self, text: String) {
+        self.unreached.borrow_mut().push(text.clone());
+        self.add_warning(text);
     }
 }
 

@@ -248,6 +248,12 @@ impl<'a> AttemptContext<'a> {
         self.diagnostics.add_warning(text.into());
     }
 
+    /// As [`warn`](Self::warn), about recipients who do not get the notification although others
+    /// do. That fails a receiver test.
+    pub(super) fn warn_unreached(&self, text: String) {
+        self.diagnostics.add_unreached(text);
+    }
+
     /// Returns a digest that is unique to the notification and the same for all of its attempts, so
     /// that a service can detect a duplicate after a lost response.
     pub fn digest(&self) -> [u8; 32] {

@@ -207,7 +207,7 @@ fn conclude(context: &AttemptContext<'_>, numbers: &[&str], is_follow_up: bool) 
         }
     }
     for (error, _) in permanent {
-        context.warn(format!("Twilio rejected the request for {error}"));
+        context.warn_unreached(format!("Twilio rejected the request for {error}"));
     }
     let mut store = context.job.stored.clone();
     store.remove(DEFERRED);

@@ -235,7 +235,8 @@ fn warn_of_invalid_recipients(context: &AttemptContext<'_>, json: &Json) {
     for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
         if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
             let names = shorten(context.hide(names), ERROR_DETAIL_BYTES_MAX);
-            context.warn(format!("WeChat did not notify some recipients: {key}: {names}"));
+            context
+                .warn_unreached(format!("WeChat did not notify some recipients: {key}: {names}"));
         }
     }
 }

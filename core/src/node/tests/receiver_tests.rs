@@ -60,3 +60,14 @@ fn a_receiver_test_reports_why_delivery_failed() {
     assert!(results[0].firing.attempts > 1, "a transient error is retried: {results:?}");
     assert!(results[0].firing.error.is_some());
 }
+
+#[test]
+fn a_receiver_test_fails_if_it_misses_a_recipient() {
+    let email = "email_configs: [{to: 'a@b.test, b@', from: c@b.test, smarthost: '127.0.0.1:1'}]";
+    let config = CONFIG.replace("webhook_configs: [{url: 'http://127.0.0.1:1/'}]", email);
+    let mut rig = Rig::new(&config);
+    let results = test(&mut rig, "hook").expect("it is there");
+    assert_eq!(rig.world.sent.iter().map(|(_, to)| &**to).collect::<Vec<_>>(), ["a@b.test"]);
+    let error = results[0].firing.error.as_deref().expect("it fails");
+    assert!(error.starts_with("not every recipient was notified: parse 'to' addresses"), "{error}");
+}
