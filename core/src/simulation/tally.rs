@@ -22,6 +22,8 @@ pub(super) struct Tally {
     /// The integrations with their notifications.
     pub(super) slots: Vec<(Slot, Counts)>,
     slot_indexes: BTreeMap<Slot, usize>,
+    /// How many notifications each of `slots` got until the end of the period.
+    in_period: Vec<u64>,
     /// The episodes of each alert, oldest first.
     alerts: BTreeMap<ByBytes, Vec<Episode>>,
 }
@@ -58,6 +60,7 @@ impl Tally {
             until: until.as_micros(),
             slots: Vec::new(),
             slot_indexes: BTreeMap::new(),
+            in_period: Vec::new(),
             alerts: BTreeMap::new(),
         }
     }
@@ -108,6 +111,28 @@ impl Tally {
         }
     }
 
+    /// Adds only the notifications of a history.
+    pub(super) fn add_notifications(&mut self, history: &RecordedHistory) {
+        for event in &history.events {
+            if let EventKind::Told(index) = event.what {
+                self.add_notification(history, &history.told[index as usize], event.at);
+            }
+        }
+    }
+
+    /// Returns the integrations that got another number of notifications in the period than in
+    /// `other`, each with both numbers.
+    pub(super) fn differences<'a>(&'a self, other: &'a Self) -> BTreeMap<&'a Slot, [u64; 2]> {
+        let mut counts: BTreeMap<&Slot, [u64; 2]> = BTreeMap::new();
+        for (side, tally) in [self, other].into_iter().enumerate() {
+            for ((slot, _), count) in tally.slots.iter().zip(&tally.in_period) {
+                counts.entry(slot).or_default()[side] = *count;
+            }
+        }
+        counts.retain(|_, [own, other]| own != other);
+        counts
+    }
+
     /// Gives an episode another start, so that it is compared with that episode of the other run.
     pub(super) fn move_start(&mut self, labels: &Labels, from: Timestamp, to: Timestamp) {
         let episodes = self.alerts.get_mut(&ByBytes(labels.clone())).into_iter().flatten();
@@ -138,6 +163,7 @@ impl Tally {
             history.text(notification.integration).into(),
         ));
         if at >= self.since {
+            self.in_period[slot] += u64::from(at <= self.until);
             let counts = &mut self.slots[slot].1;
             if (6..22).contains(&at.div_euclid(3_600_000_000).rem_euclid(24)) {
                 counts.day += 1;
@@ -158,6 +184,7 @@ impl Tally {
     fn slot(&mut self, slot: Slot) -> usize {
         *self.slot_indexes.entry(slot).or_insert_with_key(|slot| {
             self.slots.push((slot.clone(), Counts::default()));
+            self.in_period.push(0);
             self.slots.len() - 1
         })
     }

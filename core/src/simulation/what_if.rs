@@ -13,7 +13,7 @@ pub use self::recorded::Period;
 use super::{
     ReplayError,
     compare::{Comparison, compare_tallies, note_peers},
-    past::{Replay, load_routing, read_recorded_config},
+    past::{Replay, Slot, load_routing, read_recorded_config},
     pending,
     tally::Tally,
 };
@@ -60,6 +60,8 @@ pub struct Job {
     script: Arc<Script>,
     config: Arc<Config>,
     sides: [(Replay, Tally); 2],
+    /// The notifications that history has.
+    real: Tally,
     /// How long both continue after the last record; `None` until both have reached it.
     tail: Option<Duration>,
     recorded: Duration,
@@ -112,11 +114,13 @@ impl Job {
             tally
         };
         let (old_tally, new_tally) = (tally(&script, &old), tally(&new_script, &config));
+        let mut real = tally(&script, &old);
+        real.add_notifications(history);
         check(&new_script, &config)?;
         let before = Replay::of(script.clone(), None)?;
         let after = Replay::checked(new_script, config.clone(), candidate.lacks_templates)?;
         let sides = [(before, old_tally), (after, new_tally)];
-        Ok(Self { script, config, sides, tail: None, recorded, notes, heartbeats })
+        Ok(Self { script, config, sides, real, tail: None, recorded, notes, heartbeats })
     }
 
     /// Performs one step of the work, and returns the report if it was the last.
@@ -174,6 +178,14 @@ impl Job {
         for (receiver, integration) in failing {
             notes.push(format!("{receiver} {integration} had outages; both runs include them"));
         }
+        if !self.recorded.is_zero() {
+            notes.extend(inexact_baseline(&self.sides[0].1, &self.real));
+        }
+        if self.config.broken_templates > 0 {
+            let note = "message text is not compared, and the new configuration has templates that \
+                        always fail; campanactl check-config lists them";
+            notes.push(note.into());
+        }
         notes.extend(untested_routes(&self.config, &self.sides[1].1));
         notes.extend(on_call::untested_steps(&self.config, &self.sides[1].1));
         notes.extend(on_call::acknowledgements(&self.script));
@@ -197,6 +209,16 @@ fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, ReplayError> {
         }
     }
     Ok(false)
+}
+
+/// Returns a note on the integrations for which the replay with the recorded configurations differs
+/// from history. A comparison cannot continue from the recorded state after a crash, for example.
+fn inexact_baseline(replayed: &Tally, real: &Tally) -> Option<String> {
+    let describe = |((receiver, integration), [replayed, real]): (&Slot, [u64; 2])| {
+        format!("{receiver} {integration} ({replayed} instead of {real})")
+    };
+    let names = replayed.differences(real).into_iter().map(describe).collect();
+    listed("the notifications before the change are simulated, and differ from history", names)
 }
 
 /// Returns a note on the routes without children that delivered no alert in a run.

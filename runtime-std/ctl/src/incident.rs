@@ -380,7 +380,8 @@ impl Incident {
             notices.len()
         );
         if delivered.count != notices.len() {
-            out += "# Other alerts of the same groups, rounded times or the notes below can explain that.\n";
+            out += "# The test also counts the alerts that inhibit these. Other alerts of the same \
+                    groups,\n# rounded times or the notes below can explain a difference too.\n";
         }
         let mut uncovered = 0;
         for (receiver, alerts) in &delivered.firing {

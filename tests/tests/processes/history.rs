@@ -221,6 +221,8 @@ fn a_real_recording_is_replayed_compared_and_tested() {
             ctl(home, &[&["what-if", changed, "--fail-if=lost"], &all[..]].concat());
         assert_eq!(code, Some(1), "{out}{err}");
         assert!(err.contains("would reach no receiver"), "{err}");
+        let is_announced = out.contains("differ from history: ");
+        assert_eq!(is_announced, program == "campana-std", "{out}");
 
         let (code, test, err) =
             ctl(home, &[&["history", "test", "team=db", "severity=page"], &all[..]].concat());

@@ -55,6 +55,18 @@ fn what_if(
 }
 
 #[test]
+fn a_message_template_that_always_fails_is_noted() {
+    let directory = one_page().stop();
+    for (text, is_noted) in [("{{ .Status }}", false), ("{{ nope . }}", true)] {
+        let slack =
+            format!("slack_configs: [{{api_url: 'http://h/', text: '{text}'}}], log_configs");
+        let (code, out, err) = what_if(directory.path(), ["log_configs", &slack], &[]);
+        assert_eq!((code, out.contains("always fail")), (Some(0), is_noted), "{out}{err}");
+        assert!(!out.contains("differ from history"), "{out}");
+    }
+}
+
+#[test]
 fn the_first_line_names_the_worst_change() {
     let directory = one_page().stop();
     let wait = "group_by: [alertname]";
