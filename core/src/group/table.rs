@@ -218,6 +218,11 @@ impl Groups {
         self.pop(now, tree, false)
     }
 
+    /// Returns the end of the start delay, before which no group flushes.
+    pub(crate) const fn start_at(&self) -> Instant {
+        self.start_at
+    }
+
     /// Returns whether a group's next flush is due.
     pub(crate) fn is_due(&self, now: Instant, id: GroupId) -> bool {
         now >= self.start_at && self.timers.get(id).is_some_and(|at| at <= now)
@@ -238,13 +243,13 @@ impl Groups {
             // repeat at a multiple of the interval does not come one tick early. Missed ticks are
             // skipped.
             group.flushes += 1;
+            // A flush that waited for the start delay counts from the end of that delay.
+            let tick = tick.max(self.start_at);
             if tick < group.next_flush {
                 self.timers.set(id, group.next_flush);
                 return Some((id, tick));
             }
             let interval = tree.route(group.route).group_interval;
-            // A tick that waited for the start delay counts from the end of that delay.
-            let tick = tick.max(self.start_at);
             let next = tick + interval;
             group.next_flush = if next > now { next } else { now + interval };
             self.timers.set(id, group.next_flush);

@@ -5,7 +5,13 @@
 //! The encoding is postcard, so variants are only ever appended and their fields never change.
 //! Alerts are identified by their hashes in the notification log.
 
-use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -16,6 +22,7 @@ use super::{
 };
 use crate::{
     alert::{Alert, Restored},
+    label::{Labels, quote::quote},
     limits::HISTORY_WAIT,
     nflog::{self, Value, notified},
     on_call::record,
@@ -187,12 +194,13 @@ pub(crate) fn open_alerts(nflog: &[(nflog::Key, nflog::Entry)]) -> BTreeSet<u64>
 impl State {
     /// Keeps the log records that matter to some alerts or, with `keeps_open`, have any alert that
     /// the receiver may consider firing. Removes the data of integrations, such as message ids.
-    pub(crate) fn reduce_log(&mut self, hashes: &BTreeSet<u64>, keeps_open: bool) {
+    pub(crate) fn reduce_log(&mut self, alerts: &BTreeMap<u64, &Labels>, keeps_open: bool) {
+        let superseding = self.superseding_keys(alerts);
         self.nflog.retain_mut(|(key, entry)| {
             if record::is_reserved(key) {
                 let named = notified::numbers(&entry.receiver_data, "alerts").into_iter();
                 return keeps_open
-                    || named.chain(record::alert_of(key)).any(|it| hashes.contains(&it));
+                    || named.chain(record::alert_of(key)).any(|it| alerts.contains_key(&it));
             }
             let is_numbers = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
             entry.receiver_data.retain(|name, value| {
@@ -203,8 +211,37 @@ impl State {
             let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);
             keeps_open
                 && !(entry.firing.is_empty() && notified::unconfirmed_alerts(entry).is_empty())
-                || named.any(|hash| hashes.contains(&hash))
+                || named.any(|hash| alerts.contains_key(&hash))
+                || superseding.contains(key)
         });
+    }
+
+    /// Returns the keys of the entries that may be a later notification of an alert's group than an
+    /// entry of another group in which it is open. They keep it from becoming unconfirmed at a start.
+    fn superseding_keys(&self, alerts: &BTreeMap<u64, &Labels>) -> BTreeSet<nflog::Key> {
+        // Since when each integration has had an open alert with a label, as a group key prints it.
+        let mut open_since = BTreeMap::new();
+        for (key, entry) in &self.nflog {
+            let open = entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry));
+            for labels in open.filter_map(|hash| alerts.get(&hash)) {
+                let pairs = labels.iter().map(|(name, value)| format!("{name}={}", quote(value)));
+                for pair in pairs.chain([String::new()]) {
+                    let label = (&key.receiver, &key.integration, key.index, pair);
+                    let since = open_since.entry(label).or_insert(entry.timestamp);
+                    *since = entry.timestamp.min(*since);
+                }
+            }
+        }
+        let is_later = |(key, entry): &&(nflog::Key, nflog::Entry)| {
+            let labels = key.group_key.rsplit_once(":{").and_then(|it| it.1.strip_suffix('}'));
+            labels.is_some_and(|labels| {
+                labels.split(", ").all(|pair| {
+                    let label = (&key.receiver, &key.integration, key.index, pair.into());
+                    open_since.get(&label).is_some_and(|since| *since <= entry.timestamp)
+                })
+            })
+        };
+        self.nflog.iter().filter(is_later).map(|(key, _)| key.clone()).collect()
     }
 }
 

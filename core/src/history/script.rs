@@ -74,6 +74,8 @@ pub(crate) enum Action {
     Repeat(Alert),
     /// As [`Detail::Extended`].
     Extend(Vec<AlertState>, bool),
+    /// A reload left the masked text unchanged.
+    Reapply,
     /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
     Reloaded(Vec<Arc<str>>, bool),
     /// As [`Detail::Acknowledgement`].
@@ -453,9 +455,10 @@ impl<'a> Builder<'a> {
                 let old = core::mem::replace(&mut self.config, text);
                 self.is_same_config = history.text(old) == history.text(text);
                 if self.is_same_config {
-                    return;
+                    Action::Reapply
+                } else {
+                    Action::Step(Step::Config(history.text(text).into_owned()))
                 }
-                Action::Step(Step::Config(history.text(text).into_owned()))
             }
             EventKind::Run(_, _, Lifecycle::Stops) => Action::Step(Step::Stop),
             EventKind::Clock(by) => {

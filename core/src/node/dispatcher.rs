@@ -33,8 +33,10 @@ pub(super) struct Dispatcher {
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
 }
 
-/// Runs the alerts of a group through the muting stages.
-pub(super) fn select<'a>(
+/// Runs the alerts of a group through the muting stages, and stores nothing. A check between two
+/// flushes must not forget a mute, whose end brings the next flush forward.
+#[inline]
+pub(super) fn preview<'a>(
     state: &mut StateRef<'_>,
     log: &NotificationLog,
     config: &'a Config,
@@ -44,7 +46,19 @@ pub(super) fn select<'a>(
     let group = state.groups.get(id).expect("the caller flushes it");
     let route = config.tree.route(group.route);
     let (key, alerts) = (group.key.clone(), group.members.to_vec());
-    let flush = mute(state, log, (&key, config.receiver(&route.receiver)), route, tick, alerts);
+    mute(state, log, (&key, config.receiver(&route.receiver)), route, tick, alerts)
+}
+
+/// As [`preview`], and stores the result in the alerts and the group.
+pub(super) fn select<'a>(
+    state: &mut StateRef<'_>,
+    log: &NotificationLog,
+    config: &'a Config,
+    id: GroupId,
+    tick: Timestamp,
+) -> Flush<'a> {
+    let flush = preview(state, log, config, id, tick);
+    state.store_marks(&flush);
     if let Some(names) = &flush.muted_by
         && state.groups.get(id).is_some_and(|group| *group.muted_by != **names)
     {
@@ -92,11 +106,7 @@ impl Dispatcher {
         id: GroupId,
         flush: &Flush<'_>,
     ) -> FlushInProgress {
-        let now = state.now.wall;
-        let resolved = state.members(id).iter().map(|&id| (id, &state.alert(id).alert));
-        let resolved = resolved.filter(|(_, alert)| alert.is_resolved(now));
-        let mut resolved: Vec<(AlertId, Timestamp)> =
-            resolved.map(|(id, it)| (id, it.updated_at)).collect();
+        let (now, mut resolved) = (state.now.wall, resolved_members(state, id));
         if flush.alerts.is_empty() {
             // These are sent after the time interval that mutes the group.
             resolved.retain(|(id, _)| flush.closing.binary_search(id).is_err());
@@ -290,4 +300,12 @@ impl Dispatcher {
         let unexpired = table.iter().filter(|it| it.ends_at > now);
         unexpired.for_each(|it| self.track_silence(it, state.config()));
     }
+}
+
+/// Returns the resolved alerts of a group, each with the time of its last post.
+#[inline]
+pub(super) fn resolved_members(state: &StateRef<'_>, id: GroupId) -> Vec<(AlertId, Timestamp)> {
+    let members = state.members(id).iter().map(|&id| (id, &state.alert(id).alert));
+    let resolved = members.filter(|(_, alert)| alert.is_resolved(state.now.wall));
+    resolved.map(|(id, it)| (id, it.updated_at)).collect()
 }

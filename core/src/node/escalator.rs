@@ -72,6 +72,11 @@ impl Escalator {
     /// Takes the next group that may have a step due.
     pub(super) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<GroupId> {
         let now = state.now.instant;
+        // The start delay applies to steps as it does to flushes.
+        if now < state.groups.start_at() {
+            *self = Self { recheck_at: Some(state.groups.start_at()), ..Self::default() };
+            return None;
+        }
         let escalates = |id: &GroupId| {
             state.groups.get(*id).is_some_and(|group| {
                 let receiver = &state.config.tree.route(group.route).receiver;
@@ -172,20 +177,23 @@ impl Escalator {
     }
 
     /// Keeps the counts of an alert that fires again before a flush has found it resolved. No
-    /// receiver has seen it resolve, and an alert that flaps must still escalate.
+    /// receiver has seen it resolve, and an alert that flaps must still escalate. Its steps have
+    /// no timer if one found it resolved, so its groups are checked at once.
     pub(super) fn on_refired(
         &mut self,
-        state: &StateRef<'_>,
+        state: &mut StateRef<'_>,
         log: &mut NotificationLog,
         id: AlertId,
     ) {
-        let (now, config, alert) = (state.now, state.config, state.alert(id));
+        let (now, config, alert) = (state.now, state.config, state.alert(id).clone());
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
             if alert.groups > 0 && config.extensions().escalates(&route.receiver) {
                 let key = Count::key(&route.receiver, alert.nflog_hash);
                 let count = log.get(&key).and_then(Count::from_entry);
                 if let Some(count) = count.filter(|it| it.since.is_some()) {
                     write(log, now.wall, &key, count);
+                    let group = state.groups.find(route, &alert.alert.labels);
+                    group.into_iter().for_each(|group| self.timers.set(group, now.instant));
                 }
             }
         }

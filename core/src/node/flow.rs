@@ -618,9 +618,9 @@ impl Node {
     fn on_refired(&mut self, now: Now, id: AlertId) {
         // The routes of an alert may be those of another configuration during a regrouping.
         let has_routes = !self.regrouper.is_active();
-        let Parts { cx, escalator, .. } = self.parts(now);
+        let Parts { mut cx, escalator, .. } = self.parts(now);
         if has_routes {
-            escalator.on_refired(&cx.state, cx.log, id);
+            escalator.on_refired(&mut cx.state, cx.log, id);
         }
         if acknowledge::on_resolved(now.wall, cx.state.alert(id).nflog_hash, cx.log) {
             escalator.recheck(now.instant, cx.state.config);
@@ -641,9 +641,12 @@ impl Node {
             if cx.state.groups.is_due(now.instant, id) {
                 continue;
             }
-            let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
+            let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
             let steps =
                 escalator.evaluate(&mut cx.state, cx.log, &config, (id, &flush), Occasion::Timer);
+            // An alert that has expired gets no step, which a replay must know even after a crash.
+            let resolved = dispatcher::resolved_members(&cx.state, id);
+            self.record(now, |history, cx| history.record_resolutions(cx, &resolved));
             for (submission, receiver) in self.step_submissions(now, (id, &flush), steps) {
                 self.submit(now, &submission, &receiver.integrations);
             }

@@ -576,13 +576,19 @@ impl Node {
         }
     }
 
+    /// Applies the active configuration again, which checks the escalations, for example.
+    pub(crate) fn replay_same_config(&mut self, now: Now) {
+        self.apply(now, self.state.config().clone());
+    }
+
     /// Flushes the groups of the receivers whose integrations a reload changed. If it changed only
     /// masked secrets, the replay has not reloaded yet.
     pub(crate) fn replay_reload(&mut self, now: Now, changed: &[Arc<str>], is_masked: bool) {
         if is_masked {
             self.continue_notifications(now, &self.state.config().clone(), false);
         }
-        self.state.flush_receivers(now, |receiver| changed.contains(receiver));
+        let changed = changed.iter().cloned().collect();
+        self.begin_task(now, Task::Reconfigure { changed, next: 0, then_rejoins: false });
     }
 
     /// Ends the wait for the cluster.

@@ -196,8 +196,9 @@ pub(super) struct StateRef<'a> {
 }
 
 impl StateRef<'_> {
-    /// Runs alerts, ascending, through the muting stages and records the result for readers. Time
-    /// intervals are evaluated at `tick`. The alerts in `closing` pass even if they are muted.
+    /// Runs alerts, ascending, through the muting stages. Time intervals are evaluated at `tick`.
+    /// The alerts in `closing` pass even if they are muted.
+    #[inline]
     pub(super) fn mute<'r>(
         &mut self,
         route: &'r Route,
@@ -214,6 +215,12 @@ impl StateRef<'_> {
             silences: &silences,
         };
         pipeline::run(&mut flush, sources, self.scratch);
+        flush
+    }
+
+    /// Stores which alerts are muted, for readers and for the extra flush after a mute has ended.
+    #[inline]
+    pub(super) fn store_marks(&mut self, flush: &Flush<'_>) {
         for &(id, mark) in &flush.marks {
             // Writing only what changed keeps readers' snapshots shared.
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark) {
@@ -224,7 +231,6 @@ impl StateRef<'_> {
                 entry.restored.is_unconfirmed &= mark != Mark::Suppressed;
             }
         }
-        flush
     }
 
     /// Returns a group's alerts, ascending; none if it is gone.

@@ -147,7 +147,9 @@ impl<'a> Copier<'a> {
             let open = detail::open_alerts(&state.nflog);
             state.alerts.retain(|it| self.hashes.contains(&it.hash) || open.contains(&it.hash));
             self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
-            state.reduce_log(&self.hashes, false);
+            let known = self.history.alerts.iter().map(|(labels, _)| (labels.nflog_hash(), labels));
+            let included = known.filter(|(hash, _)| self.hashes.contains(hash)).collect();
+            state.reduce_log(&included, false);
             state.nflog.iter_mut().for_each(|(_, entry)| clean_record(entry));
             let stored: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
             for (index, (labels, _)) in (0..).zip(&self.history.alerts) {

@@ -38,12 +38,13 @@ fn features(history: &RecordedHistory) -> [usize; 4] {
 
 #[test]
 fn history_and_its_replay_have_what_the_receivers_got() {
-    let counts = for_each_seed(20, &[], |seed| {
-        let workload = Workload::new(seed, Faults { outages: false, ..ALL }).with_on_call();
-        let mut fleet = workload.play(None).expect("it runs");
-        check_history(seed, &mut fleet);
-        features(&history_of(&mut fleet, 0).0)
-    });
+    let counts =
+        for_each_seed(20, &[91, 399, 430, 772, 913, 977, 1159, 1507, 1908, 1972], |seed| {
+            let workload = Workload::new(seed, Faults { outages: false, ..ALL }).with_on_call();
+            let mut fleet = workload.play(None).expect("it runs");
+            check_history(seed, &mut fleet);
+            features(&history_of(&mut fleet, 0).0)
+        });
     for feature in 0..4 {
         assert!(counts.iter().map(|it| it[feature]).sum::<usize>() > 5, "{counts:?}");
     }
@@ -51,7 +52,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
 
 #[test]
 fn what_if_is_what_a_second_run_sends() {
-    let compared = for_each_seed(12, &[], |seed| {
+    let compared = for_each_seed(12, &[144, 1750, 1861], |seed| {
         let faults = Faults { crashes: false, outages: false, ..ALL };
         let workload = Workload::new(seed, faults).with_on_call();
         let other = workload.setup.with_other_extensions(&mut SimRng::new(seed, 1));

@@ -3,7 +3,13 @@
 //! The event loop only collects notes, because interning their strings and growing the string table
 //! takes longer than ingesting the alert itself.
 
-use alloc::{boxed::Box, collections::BTreeSet, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use super::peer::{self, PeerEntry};
@@ -287,10 +293,12 @@ impl InitialState {
         }
         if let Some(mut state) = self.state() {
             let hashes: BTreeSet<u64> = state.alerts.iter().map(|it| it.hash).collect();
+            let mut stored = BTreeMap::new();
             for (_, it) in alerts.iter().filter(|(_, it)| hashes.contains(&it.nflog_hash)) {
                 writer.alert(&it.alert, it.nflog_hash);
+                stored.insert(it.nflog_hash, &it.alert.labels);
             }
-            state.reduce_log(&hashes, true);
+            state.reduce_log(&stored, true);
             writer.detail(now, &Detail::State(state));
         }
         writer

@@ -50,9 +50,11 @@ fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Dur
     Detail::Retrying(target, micros(ago))
 }
 
-/// Returns how long the next flush, which follows the current input, is overdue.
+/// Returns how long the next flush, which follows the current input, is overdue. The result is zero
+/// only if none is due: a heartbeat can raise its alert at the very instant of a flush.
 fn lateness(cx: &ObserverContext<'_>) -> Duration {
-    cx.groups.next_at().map_or(Duration::ZERO, |at| cx.now.instant.since(at))
+    let due = cx.groups.next_at().filter(|at| *at <= cx.now.instant);
+    due.map_or(Duration::ZERO, |at| cx.now.instant.since(at).max(Duration::from_micros(1)))
 }
 
 impl History {

@@ -222,9 +222,10 @@ fn add(
         }
     }
     let resolved = beat.map(|at| (at, Alert { ends_at: Stamp::utc(at - TICK), ..alert.clone() }));
-    let post = |(at, alert)| Scripted {
-        at,
-        late: Duration::ZERO,
+    // The alert is raised before a flush that is due at the same instant.
+    let post = |(time, alert)| Scripted {
+        at: time,
+        late: if time == at { TICK } else { Duration::ZERO },
         action: Action::Step(Step::Alert(alert)),
     };
     script.steps.extend(posts.into_iter().chain(resolved).map(post));
