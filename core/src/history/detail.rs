@@ -216,8 +216,9 @@ impl State {
         });
     }
 
-    /// Returns the keys of the entries that may be a later notification of an alert's group than an
-    /// entry of another group in which it is open. They keep it from becoming unconfirmed at a start.
+    /// Returns the keys of entries that may supersede one from an earlier grouping, in which an
+    /// alert is still open. Without them, a replayed start would mark that alert as unconfirmed.
+    /// They are recognized by their group labels, because the routes are unknown here.
     fn superseding_keys(&self, alerts: &BTreeMap<u64, &Labels>) -> BTreeSet<nflog::Key> {
         // Since when each integration has had an open alert with a label, as a group key prints it.
         let mut open_since = BTreeMap::new();

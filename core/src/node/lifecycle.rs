@@ -587,8 +587,7 @@ impl Node {
         if is_masked {
             self.continue_notifications(now, &self.state.config().clone(), false);
         }
-        let changed = changed.iter().cloned().collect();
-        self.begin_task(now, Task::Reconfigure { changed, next: 0, then_rejoins: false });
+        self.state.flush_receivers(now, |receiver| changed.contains(receiver));
     }
 
     /// Ends the wait for the cluster.

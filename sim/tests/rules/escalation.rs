@@ -177,6 +177,28 @@ fn an_alert_that_flaps_between_flushes_still_escalates() {
 }
 
 #[test]
+fn a_step_that_fell_due_while_its_alert_flapped_is_sent_at_once() {
+    let mut test = standard(1);
+    test.until(95.0);
+    test.post(0, "A/a", 0.0, 95.0);
+    test.until(105.0);
+    test.post(0, "A/a", 105.0, DAY);
+    test.until(200.0);
+    test.assert_delivered("phone", &[(105, "+A/a")]);
+}
+
+#[test]
+fn a_step_waits_for_the_start_delay() {
+    let mut test = Test::new(1, &escalating("", "", STEPS), &["--dispatch.start-delay=30s"]);
+    test.post(0, "A/a", 0.0, DAY);
+    test.until(100.0);
+    test.kill(0);
+    test.start(0);
+    test.until(200.0);
+    test.assert_delivered("phone", &[(130, "+A/a")]);
+}
+
+#[test]
 fn an_acknowledgement_stops_a_step_that_is_being_retried() {
     let mut test = standard(1);
     test.set("phone", responds(500, None, 0.0));
