@@ -19,10 +19,12 @@ fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
 
 #[test]
 fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
-    let seeds = std::env::var("CAMPANA_SEEDS").map_or(30, |it| it.parse().expect("a number"));
+    let seeds = std::env::var("CAMPANA_SEEDS").unwrap_or_else(|_| "30".into());
+    let (first, last) = seeds.split_once("..").unwrap_or(("1", &seeds));
+    let [first, last]: [u64; 2] = [first, last].map(|it| it.parse().expect("a number"));
     let (mut found, mut missed) = (BTreeSet::new(), Vec::new());
     // The last two need milliseconds and the age of an alert.
-    for seed in (1..=seeds).chain([360, 1327]) {
+    for seed in (first..=last).chain([360, 1327]) {
         let workload = Workload::new(seed, Faults::default());
         let (mistake, mutated) = workload.setup.mutated(&mut SimRng::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
