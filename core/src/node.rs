@@ -32,11 +32,11 @@ mod regroup;
 mod reload;
 mod replication;
 mod resume;
-mod shutdown;
+mod scheduler;
 mod state;
 mod storage;
 mod submission;
-mod tasks;
+
 #[cfg(test)]
 mod tests;
 mod tracing;
@@ -69,10 +69,9 @@ use self::{
     regroup::Regrouper,
     reload::Reloads,
     replication::Replication,
-    shutdown::{Shutdown, Step},
+    scheduler::{Scheduler, ShutdownStep, Task},
     state::State,
     storage::{Ack, Storage},
-    tasks::{EXPENSIVE_ITEM_COST, Task, Tasks},
     what_if::WhatIfs,
     window_ends::WindowEnds,
 };
@@ -124,15 +123,12 @@ pub struct Node {
     auditor: Auditor,
     reloads: Reloads,
     regrouper: Regrouper,
-    tasks: Tasks,
-    shutdown: Shutdown,
+    scheduler: Scheduler,
     effects: Effects,
     options: Arc<Options>,
     started_at: Timestamp,
     /// The latest `now`, to detect a monotonic clock that goes backwards.
     now: Now,
-    /// Whether the last call left due groups or deliveries unprocessed.
-    has_backlog: bool,
 }
 
 // The public interface.
@@ -152,7 +148,7 @@ impl Node {
             self.record_detail(now, pause);
         }
         let before = core::mem::replace(&mut self.now, now).wall;
-        match self.downtime.wake_up(now.wall).filter(|_| !self.shutdown.has_begun()) {
+        match self.downtime.wake_up(now.wall).filter(|_| !self.scheduler.is_shutting_down()) {
             Some(true) => {
                 let has_changed = self.resume_alerts(now, before, before);
                 self.record(now, |history, cx| history.record_extension(cx, has_changed));
@@ -163,10 +159,10 @@ impl Node {
         if let Some(input) = self.regrouper.postpone(input) {
             self.take(now, input);
         }
-        if !self.shutdown.has_begun() {
+        if !self.scheduler.is_shutting_down() {
             self.unmute(now);
         }
-        self.write_observations(now, self.shutdown.is_draining());
+        self.write_observations(now, self.scheduler.is_draining());
         if self.observers.has_spans() {
             self.export_spans(now);
         }
@@ -190,8 +186,8 @@ impl Node {
         if self.regrouper.is_active() {
             return self.deadline_while_regrouping();
         }
-        if self.has_backlog || !self.tasks.is_empty() && !self.shutdown.has_begun() {
-            return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
+        if let Some(backlog) = self.scheduler.backlog_deadline(self.now.instant) {
+            return Some(backlog);
         }
         let always = earliest_of([
             self.replication.deadline(),
@@ -199,11 +195,11 @@ impl Node {
             self.storage.deadline(),
             self.observers.deadline(),
         ]);
-        if self.shutdown.is_stopped() {
+        if self.scheduler.is_stopped() {
             return None;
         }
-        if self.shutdown.has_begun() {
-            return earliest_of([self.shutdown.deadline(self.now.instant), always]);
+        if self.scheduler.is_shutting_down() {
+            return earliest_of([self.scheduler.shutdown_deadline(self.now.instant), always]);
         }
         let group = self.state.groups().next_at();
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
@@ -279,7 +275,7 @@ impl Node {
             self.notifier.deliveries().len(),
             self.storage.is_saving(),
             self.reloads,
-            self.shutdown.has_begun(),
+            self.scheduler.is_shutting_down(),
         )
     }
 
@@ -307,7 +303,7 @@ impl Node {
     /// size limit for decoding peer messages inline to match. Simulations use it so that a few
     /// alerts exercise the same code as many.
     pub fn set_batch_size(&mut self, batch_size: usize) {
-        self.tasks.set_batch_size(batch_size);
+        self.scheduler.set_batch_size(batch_size);
         if let Some(cluster) = self.replication.cluster_mut() {
             cluster.set_inline_max(
                 batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / TASK_BATCH_SIZE),
@@ -332,7 +328,7 @@ impl Node {
                 self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
             }
             Input::Hangup => {
-                if !self.shutdown.has_begun() {
+                if !self.scheduler.is_shutting_down() {
                     self.reloads.request(None, false, &self.options, &mut self.effects);
                 }
             }
@@ -357,7 +353,7 @@ impl Node {
             Input::Sent(id, result) => {
                 let is_awaited = match id.asker() {
                     Requester::Tracer => {
-                        let is_shutting_down = self.shutdown.has_begun();
+                        let is_shutting_down = self.scheduler.is_shutting_down();
                         self.observers.on_spans_exported(
                             now,
                             id,
@@ -380,7 +376,7 @@ impl Node {
                 }
                 self.pump(now);
             }
-            Input::Served(_) if self.shutdown.has_begun() => {}
+            Input::Served(_) if self.scheduler.is_shutting_down() => {}
             Input::Served(served) => self.observers.trace_served(now, &served),
             Input::Shutdown => self.on_shutdown(now),
             Input::Stream(id, event) => {
@@ -408,7 +404,7 @@ impl Node {
     }
 
     fn on_call(&mut self, now: Now, id: CallId, call: Call) {
-        if self.shutdown.has_begun() {
+        if self.scheduler.is_shutting_down() {
             self.effects.push(Output::Reply(id, Reply::Stopping));
             return;
         }
@@ -457,11 +453,12 @@ impl Node {
     }
 
     fn on_timeout(&mut self, now: Now) {
-        self.has_backlog = false;
+        self.scheduler.set_backlog(false);
         self.with_cluster(now, Cluster::on_timeout);
         let mut are_deliveries_due = false;
         if !self.regrouper.is_active() {
-            are_deliveries_due = self.notifier.on_timeout(now.instant, self.tasks.timers());
+            are_deliveries_due =
+                self.notifier.on_timeout(now.instant, self.scheduler.batch_size().timers());
             self.pump(now);
         }
         self.announce_leases(now);
@@ -469,7 +466,7 @@ impl Node {
         if self.storage.has_just_failed(now.instant) {
             self.on_journal_failed(now);
         }
-        if self.shutdown.has_begun() {
+        if self.scheduler.is_shutting_down() {
             self.on_grace(now);
             return;
         }
@@ -484,12 +481,12 @@ impl Node {
         self.check_heartbeats(now);
         // Deliveries at their deadline end before the next flush of their group.
         if are_deliveries_due {
-            self.has_backlog = true;
+            self.scheduler.set_backlog(true);
         } else {
             self.flush_due(now);
             self.escalate_due(now);
         }
-        let count = self.tasks.timers();
+        let count = self.scheduler.batch_size().timers();
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.flush_digests(&mut cx);
         notifier.admit(count);
@@ -695,7 +692,7 @@ impl Node {
     }
 
     fn export_spans(&mut self, now: Now) {
-        let is_draining = self.shutdown.is_draining();
+        let is_draining = self.scheduler.is_draining();
         self.observers.export_spans(now, is_draining, &mut self.effects);
     }
 }
@@ -773,7 +770,7 @@ impl Node {
     fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
         let image = Image {
             journal,
-            groups: self.downtime.marks(now.wall, self.shutdown.has_begun()),
+            groups: self.downtime.marks(now.wall, self.scheduler.is_shutting_down()),
             alerts: self.state.alerts().snapshot(),
             silences: self.state.silences().table(),
             nflog: self.nflog().clone(),
@@ -814,14 +811,14 @@ impl Node {
             self.free_disk_space(now);
         }
         self.report(now, &Observation::CheckpointSaved(&result));
-        self.shutdown.on_saved();
+        self.scheduler.on_saved();
     }
 
     /// Treats a failure to encode a checkpoint as a failure to write it.
     fn on_encode_lost(&mut self, now: Now) {
         self.storage.on_encode_lost(now.instant);
         self.on_checkpoint_ended(now, false);
-        self.shutdown.on_saved();
+        self.scheduler.on_saved();
     }
 
     /// Removes the journal files that a checkpoint covers, and reports a recovery of the journal.
@@ -839,28 +836,28 @@ impl Node {
     /// Starts a task. Its first batch runs at once, unless other tasks are queued or a regrouping
     /// has paused them all.
     fn begin_task(&mut self, now: Now, task: Task) {
-        if !self.tasks.is_empty() || self.regrouper.is_active() {
-            self.tasks.push(task);
+        if self.scheduler.has_tasks() || self.regrouper.is_active() {
+            self.scheduler.push(task);
         } else if let Some(rest) = self.run_batch(now, task) {
-            self.tasks.push(rest);
+            self.scheduler.push(rest);
         }
     }
 
     /// Runs one batch of the oldest task.
     fn run_tasks(&mut self, now: Now) {
-        if let Some(task) = self.tasks.pop()
+        if let Some(task) = self.scheduler.pop()
             && let Some(rest) = self.run_batch(now, task)
         {
-            self.tasks.put_back(rest);
+            self.scheduler.put_back(rest);
         }
     }
 
     /// Runs one batch of a task, and returns the task if it is not finished.
     fn run_batch(&mut self, now: Now, task: Task) -> Option<Task> {
+        let batch = self.scheduler.batch_size();
         match task {
             Task::Merge { records, source, work } => {
-                let batch_size = self.tasks.expensive_batch_size();
-                match self.merge_some(now, *records, source, batch_size) {
+                match self.merge_some(now, *records, source, batch.expensive_items()) {
                     Some(rest) => Some(Task::Merge { records: Box::new(rest), source, work }),
                     None => {
                         self.with_cluster(now, |cluster, at| cluster.end_merge(at, work));
@@ -869,7 +866,7 @@ impl Node {
                 }
             }
             Task::Reconfigure { changed, next, then_rejoins } => {
-                let indexes = self.tasks.next(next, self.state.groups().end());
+                let indexes = batch.next(next, self.state.groups().end());
                 let next = indexes.end;
                 for id in indexes.map(GroupId) {
                     if Dispatcher::reconfigure(&mut self.state.lend(now), id, &changed) {
@@ -886,7 +883,7 @@ impl Node {
                 )
             }
             Task::RejoinResolved { next, ends_cluster_wait } => {
-                let indexes = self.tasks.next(next, self.state.alerts().end());
+                let indexes = batch.next(next, self.state.alerts().end());
                 let next = indexes.end;
                 self.rejoin_resolved(now, indexes);
                 if next < self.state.alerts().end() {
@@ -902,10 +899,8 @@ impl Node {
             Task::SweepSilences { next, removed } => self.sweep_silences(now, next, removed),
             Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
             Task::Unmute { ended, next } => {
-                let (indexes, budget) = (
-                    self.tasks.next(next, self.state.alerts().end()),
-                    self.tasks.batch_size() * EXPENSIVE_ITEM_COST,
-                );
+                let (indexes, budget) =
+                    (batch.next(next, self.state.alerts().end()), batch.comparisons());
                 let next =
                     Dispatcher::flush_unmuted(&mut self.state.lend(now), &ended, indexes, budget);
                 (next < self.state.alerts().end()).then_some(Task::Unmute { ended, next })
@@ -928,7 +923,7 @@ impl Node {
 
     /// Removes one batch of resolved alerts, and returns the remaining task.
     fn sweep_alerts(&mut self, now: Now, next: u32) -> Option<Task> {
-        let indexes = self.tasks.next(next, self.state.alerts().end());
+        let indexes = self.scheduler.batch_size().next(next, self.state.alerts().end());
         let next = indexes.end;
 
         let is_used = |entry: &alert::Entry| self.notifier.is_in_digest(entry.nflog_hash);
@@ -939,7 +934,7 @@ impl Node {
     /// Removes one batch of silences that are past their retention, and returns the remaining task.
     /// The notification log is swept next.
     fn sweep_silences(&mut self, now: Now, next: u32, removed: usize) -> Option<Task> {
-        let slots = self.tasks.next_expensive(next, self.state.silences().slots());
+        let slots = self.scheduler.batch_size().next_expensive(next, self.state.silences().slots());
         let next = slots.end;
         let removed = removed + self.state.sweep_silences(now.wall, slots);
         if next < self.state.silences().slots() {
@@ -953,9 +948,12 @@ impl Node {
     /// starts after the last batch.
     fn sweep_log(&mut self, now: Now, after: Option<nflog::Key>, removed: usize) -> Option<Task> {
         let before = self.nflog().len();
-        let after = self.nflog.sweep(now.wall, after.as_ref(), self.tasks.batch_size(), |key| {
-            self.state.groups().has_key(key)
-        });
+        let after = self.nflog.sweep(
+            now.wall,
+            after.as_ref(),
+            self.scheduler.batch_size().items(),
+            |key| self.state.groups().has_key(key),
+        );
         let removed = removed + before - self.nflog().len();
         if after.is_some() {
             return Some(Task::SweepLog { after, removed });
@@ -975,7 +973,7 @@ impl Node {
 // Shutdown.
 impl Node {
     fn on_shutdown(&mut self, now: Now) {
-        if !self.shutdown.begin(now.instant) {
+        if !self.scheduler.begin_shutdown(now.instant) {
             return;
         }
         self.abort_regrouping(now);
@@ -991,7 +989,7 @@ impl Node {
 
     /// Cancels the remaining deliveries when the grace period has ended.
     fn on_grace(&mut self, now: Now) {
-        if self.shutdown.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
+        if self.scheduler.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
             let sends = self.notifier.deliveries().len() as u64;
             self.effects.log(Event::ShutdownCut { sends, requests: 0 });
             self.notifier.deliveries_mut().cancel_all(now.instant);
@@ -1001,22 +999,22 @@ impl Node {
 
     /// Advances the shutdown, if one was requested.
     fn try_stop(&mut self) {
-        if !self.shutdown.has_begun() {
+        if !self.scheduler.is_shutting_down() {
             return;
         }
         let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
-        match self.shutdown.next(is_quiet) {
+        match self.scheduler.next_shutdown_step(is_quiet) {
             // A checkpoint that is already in progress must finish first.
-            Some(Step::Save) if self.checkpoint() => self.shutdown.on_saving(),
-            Some(Step::Drain) => self.drain(),
-            Some(Step::Save) | None => {}
+            Some(ShutdownStep::Save) if self.checkpoint() => self.scheduler.on_saving(),
+            Some(ShutdownStep::Drain) => self.drain(),
+            Some(ShutdownStep::Save) | None => {}
         }
     }
 
     /// Waits a limited time for events and spans to be exported.
     fn drain(&mut self) {
         let now = self.now;
-        let waited = self.shutdown.drained_for(now.instant);
+        let waited = self.scheduler.drained_for(now.instant);
         if waited.is_none() {
             self.report(now, &Observation::Stopping);
             self.write_observations(now, true);
@@ -1027,7 +1025,7 @@ impl Node {
         if !self.observers.is_idle() || (self.storage.is_saving_tokens() && waited < EVENT_DRAIN) {
             return;
         }
-        self.shutdown.on_drained();
+        self.scheduler.on_drained();
         if self.replication.is_enabled() {
             self.with_cluster(now, |cluster, at| cluster.leave(at, LEAVE_WAIT));
         } else {
@@ -1037,7 +1035,7 @@ impl Node {
 
     /// Emits the final output, after the state is saved and the node has left the cluster.
     fn on_departed(&mut self) {
-        self.shutdown.on_departed();
+        self.scheduler.on_departed();
         self.effects.push(Output::Stopped);
     }
 }

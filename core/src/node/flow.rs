@@ -24,9 +24,9 @@ use super::{
     receiver_tests::ReceiverTests,
     recorder::Recorder,
     replication::Notice,
+    scheduler::Task,
     storage::Ack,
     submission::{NO_FLUSH, Submission},
-    tasks::Task,
 };
 use crate::{
     alert::{self, AlertBatch, Change, Rejected, Upserted},
@@ -292,7 +292,8 @@ impl Node {
         }
         // All of them are queued before the first one takes a slot.
         self.pump(now);
-        self.has_backlog |= self.state.groups().next_at().is_some_and(|at| at <= now.instant);
+        self.scheduler
+            .set_backlog(self.state.groups().next_at().is_some_and(|at| at <= now.instant));
     }
 
     fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
@@ -461,7 +462,7 @@ impl Node {
 
     /// Announces a batch of the leases that are due.
     pub(super) fn announce_leases(&mut self, now: Now) {
-        for _ in 0..self.tasks.timers() {
+        for _ in 0..self.scheduler.batch_size().timers() {
             let Parts { cx, notifier, .. } = self.parts(now);
             let Some(lease) = notifier.next_announcement(&cx) else { break };
             lease.inspect(|lease| self.gossip_lease(now, lease));
@@ -485,7 +486,7 @@ impl Node {
             Effect::Decide(id) => ReceiverTests::decide(now, id, self.notifier.deliveries_mut()),
             Effect::Finished(finished) if self.receiver_tests.has(finished.id) => {
                 let (is_shutting_down, deliveries) =
-                    (self.shutdown.has_begun(), self.notifier.deliveries_mut());
+                    (self.scheduler.is_shutting_down(), self.notifier.deliveries_mut());
                 self.receiver_tests.on_finished(
                     now,
                     &finished,
@@ -705,7 +706,8 @@ impl Node {
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
     pub(super) fn check_heartbeats(&mut self, now: Now) {
         if self.heartbeats.deadline().is_some_and(|it| it.at <= now.instant) {
-            let (is_settled, count) = (self.notifier.is_settled(), self.tasks.timers());
+            let (is_settled, count) =
+                (self.notifier.is_settled(), self.scheduler.batch_size().timers());
             let state = self.state.lend(now);
             let posts = self.heartbeats.due(&state, &mut self.nflog, is_settled, count);
             self.publish_heartbeats(now, &posts);
@@ -808,8 +810,11 @@ impl Node {
     /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
     /// now ended. If very many expire at once, the deadline is "now" until all are done.
     pub(super) fn unmute(&mut self, now: Now) {
-        let mut ended =
-            self.dispatcher.take_expired(now.wall, self.state.silences(), self.tasks.batch_size());
+        let mut ended = self.dispatcher.take_expired(
+            now.wall,
+            self.state.silences(),
+            self.scheduler.batch_size().items(),
+        );
         // Escalations cannot restart during a regrouping, which the end of a window can wait for.
         if !self.regrouper.is_active() {
             self.window_ends.take_ended(now.wall, self.state.config(), &mut ended);

@@ -23,10 +23,9 @@ use super::{
     regroup::{Progress, Regrouper},
     reload::{Loading, Reloads},
     replication::Replication,
-    shutdown::Shutdown,
+    scheduler::{Scheduler, Task},
     state::State,
     storage::Storage,
-    tasks::{Task, Tasks},
     what_if::WhatIfs,
     window_ends::WindowEnds,
 };
@@ -85,13 +84,11 @@ impl Node {
             auditor: Default::default(),
             reloads: Reloads::default(),
             regrouper: Regrouper::default(),
-            tasks: Tasks::default(),
-            shutdown: Shutdown::default(),
+            scheduler: Scheduler::default(),
             effects: Effects::new(options.log_level),
             options,
             started_at: now.wall,
             now,
-            has_backlog: false,
         };
 
         node.report(now, &Observation::Configured(&config));
@@ -214,7 +211,12 @@ impl Node {
         if self.reloads.is_dry_run() {
             let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
             self.reloads.begin_dry_run(view, config, &self.options, &mut self.effects);
-        } else if Regrouper::is_needed(&self.state, &self.nflog, &config, self.tasks.batch_size()) {
+        } else if Regrouper::is_needed(
+            &self.state,
+            &self.nflog,
+            &config,
+            self.scheduler.batch_size().items(),
+        ) {
             let (options, has_peers) = (self.options.clone(), self.replication.has_peers());
             let job =
                 Regroup::new(self.view(), &self.state, &self.nflog, options, config, has_peers);
@@ -326,7 +328,7 @@ impl Node {
     /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.
     pub(super) fn regroup_some(&mut self, now: Now) {
         let (state, log, fx) = (&mut self.state, &mut self.nflog, &mut self.effects);
-        match self.regrouper.run_batch(now, state, log, &self.tasks, fx) {
+        match self.regrouper.run_batch(now, state, log, self.scheduler.batch_size(), fx) {
             Progress::Nothing => {}
             Progress::Switched(old) => {
                 self.configure_components(now, &old);
@@ -335,7 +337,7 @@ impl Node {
             Progress::Logged => self.publish_log(now),
             Progress::Rescheduled(ids) => ids.into_iter().for_each(|id| self.note_group(now, id)),
             Progress::AlertsRemain => {
-                if self.place_postponed(now, self.tasks.expensive_batch_size()) {
+                if self.place_postponed(now, self.scheduler.batch_size().expensive_items()) {
                     self.end_regrouping(now);
                 }
             }

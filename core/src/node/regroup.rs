@@ -16,8 +16,8 @@ use super::{
     Input, Output, Work, WorkResult,
     effects::Effects,
     notification_log::{Change, NotificationLog},
+    scheduler::BatchSize,
     state::State,
-    tasks::Tasks,
 };
 use crate::{
     call::Call,
@@ -255,14 +255,14 @@ impl Regrouper {
         now: Now,
         state: &mut State,
         log: &mut NotificationLog,
-        tasks: &Tasks,
+        batch: BatchSize,
         fx: &mut Effects,
     ) -> Progress {
         let Some(regrouping) = &mut self.current else { return Progress::Nothing };
         match &mut regrouping.stage {
             Stage::Awaited => Progress::Nothing,
-            Stage::Computed(_) => regrouping.switch(state, tasks.batch_size(), fx),
-            Stage::Applied(rest) => rest.run_batch(now, state, log, tasks),
+            Stage::Computed(_) => regrouping.switch(state, batch.items(), fx),
+            Stage::Applied(rest) => rest.run_batch(now, state, log, batch),
         }
     }
 
@@ -331,11 +331,11 @@ impl RemainingWork {
         now: Now,
         state: &mut State,
         log: &mut NotificationLog,
-        tasks: &Tasks,
+        batch: BatchSize,
     ) -> Progress {
-        let count = tasks.expensive_batch_size();
+        let count = batch.expensive_items();
         if self.routed < state.alerts().end() {
-            let indexes = tasks.next(self.routed, state.alerts().end());
+            let indexes = batch.next(self.routed, state.alerts().end());
             self.routed = indexes.end;
             indexes.for_each(|index| state.reroute_alert(AlertId(index)));
             Progress::Nothing

@@ -31,10 +31,9 @@ use crate::{
         regroup::Regrouper,
         reload::{Loading, Reloads},
         replication::Replication,
-        shutdown::{Shutdown, Step},
+        scheduler::{Scheduler, ShutdownStep, Task},
         state::State,
         storage::{Ack, Storage},
-        tasks::{Task, Tasks},
         what_if::WhatIfs,
     },
     persist::Saved,
@@ -237,25 +236,28 @@ fn only_a_large_change_of_grouping_needs_a_worker() {
 #[test]
 fn tasks_for_expired_silences_share_a_scan_that_has_not_begun() {
     for (next, count) in [(0, 1), (5, 2)] {
-        let mut tasks = Tasks::default();
-        tasks.push(Task::Unmute { ended: Vec::new(), next });
-        tasks.push(Task::Unmute { ended: Vec::new(), next: 0 });
-        assert_eq!(core::iter::from_fn(|| tasks.pop()).count(), count);
+        let mut scheduler = Scheduler::default();
+        scheduler.push(Task::Unmute { ended: Vec::new(), next });
+        scheduler.push(Task::Unmute { ended: Vec::new(), next: 0 });
+        assert_eq!(core::iter::from_fn(|| scheduler.pop()).count(), count);
     }
 }
 
 #[test]
 fn a_shutdown_saves_after_notifications_and_drains_after_saving() {
-    let (mut shutdown, now) = (Shutdown::default(), at(0).instant);
-    assert!(shutdown.begin(now) && !shutdown.begin(now));
+    let (mut scheduler, now) = (Scheduler::default(), at(0).instant);
+    assert!(scheduler.begin_shutdown(now) && !scheduler.begin_shutdown(now));
     // This checkpoint had started earlier.
-    shutdown.on_saved();
-    assert!(shutdown.next(false).is_none() && matches!(shutdown.next(true), Some(Step::Save)));
-    assert!(!shutdown.is_grace_over(now) && shutdown.is_grace_over(now + SHUTDOWN_GRACE));
-    shutdown.on_saving();
-    assert!(shutdown.next(true).is_none());
-    shutdown.on_saved();
-    assert!(matches!(shutdown.next(false), Some(Step::Drain)));
+    scheduler.on_saved();
+    assert!(
+        scheduler.next_shutdown_step(false).is_none()
+            && matches!(scheduler.next_shutdown_step(true), Some(ShutdownStep::Save))
+    );
+    assert!(!scheduler.is_grace_over(now) && scheduler.is_grace_over(now + SHUTDOWN_GRACE));
+    scheduler.on_saving();
+    assert!(scheduler.next_shutdown_step(true).is_none());
+    scheduler.on_saved();
+    assert!(matches!(scheduler.next_shutdown_step(false), Some(ShutdownStep::Drain)));
 }
 
 #[test]
@@ -295,4 +297,16 @@ fn cancelling_a_what_if_job_also_replies_to_the_call_that_started_it() {
         outputs[..],
         [Output::Reply(CallId(1), Reply::WhatIf(Err(_))), Output::Reply(CallId(2), _)]
     ));
+}
+
+#[test]
+fn a_shutdown_abandons_the_tasks_but_not_the_backlog() {
+    let (mut scheduler, now) = (Scheduler::default(), at(0).instant);
+    assert_eq!(scheduler.backlog_deadline(now), None);
+    scheduler.push(Task::SweepAlerts { next: 0 });
+    assert_eq!(scheduler.backlog_deadline(now).map(|it| it.at), Some(now));
+    scheduler.begin_shutdown(now);
+    assert_eq!(scheduler.backlog_deadline(now), None);
+    scheduler.set_backlog(true);
+    assert_eq!(scheduler.backlog_deadline(now).map(|it| it.at), Some(now));
 }

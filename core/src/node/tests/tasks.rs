@@ -33,7 +33,7 @@ fn posts_are_served_while_a_silence_expiry_is_processed() {
         turn(&mut rig, Some(Input::Call(CallId(6), Call::ExpireSilence(id))));
     }
     let mut turns = 0;
-    while !rig.node.tasks.is_empty() {
+    while rig.node.scheduler.has_tasks() {
         let mut batch = AlertBatch::new();
         let labels = Labels::from_pairs([("alertname", "A")]);
         batch.push_labels(&labels, &Labels::empty(), "", (None, None));

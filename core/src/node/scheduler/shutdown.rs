@@ -3,6 +3,7 @@
 
 use core::time::Duration;
 
+use super::Scheduler;
 use crate::{
     limits::{EVENT_DRAIN, SHUTDOWN_GRACE, SPAN_DRAIN},
     time::{Deadline, Instant, Reason, earliest},
@@ -36,84 +37,85 @@ enum Stage {
 }
 
 /// The next step of a shutdown.
-pub(super) enum Step {
+pub(in crate::node) enum ShutdownStep {
     /// Write the final checkpoint.
     Save,
     /// Export the remaining events and spans.
     Drain,
 }
 
-impl Shutdown {
+impl Scheduler {
     /// Starts the shutdown. Returns `false` if it had already started.
-    pub(super) fn begin(&mut self, now: Instant) -> bool {
-        let is_first = self.stage == Stage::Running;
+    pub(in crate::node) fn begin_shutdown(&mut self, now: Instant) -> bool {
+        let is_first = self.shutdown.stage == Stage::Running;
         if is_first {
-            (self.stage, self.grace_ends) = (Stage::Finishing, Some(now + SHUTDOWN_GRACE));
+            (self.shutdown.stage, self.shutdown.grace_ends) =
+                (Stage::Finishing, Some(now + SHUTDOWN_GRACE));
         }
         is_first
     }
 
-    pub(super) fn has_begun(&self) -> bool {
-        self.stage != Stage::Running
+    pub(in crate::node) fn is_shutting_down(&self) -> bool {
+        self.shutdown.stage != Stage::Running
     }
 
     /// Returns whether only events and spans remain to be exported.
-    pub(super) const fn is_draining(&self) -> bool {
-        self.drains.is_some()
+    pub(in crate::node) const fn is_draining(&self) -> bool {
+        self.shutdown.drains.is_some()
     }
 
     /// Returns whether the node has emitted `Output::Stopped`.
-    pub(super) fn is_stopped(&self) -> bool {
-        self.stage == Stage::Stopped
+    pub(in crate::node) fn is_stopped(&self) -> bool {
+        self.shutdown.stage == Stage::Stopped
     }
 
-    pub(super) fn deadline(&self, now: Instant) -> Option<Deadline> {
+    pub(in crate::node) fn shutdown_deadline(&self, now: Instant) -> Option<Deadline> {
         let steps = [SPAN_DRAIN, EVENT_DRAIN];
         let next = |since: Instant| steps.map(|step| since + step).into_iter().find(|at| *at > now);
-        let at = earliest(self.grace_ends, self.drains.and_then(next))?;
+        let at = earliest(self.shutdown.grace_ends, self.shutdown.drains.and_then(next))?;
         Some(Deadline { at, reason: Reason::Shutdown })
     }
 
     /// Returns `true`, once, when the grace period for notifications has ended.
-    pub(super) fn is_grace_over(&mut self, now: Instant) -> bool {
-        self.grace_ends.take_if(|at| *at <= now).is_some()
+    pub(in crate::node) fn is_grace_over(&mut self, now: Instant) -> bool {
+        self.shutdown.grace_ends.take_if(|at| *at <= now).is_some()
     }
 
     /// Records that the final checkpoint has started.
-    pub(super) const fn on_saving(&mut self) {
-        self.stage = Stage::Saving;
+    pub(in crate::node) const fn on_saving(&mut self) {
+        self.shutdown.stage = Stage::Saving;
     }
 
     /// Records that nothing remains to be exported.
-    pub(super) const fn on_drained(&mut self) {
-        self.stage = Stage::Leaving;
+    pub(in crate::node) const fn on_drained(&mut self) {
+        self.shutdown.stage = Stage::Leaving;
     }
 
     /// Records that the node has left its cluster, or has none.
-    pub(super) const fn on_departed(&mut self) {
-        self.stage = Stage::Stopped;
+    pub(in crate::node) const fn on_departed(&mut self) {
+        self.shutdown.stage = Stage::Stopped;
     }
 
     /// Records that the final checkpoint was written or has failed.
-    pub(super) fn on_saved(&mut self) {
-        if self.stage == Stage::Saving {
-            self.stage = Stage::Draining;
+    pub(in crate::node) fn on_saved(&mut self) {
+        if self.shutdown.stage == Stage::Saving {
+            self.shutdown.stage = Stage::Draining;
         }
     }
 
     /// Returns the next step. `is_quiet` means that no notification or acknowledgement is pending.
-    pub(super) fn next(&self, is_quiet: bool) -> Option<Step> {
-        match self.stage {
-            Stage::Finishing if is_quiet => Some(Step::Save),
-            Stage::Draining => Some(Step::Drain),
+    pub(in crate::node) fn next_shutdown_step(&self, is_quiet: bool) -> Option<ShutdownStep> {
+        match self.shutdown.stage {
+            Stage::Finishing if is_quiet => Some(ShutdownStep::Save),
+            Stage::Draining => Some(ShutdownStep::Drain),
             _ => None,
         }
     }
 
     /// Returns how long events and spans have been draining. The first call starts the clock and
     /// returns `None`.
-    pub(super) fn drained_for(&mut self, now: Instant) -> Option<Duration> {
-        let since = self.drains.replace(self.drains.unwrap_or(now))?;
+    pub(in crate::node) fn drained_for(&mut self, now: Instant) -> Option<Duration> {
+        let since = self.shutdown.drains.replace(self.shutdown.drains.unwrap_or(now))?;
         Some(now.since(since))
     }
 }

@@ -3,31 +3,19 @@
 //! Each task keeps a cursor. State that is added between two batches is already up to date, so it
 //! does not matter whether the task visits it.
 
-use alloc::{
-    boxed::Box,
-    collections::{BTreeSet, VecDeque},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{boxed::Box, collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
-use super::Records;
-use crate::{cluster::Source, id::WorkId, limits::TASK_BATCH_SIZE, nflog, silence::Silence};
+use crate::{
+    cluster::Source, id::WorkId, limits::TASK_BATCH_SIZE, nflog, node::Records, silence::Silence,
+};
 
 /// The cost of merging a record, removing a silence or grouping an alert, in visited items.
-pub(super) const EXPENSIVE_ITEM_COST: usize = 16;
-
-/// The queue of incremental tasks.
-#[derive(Debug)]
-pub(super) struct Tasks {
-    list: VecDeque<Task>,
-    /// The number of items visited per call.
-    batch_size: usize,
-}
+const EXPENSIVE_ITEM_COST: usize = 16;
 
 /// An incremental scan of the state, with its cursor.
 #[derive(Debug)]
-pub(super) enum Task {
+pub(in crate::node) enum Task {
     /// Merges records from a peer.
     Merge {
         /// The remaining records.
@@ -81,65 +69,47 @@ pub(super) enum Task {
     },
 }
 
-impl Default for Tasks {
+/// The number of items that are visited per call.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::node) struct BatchSize(usize);
+
+impl Default for BatchSize {
     fn default() -> Self {
-        Self { list: VecDeque::new(), batch_size: TASK_BATCH_SIZE }
+        Self(TASK_BATCH_SIZE)
     }
 }
 
-impl Tasks {
-    pub(super) fn is_empty(&self) -> bool {
-        self.list.is_empty()
+impl BatchSize {
+    pub(super) fn new(items: usize) -> Self {
+        Self(items.max(1))
     }
 
-    /// Returns the number of items visited per call.
-    pub(super) const fn batch_size(&self) -> usize {
-        self.batch_size
+    pub(in crate::node) const fn items(self) -> usize {
+        self.0
+    }
+
+    pub(in crate::node) const fn expensive_items(self) -> usize {
+        self.0.div_ceil(EXPENSIVE_ITEM_COST)
     }
 
     /// Returns the maximum number of delivery timers, or lease timers, that fire per call.
-    pub(super) const fn timers(&self) -> usize {
-        self.batch_size.div_ceil(4)
+    pub(in crate::node) const fn timers(self) -> usize {
+        self.0.div_ceil(4)
+    }
+
+    /// Returns the maximum number of times that a silence is matched against an alert per call.
+    pub(in crate::node) const fn comparisons(self) -> usize {
+        self.0 * EXPENSIVE_ITEM_COST
     }
 
     /// Returns the indexes of the next batch in a table that ends at `end`.
-    pub(super) fn next(&self, next: u32, end: u32) -> Range<u32> {
-        first_of(next..end, self.batch_size)
+    pub(in crate::node) fn next(self, next: u32, end: u32) -> Range<u32> {
+        first_of(next..end, self.items())
     }
 
     /// Like [`next`](Self::next), with a smaller batch for expensive items.
-    pub(super) fn next_expensive(&self, next: u32, end: u32) -> Range<u32> {
-        first_of(next..end, self.expensive_batch_size())
-    }
-
-    /// Returns the number of expensive items visited per call.
-    pub(super) const fn expensive_batch_size(&self) -> usize {
-        self.batch_size.div_ceil(EXPENSIVE_ITEM_COST)
-    }
-
-    pub(super) fn set_batch_size(&mut self, batch_size: usize) {
-        self.batch_size = batch_size.max(1);
-    }
-
-    /// Queues a task.
-    pub(super) fn push(&mut self, task: Task) {
-        // Silences that expire in quick succession share one scan.
-        match (self.list.back_mut(), task) {
-            (Some(Task::Unmute { ended, next: 0 }), Task::Unmute { ended: others, next: 0 }) => {
-                ended.extend(others)
-            }
-            (_, task) => self.list.push_back(task),
-        }
-    }
-
-    /// Takes the oldest task.
-    pub(super) fn pop(&mut self) -> Option<Task> {
-        self.list.pop_front()
-    }
-
-    /// Puts back the rest of the task that was taken last.
-    pub(super) fn put_back(&mut self, task: Task) {
-        self.list.push_front(task);
+    pub(in crate::node) fn next_expensive(self, next: u32, end: u32) -> Range<u32> {
+        first_of(next..end, self.expensive_items())
     }
 }
 

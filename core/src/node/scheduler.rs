@@ -1,0 +1,71 @@
+//! The scheduler: names the work that is next, which the node then runs. That is the next batch of
+//! an incremental [task], or the next step of a [shutdown].
+
+mod shutdown;
+mod task;
+
+use alloc::collections::VecDeque;
+
+use self::shutdown::Shutdown;
+pub(super) use self::{
+    shutdown::ShutdownStep,
+    task::{BatchSize, Task},
+};
+use crate::time::{Deadline, Instant, Reason};
+
+/// The work that is left for later calls, and the progress of a shutdown.
+#[derive(Debug, Default)]
+pub(super) struct Scheduler {
+    tasks: VecDeque<Task>,
+    batch_size: BatchSize,
+    /// Whether the last timeout left due groups or deliveries unprocessed.
+    has_backlog: bool,
+    shutdown: Shutdown,
+}
+
+impl Scheduler {
+    pub(super) const fn batch_size(&self) -> BatchSize {
+        self.batch_size
+    }
+
+    pub(super) fn set_batch_size(&mut self, items: usize) {
+        self.batch_size = BatchSize::new(items);
+    }
+
+    /// Returns a deadline of `now` if work is left. A shutdown abandons the tasks.
+    #[inline]
+    pub(super) fn backlog_deadline(&self, now: Instant) -> Option<Deadline> {
+        (self.has_backlog || self.has_tasks() && !self.is_shutting_down())
+            .then_some(Deadline { at: now, reason: Reason::Backlog })
+    }
+
+    /// Records whether due groups or deliveries are left for the next timeout.
+    pub(super) const fn set_backlog(&mut self, has_backlog: bool) {
+        self.has_backlog = has_backlog;
+    }
+
+    pub(super) fn has_tasks(&self) -> bool {
+        !self.tasks.is_empty()
+    }
+
+    /// Queues a task.
+    pub(super) fn push(&mut self, task: Task) {
+        // Silences that expire in quick succession share one scan.
+        match (self.tasks.back_mut(), task) {
+            (Some(Task::Unmute { ended, next: 0 }), Task::Unmute { ended: others, next: 0 }) => {
+                ended.extend(others)
+            }
+            (_, task) => self.tasks.push_back(task),
+        }
+    }
+
+    /// Takes the oldest task.
+    pub(super) fn pop(&mut self) -> Option<Task> {
+        self.tasks.pop_front()
+    }
+
+    /// Puts back the rest of the task that was taken last.
+    pub(super) fn put_back(&mut self, task: Task) {
+        self.tasks.push_front(task);
+    }
+}
