@@ -28,8 +28,7 @@ mod parts;
 mod pipeline;
 mod receiver_tests;
 mod recorder;
-mod regroup;
-mod reload;
+mod reloader;
 mod replication;
 mod resume;
 mod scheduler;
@@ -66,8 +65,7 @@ use self::{
     observers::Observers,
     parts::Parts,
     receiver_tests::ReceiverTests,
-    regroup::Regrouper,
-    reload::Reloads,
+    reloader::Reloader,
     replication::Replication,
     scheduler::{Scheduler, ShutdownStep, Task},
     state::State,
@@ -98,7 +96,7 @@ pub use self::{
     history::{Packed, Packing},
     io::{Garbage, Input, Output, Part, PartResult, ReloadDryRun, WhatIf, Work, WorkResult},
     pipeline::{Decision, Stage},
-    regroup::{Regroup, Regrouped},
+    reloader::{Regroup, Regrouped},
     resume::Checkpoint,
     tracing::Served,
 };
@@ -121,8 +119,7 @@ pub struct Node {
     receiver_tests: ReceiverTests,
     what_ifs: WhatIfs,
     auditor: Auditor,
-    reloads: Reloads,
-    regrouper: Regrouper,
+    reloader: Reloader,
     scheduler: Scheduler,
     effects: Effects,
     options: Arc<Options>,
@@ -156,7 +153,7 @@ impl Node {
             Some(false) => self.note_running(now),
             None => {}
         }
-        if let Some(input) = self.regrouper.postpone(input) {
+        if let Some(input) = self.reloader.postpone(input) {
             self.take(now, input);
         }
         if !self.scheduler.is_shutting_down() {
@@ -183,7 +180,7 @@ impl Node {
 
     /// Returns when the node next needs an [`Input::Timeout`], and why.
     pub fn deadline(&self) -> Option<Deadline> {
-        if self.regrouper.is_active() {
+        if self.reloader.is_regrouping() {
             return self.deadline_while_regrouping();
         }
         if let Some(backlog) = self.scheduler.backlog_deadline(self.now.instant) {
@@ -228,7 +225,7 @@ impl Node {
         Arc::new(View {
             config: self.state.config().clone(),
             alerts: self.state.alerts().snapshot(),
-            routed: self.regrouper.routed(),
+            routed: self.reloader.routed(),
             groups: self.state.groups().snapshot(),
             silences: self.state.silences().table(),
             inhibitor: self.state.inhibitor().index(),
@@ -274,7 +271,7 @@ impl Node {
             self.state.groups().in_flight(),
             self.notifier.deliveries().len(),
             self.storage.is_saving(),
-            self.reloads,
+            self.reloader,
             self.scheduler.is_shutting_down(),
         )
     }
@@ -329,11 +326,11 @@ impl Node {
             }
             Input::Hangup => {
                 if !self.scheduler.is_shutting_down() {
-                    self.reloads.request(None, false, &self.options, &mut self.effects);
+                    self.reloader.request(None, false, &self.options, &mut self.effects);
                 }
             }
             Input::Globbed(id, files) => {
-                let loading = self.reloads.on_templates(id, files, &mut self.effects);
+                let loading = self.reloader.on_templates(id, files, &mut self.effects);
                 self.on_loading(now, loading, ("templates", id.0));
             }
             Input::Recorded(id, result) if History::owns(id) => {
@@ -389,7 +386,7 @@ impl Node {
 
     /// Returns the deadline while a regrouping pauses flushes and notifications.
     fn deadline_while_regrouping(&self) -> Option<Deadline> {
-        if !self.regrouper.is_awaited() {
+        if !self.reloader.awaits_regrouping() {
             return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
         }
         earliest_of([
@@ -421,7 +418,7 @@ impl Node {
             Call::PutSilence(draft) => self.put_silence(now, id, *draft),
             Call::PutSilences(drafts) => self.put_silences(now, id, drafts),
             Call::Reload { dry_run } => {
-                self.reloads.request(Some(id), dry_run, &self.options, &mut self.effects);
+                self.reloader.request(Some(id), dry_run, &self.options, &mut self.effects);
             }
             Call::WhatIf(ask) => {
                 let (history, options) = (self.observers.history(), &self.options);
@@ -456,7 +453,7 @@ impl Node {
         self.scheduler.set_backlog(false);
         self.with_cluster(now, Cluster::on_timeout);
         let mut are_deliveries_due = false;
-        if !self.regrouper.is_active() {
+        if !self.reloader.is_regrouping() {
             are_deliveries_due =
                 self.notifier.on_timeout(now.instant, self.scheduler.batch_size().timers());
             self.pump(now);
@@ -471,7 +468,7 @@ impl Node {
             return;
         }
         self.unmute(now);
-        if self.regrouper.is_active() {
+        if self.reloader.is_regrouping() {
             self.maintain(now);
             self.regroup_some(now);
             return;
@@ -497,7 +494,7 @@ impl Node {
         let is_awaited = match id.asker() {
             Requester::Reload => {
                 let loading =
-                    self.reloads.on_config_read(id, content, &self.options, &mut self.effects);
+                    self.reloader.on_config_read(id, content, &self.options, &mut self.effects);
                 self.on_loading(now, loading, ("file", id.0));
                 true
             }
@@ -548,16 +545,16 @@ impl Node {
             }
             WorkResult::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
             WorkResult::Config(result) => {
-                let loading = self.reloads.on_parsed(id, *result, &mut self.effects);
+                let loading = self.reloader.on_parsed(id, *result, &mut self.effects);
                 self.on_loading(now, loading, ("configuration", id.0));
             }
             WorkResult::Rehearsed(report) => {
-                if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
+                if !self.reloader.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
                     self.ignore("dry run", id.0);
                 }
             }
             WorkResult::Regrouped(next) => {
-                if !self.regrouper.on_regrouped(id, next) {
+                if !self.reloader.on_regrouped(id, next) {
                     self.ignore("groups", id.0);
                 }
             }
@@ -591,16 +588,16 @@ impl Node {
         }
         if self.notifier.deliveries_mut().on_work_lost(now.instant, id) {
             self.pump(now);
-        } else if self.reloads.is_parsing(id) {
+        } else if self.reloader.is_parsing(id) {
             self.end_reload(Err(err));
-        } else if self.regrouper.awaits(id) {
+        } else if self.reloader.is_regrouping_job(id) {
             self.abort_regrouping(now);
             self.end_reload(Err(err));
         } else if self.observers.history_mut().is_some_and(|it| it.on_job_lost(now, id))
             || self.what_ifs.on_part_lost(now, id, &err, &mut self.effects)
         {
             // The handler has already dealt with the failure.
-        } else if self.reloads.reply_to_dry_run(id, &Err(err), &mut self.effects) {
+        } else if self.reloader.reply_to_dry_run(id, &Err(err), &mut self.effects) {
             // Only the callers of the dry run were waiting for the job.
         } else if self.storage.is_saving() {
             self.on_encode_lost(now);
@@ -836,7 +833,7 @@ impl Node {
     /// Starts a task. Its first batch runs at once, unless other tasks are queued or a regrouping
     /// has paused them all.
     fn begin_task(&mut self, now: Now, task: Task) {
-        if self.scheduler.has_tasks() || self.regrouper.is_active() {
+        if self.scheduler.has_tasks() || self.reloader.is_regrouping() {
             self.scheduler.push(task);
         } else if let Some(rest) = self.run_batch(now, task) {
             self.scheduler.push(rest);
@@ -982,7 +979,7 @@ impl Node {
         self.record_detail(now, Detail::Stopping);
         self.notifier.stop();
         self.pump(now);
-        for call in self.reloads.give_up() {
+        for call in self.reloader.give_up() {
             self.effects.push(Output::Reply(call, Reply::Stopping));
         }
     }

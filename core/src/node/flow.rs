@@ -144,8 +144,8 @@ impl Node {
                     if is_new_firing {
                         self.on_refired(now, id);
                     }
-                    if self.regrouper.is_active() {
-                        self.regrouper.complete_later(id, &mut self.state);
+                    if self.reloader.is_regrouping() {
+                        self.reloader.complete_later(id, &mut self.state);
                     } else {
                         if may_have_left {
                             self.complete(now, id);
@@ -176,7 +176,7 @@ impl Node {
                         self.report(now, &Observation::Created(id));
                     }
                     self.state.index_alert(id);
-                    if !self.regrouper.place_later(id) {
+                    if !self.reloader.place_later(id) {
                         self.place(now, id);
                     }
                     if is_recorded {
@@ -405,7 +405,7 @@ impl Node {
 
     /// Polls the notifier and executes its reports until none is left.
     pub(super) fn pump(&mut self, now: Now) {
-        while !self.regrouper.is_active() {
+        while !self.reloader.is_regrouping() {
             let Parts { mut cx, notifier, ids, .. } = self.parts(now);
             let report = notifier.poll(&mut cx, ids);
             self.publish_log(now);
@@ -618,7 +618,7 @@ impl Node {
     #[cold]
     fn on_refired(&mut self, now: Now, id: AlertId) {
         // The routes of an alert may be those of another configuration during a regrouping.
-        let has_routes = !self.regrouper.is_active();
+        let has_routes = !self.reloader.is_regrouping();
         let Parts { mut cx, escalator, .. } = self.parts(now);
         if has_routes {
             escalator.on_refired(&mut cx.state, cx.log, id);
@@ -816,13 +816,15 @@ impl Node {
             self.scheduler.batch_size().items(),
         );
         // Escalations cannot restart during a regrouping, which the end of a window can wait for.
-        if !self.regrouper.is_active() {
+        if !self.reloader.is_regrouping() {
             self.window_ends.take_ended(now.wall, self.state.config(), &mut ended);
         }
         if ended.is_empty() {
             return;
         }
-        if !self.state.config().extensions().escalations.is_empty() && !self.regrouper.is_active() {
+        if !self.state.config().extensions().escalations.is_empty()
+            && !self.reloader.is_regrouping()
+        {
             let Parts { cx, escalator, .. } = self.parts(now);
             // A silence that was expired before its start has muted nothing.
             for silence in ended.iter().filter(|it| it.starts_at < it.ends_at) {

@@ -9,7 +9,7 @@ use core::{
 use super::{
     exchange::{EncodedState, FullState, Records},
     history::{Packed, Packing},
-    regroup::{Regroup, Regrouped},
+    reloader::{Regroup, Regrouped},
     resume::Checkpoint,
     tracing::Served,
 };

@@ -20,8 +20,7 @@ use super::{
     observers::{self, Observers},
     parts::Parts,
     receiver_tests::ReceiverTests,
-    regroup::{Progress, Regrouper},
-    reload::{Loading, Reloads},
+    reloader::{Loading, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
     state::State,
@@ -82,8 +81,7 @@ impl Node {
             receiver_tests: ReceiverTests::new(external_url),
             what_ifs: WhatIfs::default(),
             auditor: Default::default(),
-            reloads: Reloads::default(),
-            regrouper: Regrouper::default(),
+            reloader: Reloader::default(),
             scheduler: Scheduler::default(),
             effects: Effects::new(options.log_level),
             options,
@@ -208,10 +206,10 @@ impl Node {
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
-        if self.reloads.is_dry_run() {
+        if self.reloader.is_dry_run() {
             let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
-            self.reloads.begin_dry_run(view, config, &self.options, &mut self.effects);
-        } else if Regrouper::is_needed(
+            self.reloader.begin_dry_run(view, config, &self.options, &mut self.effects);
+        } else if Reloader::needs_regrouping(
             &self.state,
             &self.nflog,
             &config,
@@ -220,7 +218,7 @@ impl Node {
             let (options, has_peers) = (self.options.clone(), self.replication.has_peers());
             let job =
                 Regroup::new(self.view(), &self.state, &self.nflog, options, config, has_peers);
-            self.regrouper.begin(job, &mut self.effects);
+            self.reloader.begin_regrouping(job, &mut self.effects);
         } else {
             self.apply(now, config);
             self.end_reload(Ok(()));
@@ -229,11 +227,11 @@ impl Node {
 
     pub(super) fn end_reload(&mut self, result: Result<(), String>) {
         if let Err(err) = &result
-            && !self.reloads.is_dry_run()
+            && !self.reloader.is_dry_run()
         {
             self.report(self.now, &Observation::ReloadFailed(err));
         }
-        self.reloads.finish(result, self.state.config(), &self.options, &mut self.effects);
+        self.reloader.finish(result, self.state.config(), &self.options, &mut self.effects);
     }
 
     /// Applies a configuration in one step.
@@ -328,7 +326,7 @@ impl Node {
     /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.
     pub(super) fn regroup_some(&mut self, now: Now) {
         let (state, log, fx) = (&mut self.state, &mut self.nflog, &mut self.effects);
-        match self.regrouper.run_batch(now, state, log, self.scheduler.batch_size(), fx) {
+        match self.reloader.regroup_batch(now, state, log, self.scheduler.batch_size(), fx) {
             Progress::Nothing => {}
             Progress::Switched(old) => {
                 self.configure_components(now, &old);
@@ -346,7 +344,7 @@ impl Node {
 
     /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
     fn place_postponed(&mut self, now: Now, count: usize) -> bool {
-        let ([new, returned], is_last) = self.regrouper.take_alerts(count);
+        let ([new, returned], is_last) = self.reloader.take_alerts(count);
         new.into_iter().for_each(|id| self.place(now, id));
         returned.into_iter().for_each(|id| self.complete(now, id));
         is_last
@@ -354,7 +352,7 @@ impl Node {
 
     /// Ends the regrouping and resumes notifications.
     fn end_regrouping(&mut self, now: Now) {
-        let (result, postponed) = self.regrouper.end();
+        let (result, postponed) = self.reloader.end_regrouping();
         if let Some(result) = &result {
             self.continue_notifications(now, &result.old, result.is_regrouped);
         }
@@ -368,7 +366,7 @@ impl Node {
     /// Resumes notifications without waiting for the worker, and keeps the old configuration. If
     /// the new one is already active, the regrouping is completed instead.
     pub(super) fn abort_regrouping(&mut self, now: Now) {
-        while self.regrouper.has_switched() {
+        while self.reloader.has_switched() {
             self.regroup_some(now);
         }
         self.place_postponed(now, usize::MAX);

@@ -28,8 +28,7 @@ use crate::{
         load_config,
         notification_log::NotificationLog,
         receiver_tests::ReceiverTests,
-        regroup::Regrouper,
-        reload::{Loading, Reloads},
+        reloader::{Loading, Reloader},
         replication::Replication,
         scheduler::{Scheduler, ShutdownStep, Task},
         state::State,
@@ -208,15 +207,15 @@ fn replication_contacts_its_peer_after_joining() {
 #[test]
 fn requests_during_a_reload_share_the_next_one() {
     let options = Arc::new(Options { config_file: Some("c.yml".into()), ..Options::default() });
-    let (mut reloads, mut fx) = (Reloads::default(), Effects::new(Level::Error));
-    (1..=3).for_each(|call| reloads.request(Some(CallId(call)), false, &options, &mut fx));
+    let (mut reloader, mut fx) = (Reloader::default(), Effects::new(Level::Error));
+    (1..=3).for_each(|call| reloader.request(Some(CallId(call)), false, &options, &mut fx));
     let [Output::Read(id, _)] = drain(&mut fx)[..] else { panic!("one read") };
-    let other = reloads.on_config_read(ReadId(id.0 + 1), Ok(Vec::new()), &options, &mut fx);
+    let other = reloader.on_config_read(ReadId(id.0 + 1), Ok(Vec::new()), &options, &mut fx);
     assert!(matches!(other, Loading::Unexpected));
 
-    reloads.finish(Ok(()), &config(CONFIG), &options, &mut fx);
+    reloader.finish(Ok(()), &config(CONFIG), &options, &mut fx);
     assert!(matches!(drain(&mut fx)[..], [Output::Reply(CallId(1), _), Output::Read(..)]));
-    reloads.finish(Ok(()), &config(CONFIG), &options, &mut fx);
+    reloader.finish(Ok(()), &config(CONFIG), &options, &mut fx);
     let outputs = drain(&mut fx);
     assert!(matches!(outputs[..], [Output::Reply(CallId(2), _), Output::Reply(CallId(3), _)]));
 }
@@ -227,7 +226,12 @@ fn only_a_large_change_of_grouping_needs_a_worker() {
     post(&mut state, "A", "x");
     post(&mut state, "B", "x");
     let is_needed = |(from, to), batch_size| {
-        Regrouper::is_needed(&state, &log(), &config(&CONFIG.replace::<&str>(from, to)), batch_size)
+        Reloader::needs_regrouping(
+            &state,
+            &log(),
+            &config(&CONFIG.replace::<&str>(from, to)),
+            batch_size,
+        )
     };
     assert!(is_needed(("[alertname]", "[job]"), 1) && is_needed(("=crit", "=high"), 1));
     assert!(!is_needed(("[alertname]", "[job]"), 2) && !is_needed(("12s", "13s"), 1));

@@ -73,7 +73,7 @@ fn notified(actions: &[Action], batch_size: usize) -> Vec<(u64, String)> {
         rig.until(now);
     }
     rig.until(now + 400_000);
-    assert!(!rig.node.regrouper.is_active());
+    assert!(!rig.node.reloader.is_regrouping());
     let mut notified = rig.world.sent;
     notified.sort();
     notified
@@ -104,7 +104,7 @@ fn regrouping_rig(number: usize) -> Rig {
     rig.node.set_batch_size(1);
     rig.world.config = config(number);
     rig.inputs.push_back(Input::Call(CallId(9), Call::Reload { dry_run: false }));
-    while !rig.node.regrouper.is_active() {
+    while !rig.node.reloader.is_regrouping() {
         rig.turn(usize::MAX);
     }
     rig
@@ -129,7 +129,7 @@ fn posts_and_readers_are_served_during_a_regrouping() {
     let mut rig = regrouping_rig(2);
     let sent = rig.world.sent.len();
     let mut turns = 0;
-    while rig.node.regrouper.is_active() && turns < 1000 {
+    while rig.node.reloader.is_regrouping() && turns < 1000 {
         if turns < 20 {
             post_soon(&mut rig, &format!("B{turns}"));
             let replies = rig.world.replies.len();

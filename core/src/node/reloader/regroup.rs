@@ -6,18 +6,12 @@
 //! at the end. The old configuration stays active until the result is complete, and is then
 //! replaced atomically.
 
-mod job;
-
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
+use core::mem::take;
 
-use self::job::NewGroups;
-pub use self::job::{Regroup, Regrouped};
 use super::{
-    Input, Output, Work, WorkResult,
-    effects::Effects,
-    notification_log::{Change, NotificationLog},
-    scheduler::BatchSize,
-    state::State,
+    Phase, Reloader,
+    job::{NewGroups, Regroup, Regrouped},
 };
 use crate::{
     call::Call,
@@ -25,20 +19,20 @@ use crate::{
     config::Config,
     id::{AlertId, GroupId, Requester, WorkId},
     nflog,
+    node::{
+        Input, Output, Work, WorkResult,
+        effects::Effects,
+        notification_log::{Change, NotificationLog},
+        scheduler::BatchSize,
+        state::State,
+    },
     rng::Seed,
     time::Now,
     view::View,
 };
 
-/// Runs at most one regrouping at a time.
-#[derive(Debug, Default)]
-pub(super) struct Regrouper {
-    /// Boxed, because a regrouping is rarely in progress.
-    current: Option<Box<Regrouping>>,
-}
-
 /// What the node has to do after a batch of a regrouping.
-pub(super) enum Progress {
+pub(in crate::node) enum Progress {
     Nothing,
     /// The new configuration has replaced this one.
     Switched(Arc<Config>),
@@ -46,13 +40,13 @@ pub(super) enum Progress {
     Logged,
     /// The timers of these groups changed.
     Rescheduled(Vec<GroupId>),
-    /// Only the [postponed alerts](Regrouper::take_alerts) remain.
+    /// Only the [postponed alerts](Reloader::take_alerts) remain.
     AlertsRemain,
 }
 
 /// A regrouping in progress.
 #[derive(Debug)]
-struct Regrouping {
+pub(super) struct Regrouping {
     work: WorkId,
     stage: Stage,
     /// The inputs for deliveries, which are handled after the regrouping.
@@ -78,11 +72,11 @@ enum Stage {
 
 /// The work that remains after the new configuration is applied.
 #[derive(Debug)]
-pub(super) struct RemainingWork {
+pub(in crate::node) struct RemainingWork {
     /// The previous configuration.
-    pub(super) old: Arc<Config>,
+    pub(in crate::node) old: Arc<Config>,
     /// Whether the groups were rebuilt.
-    pub(super) is_regrouped: bool,
+    pub(in crate::node) is_regrouped: bool,
     /// The index of the first alert whose routes are not recomputed yet.
     routed: u32,
     log: VecDeque<(nflog::Key, nflog::Entry)>,
@@ -91,7 +85,7 @@ pub(super) struct RemainingWork {
 
 impl Regroup {
     /// Prepares the regrouping of all alerts for `config`. `view` shows `state` and `log`.
-    pub(super) fn new(
+    pub(in crate::node) fn new(
         view: Arc<View>,
         state: &State,
         log: &NotificationLog,
@@ -143,9 +137,9 @@ impl Regroup {
     }
 }
 
-impl Regrouper {
+impl Reloader {
     /// Returns whether applying `config` in one step would block the event loop for too long.
-    pub(super) fn is_needed(
+    pub(in crate::node) fn needs_regrouping(
         state: &State,
         log: &NotificationLog,
         config: &Config,
@@ -158,16 +152,24 @@ impl Regrouper {
 
     /// Returns whether a regrouping is in progress.
     #[inline]
-    pub(super) const fn is_active(&self) -> bool {
-        self.current.is_some()
+    pub(in crate::node) const fn is_regrouping(&self) -> bool {
+        matches!(self.phase, Phase::Regrouping(_))
+    }
+
+    fn regrouping(&self) -> Option<&Regrouping> {
+        if let Phase::Regrouping(it) = &self.phase { Some(it) } else { None }
+    }
+
+    fn regrouping_mut(&mut self) -> Option<&mut Regrouping> {
+        if let Phase::Regrouping(it) = &mut self.phase { Some(it) } else { None }
     }
 
     fn stage(&self) -> Option<&Stage> {
-        self.current.as_ref().map(|it| &it.stage)
+        self.regrouping().map(|it| &it.stage)
     }
 
     /// Returns the index of the first alert whose routes are not recomputed yet.
-    pub(super) fn routed(&self) -> u32 {
+    pub(in crate::node) fn routed(&self) -> u32 {
         match self.stage() {
             Some(Stage::Applied(rest)) => rest.routed,
             _ => u32::MAX,
@@ -175,23 +177,23 @@ impl Regrouper {
     }
 
     /// Returns whether the worker is still running.
-    pub(super) fn is_awaited(&self) -> bool {
+    pub(in crate::node) fn awaits_regrouping(&self) -> bool {
         matches!(self.stage(), Some(Stage::Awaited))
     }
 
     /// Returns whether the new configuration is already active.
-    pub(super) fn has_switched(&self) -> bool {
+    pub(in crate::node) fn has_switched(&self) -> bool {
         matches!(self.stage(), Some(Stage::Applied(_)))
     }
 
     /// Returns whether the regrouping waits for this job.
-    pub(super) fn awaits(&self, work: WorkId) -> bool {
-        self.is_awaited() && self.current.as_ref().is_some_and(|it| it.work == work)
+    pub(in crate::node) fn is_regrouping_job(&self, work: WorkId) -> bool {
+        self.awaits_regrouping() && self.regrouping().is_some_and(|it| it.work == work)
     }
 
     /// Starts a job on a worker.
-    pub(super) fn begin(&mut self, job: Regroup, fx: &mut Effects) {
-        self.current = Some(Box::new(Regrouping {
+    pub(in crate::node) fn begin_regrouping(&mut self, job: Regroup, fx: &mut Effects) {
+        self.phase = Phase::Regrouping(Box::new(Regrouping {
             work: fx.work(Work::Regroup(Box::new(job))),
             stage: Stage::Awaited,
             postponed: Vec::new(),
@@ -202,9 +204,9 @@ impl Regrouper {
     }
 
     /// Handles the result of a job. Returns whether it was awaited.
-    pub(super) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) -> bool {
-        let is_awaited = self.awaits(work);
-        if let Some(regrouping) = self.current.as_mut().filter(|_| is_awaited) {
+    pub(in crate::node) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) -> bool {
+        let is_awaited = self.is_regrouping_job(work);
+        if let Some(regrouping) = self.regrouping_mut().filter(|_| is_awaited) {
             regrouping.stage = Stage::Computed(next);
         }
         is_awaited
@@ -212,14 +214,14 @@ impl Regrouper {
 
     /// Postpones an input for deliveries while a regrouping pauses them. Returns any other input.
     #[inline]
-    pub(super) fn postpone(&mut self, input: Input) -> Option<Input> {
-        if !self.is_active() {
+    pub(in crate::node) fn postpone(&mut self, input: Input) -> Option<Input> {
+        if !self.is_regrouping() {
             return Some(input);
         }
         let waits = match &input {
             Input::Call(_, call) => matches!(call.without_actor(), Call::Drill(_)),
             Input::Worked(_, WorkResult::Step(_)) => true,
-            Input::Worked(id, WorkResult::Panicked(_)) => !self.awaits(*id),
+            Input::Worked(id, WorkResult::Panicked(_)) => !self.is_regrouping_job(*id),
             Input::Read(id, _) => id.asker() == Requester::Deliveries,
             Input::Sent(id, _) => id.asker() == Requester::Deliveries,
             _ => false,
@@ -227,20 +229,20 @@ impl Regrouper {
         if !waits {
             return Some(input);
         }
-        self.current.as_mut()?.postponed.push(input);
+        self.regrouping_mut()?.postponed.push(input);
         None
     }
 
     /// Postpones the grouping of a new alert during a regrouping. Returns whether it did.
-    pub(super) fn place_later(&mut self, id: AlertId) -> bool {
-        let Some(regrouping) = &mut self.current else { return false };
+    pub(in crate::node) fn place_later(&mut self, id: AlertId) -> bool {
+        let Some(regrouping) = self.regrouping_mut() else { return false };
         regrouping.new_alerts.push(id);
         true
     }
 
     /// Postpones returning a known alert to the groups that it may be missing from.
-    pub(super) fn complete_later(&mut self, id: AlertId, state: &mut State) {
-        let Some(regrouping) = &mut self.current else { return };
+    pub(in crate::node) fn complete_later(&mut self, id: AlertId, state: &mut State) {
+        let Some(regrouping) = self.regrouping_mut() else { return };
         if state.is_incomplete(id) {
             regrouping.returned.push(id);
         }
@@ -250,7 +252,7 @@ impl Regrouper {
     }
 
     /// Runs the next batch of the regrouping in progress.
-    pub(super) fn run_batch(
+    pub(in crate::node) fn regroup_batch(
         &mut self,
         now: Now,
         state: &mut State,
@@ -258,7 +260,7 @@ impl Regrouper {
         batch: BatchSize,
         fx: &mut Effects,
     ) -> Progress {
-        let Some(regrouping) = &mut self.current else { return Progress::Nothing };
+        let Some(regrouping) = self.regrouping_mut() else { return Progress::Nothing };
         match &mut regrouping.stage {
             Stage::Awaited => Progress::Nothing,
             Stage::Computed(_) => regrouping.switch(state, batch.items(), fx),
@@ -268,25 +270,26 @@ impl Regrouper {
 
     /// Takes up to `count` each of the new and the known alerts that wait for their groups. Also
     /// returns whether these are the last ones.
-    pub(super) fn take_alerts(&mut self, count: usize) -> ([Vec<AlertId>; 2], bool) {
-        let Some(it) = &mut self.current else { return Default::default() };
+    pub(in crate::node) fn take_alerts(&mut self, count: usize) -> ([Vec<AlertId>; 2], bool) {
+        let Some(it) = self.regrouping_mut() else { return Default::default() };
         let alerts = [&mut it.new_alerts, &mut it.returned]
             .map(|list| list.split_off(list.len().saturating_sub(count)));
         (alerts, it.new_alerts.is_empty() && it.returned.is_empty())
     }
 
     /// Ends the regrouping. Returns its result if it has switched, and the postponed inputs.
-    pub(super) fn end(&mut self) -> (Option<RemainingWork>, Vec<Input>) {
-        let Some(regrouping) = self.current.take() else { return Default::default() };
-        let rest = if let Stage::Applied(rest) = regrouping.stage { Some(rest) } else { None };
-        (rest, regrouping.postponed)
+    pub(in crate::node) fn end_regrouping(&mut self) -> (Option<RemainingWork>, Vec<Input>) {
+        let Some(regrouping) = self.regrouping_mut() else { return Default::default() };
+        let (stage, postponed) = (take(&mut regrouping.stage), take(&mut regrouping.postponed));
+        self.phase = Phase::Changing;
+        (if let Stage::Applied(rest) = stage { Some(rest) } else { None }, postponed)
     }
 }
 
 impl Regrouping {
     /// Switches to the new configuration as soon as its inhibitor has all alerts.
     fn switch(&mut self, state: &mut State, batch_size: usize, fx: &mut Effects) -> Progress {
-        let Stage::Computed(mut next) = core::mem::take(&mut self.stage) else {
+        let Stage::Computed(mut next) = take(&mut self.stage) else {
             return Progress::Nothing;
         };
         if let Some(inhibitor) = &mut next.inhibitor {

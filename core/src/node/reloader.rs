@@ -1,8 +1,11 @@
-//! Reloads: the file is read, parsed on a worker, and then applied in one step.
+//! The reloader: the file is read, parsed on a worker, and then applied in one step.
 //!
 //! Nothing changes until the new configuration is completely read and resolved. Alerts, silences,
 //! the notification log and every group that exists in both configurations are kept, with their
 //! timers and flushes in progress; see [`crate::group::Groups::compare`].
+
+mod job;
+mod regroup;
 
 use alloc::{
     boxed::Box,
@@ -13,6 +16,9 @@ use alloc::{
     vec::Vec,
 };
 
+pub use self::job::{Regroup, Regrouped};
+pub(super) use self::regroup::Progress;
+use self::regroup::Regrouping;
 use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
     call::Reply,
@@ -25,7 +31,7 @@ use crate::{
 
 /// The reload in progress, and the calls that wait for reloads.
 #[derive(Debug, Default)]
-pub(super) struct Reloads {
+pub(super) struct Reloader {
     phase: Phase,
     /// Whether the reload in progress is a dry run.
     is_dry_run: bool,
@@ -50,6 +56,8 @@ enum Phase {
     Parsing(WorkId),
     /// The configuration is loaded and is being applied.
     Changing,
+    /// The configuration is being applied [in the background](regroup).
+    Regrouping(Box<Regrouping>),
 }
 
 /// How an input has advanced a reload.
@@ -63,7 +71,7 @@ pub(super) enum Loading {
     Loaded(Arc<Config>),
 }
 
-impl Reloads {
+impl Reloader {
     /// Queues a request for a reload or a dry run, and starts it unless another is in progress.
     pub(super) fn request(
         &mut self,
