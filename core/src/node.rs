@@ -11,7 +11,7 @@ mod acknowledge;
 mod boot;
 mod digest;
 mod dispatcher;
-mod downtime;
+
 mod effects;
 mod escalator;
 mod exchange;
@@ -40,7 +40,6 @@ mod submission;
 mod tests;
 mod tracing;
 mod what_if;
-mod window_ends;
 
 use alloc::{
     boxed::Box,
@@ -54,7 +53,6 @@ use core::time::Duration;
 use self::{
     access::Auditor,
     dispatcher::Dispatcher,
-    downtime::Downtime,
     effects::Effects,
     escalator::Escalator,
     heartbeats::HeartbeatMonitor,
@@ -71,7 +69,6 @@ use self::{
     state::State,
     storage::{Ack, Storage},
     what_if::WhatIfs,
-    window_ends::WindowEnds,
 };
 use crate::{
     access::{Actor, Rules, UNCHECKED},
@@ -110,9 +107,9 @@ pub struct Node {
     dispatcher: Dispatcher,
     escalator: Escalator,
     heartbeats: HeartbeatMonitor,
-    window_ends: WindowEnds,
+
     notifier: Notifier,
-    downtime: Downtime,
+
     replication: Replication,
     storage: Storage,
     observers: Observers,
@@ -145,7 +142,7 @@ impl Node {
             self.record_detail(now, pause);
         }
         let before = core::mem::replace(&mut self.now, now).wall;
-        match self.downtime.wake_up(now.wall).filter(|_| !self.scheduler.is_shutting_down()) {
+        match self.state.wake_up(now.wall).filter(|_| !self.scheduler.is_shutting_down()) {
             Some(true) => {
                 let has_changed = self.resume_alerts(now, before, before);
                 self.record(now, |history, cx| history.record_extension(cx, has_changed));
@@ -204,9 +201,8 @@ impl Node {
             group,
             self.escalator.deadline(),
             self.heartbeats.deadline(),
-            self.window_ends.deadline(self.now),
             self.dispatcher.deadline(self.now),
-            self.downtime.deadline(self.now),
+            self.state.downtime().deadline(self.now),
             self.storage.next_round(),
             always,
         ])
@@ -395,8 +391,8 @@ impl Node {
             self.storage.deadline(),
             self.storage.next_round(),
             self.observers.deadline(),
-            self.dispatcher.deadline(self.now),
-            self.downtime.deadline(self.now),
+            self.dispatcher.silence_deadline(self.now),
+            self.state.downtime().deadline(self.now),
         ])
     }
 
@@ -648,7 +644,7 @@ impl Node {
             cluster: self.replication.cluster(),
             log: &self.nflog,
             notifier: &self.notifier,
-            downtime: &self.downtime,
+            downtime: self.state.downtime(),
             storage: &self.storage,
             started_at: self.started_at,
         };
@@ -709,7 +705,7 @@ impl Node {
 
     /// Records in the journal that the process is running.
     fn note_running(&mut self, now: Now) {
-        self.storage.note_timer(now.instant, self.downtime.mark(now.wall));
+        self.storage.note_timer(now.instant, self.state.downtime().mark(now.wall));
     }
 
     /// Returns the next output that waited for the journal, or the next append.
@@ -767,7 +763,7 @@ impl Node {
     fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
         let image = Image {
             journal,
-            groups: self.downtime.marks(now.wall, self.scheduler.is_shutting_down()),
+            groups: self.state.downtime().marks(now.wall, self.scheduler.is_shutting_down()),
             alerts: self.state.alerts().snapshot(),
             silences: self.state.silences().table(),
             nflog: self.nflog().clone(),

@@ -1,9 +1,12 @@
 //! The dispatcher: selects the alerts of a group's flush, and schedules the flushes between its
-//! ticks when a silence expires or the configuration changes.
+//! ticks when a silence or a maintenance window ends, or the configuration changes.
+
+mod window_ends;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
+use self::window_ends::WindowEnds;
 use super::{
     notification_log::{NotificationLog, has},
     pipeline::Flush,
@@ -20,10 +23,10 @@ use crate::{
     notify::{Notification, route_labels},
     route::Route,
     silence::{self, Silence},
-    time::{Deadline, Now, Reason, Timestamp},
+    time::{Deadline, Now, Reason, Timestamp, earliest_of},
 };
 
-/// Builds the notifications of flushes, and tracks the silence expiries that trigger flushes.
+/// Builds the notifications of flushes, and tracks the ends of mutes, which trigger flushes.
 #[derive(Debug)]
 pub(super) struct Dispatcher {
     external_url: Arc<str>,
@@ -31,6 +34,7 @@ pub(super) struct Dispatcher {
     /// The unexpired silences, by end time. A changed silence is also listed under its earlier end
     /// times, which have no effect.
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
+    window_ends: WindowEnds,
 }
 
 /// Runs the alerts of a group through the muting stages, and stores nothing. A check between two
@@ -94,8 +98,13 @@ pub(super) fn mute<'r>(
 }
 
 impl Dispatcher {
-    pub(super) const fn new(external_url: Arc<str>, flushes_on_unmute: bool) -> Self {
-        Self { external_url, flushes_on_unmute, silence_ends: BTreeSet::new() }
+    pub(super) fn new(external_url: Arc<str>, flushes_on_unmute: bool) -> Self {
+        Self {
+            external_url,
+            flushes_on_unmute,
+            silence_ends: BTreeSet::new(),
+            window_ends: WindowEnds::default(),
+        }
     }
 
     /// Returns the record of a flush, with the alerts that leave the group if it succeeds. Alerts
@@ -220,18 +229,26 @@ impl Dispatcher {
         }
     }
 
-    /// Returns when the next silence expires.
+    /// Returns when the next silence expires, or a maintenance window starts or ends.
     pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
+        earliest_of([self.window_ends.deadline(now), self.silence_deadline(now)])
+    }
+
+    /// Returns when the next silence expires.
+    pub(super) fn silence_deadline(&self, now: Now) -> Option<Deadline> {
         let (end, _) = self.silence_ends.first()?;
         Some(Deadline { at: now.instant + end.since(now.wall), reason: Reason::Group })
     }
 
-    /// Takes the silences that have expired, among the next `count`.
+    /// Takes the silences that have expired, among the next `count`, and one silence for each
+    /// maintenance window that has ended. Windows wait for the end of a regrouping, during which
+    /// escalations cannot restart.
     pub(super) fn take_expired(
         &mut self,
         now: Timestamp,
-        silences: &silence::Silences,
+        state: &State,
         count: usize,
+        is_regrouping: bool,
     ) -> Vec<Arc<Silence>> {
         let mut expired = Vec::new();
         for _ in 0..count {
@@ -239,7 +256,12 @@ impl Dispatcher {
                 break;
             }
             let (end, id) = self.silence_ends.pop_first().expect("just seen");
-            expired.extend(silences.table().get(&id.0).filter(|it| it.ends_at == end).cloned());
+            expired.extend(
+                state.silences().table().get(&id.0).filter(|it| it.ends_at == end).cloned(),
+            );
+        }
+        if !is_regrouping {
+            self.window_ends.take_ended(now, state.config(), &mut expired);
         }
         expired
     }
@@ -294,8 +316,21 @@ impl Dispatcher {
         state.groups.put_forward(state.now.instant, id, route)
     }
 
-    /// Records when all silences expire.
-    pub(super) fn track_silences(&mut self, now: Timestamp, state: &State) {
+    /// Tracks the ends of all silences and maintenance windows.
+    pub(super) fn start(&mut self, now: Timestamp, state: &State) {
+        self.window_ends.recheck(now, state.config());
+        self.track_silences(now, state);
+    }
+
+    /// Follows a reload. Silences were not tracked if nothing in the `old` configuration needed it.
+    pub(super) fn configure(&mut self, now: Timestamp, state: &State, old: &Config) {
+        self.window_ends.recheck(now, state.config());
+        if old.extensions().escalations.is_empty() && !self.flushes_on_unmute {
+            self.track_silences(now, state);
+        }
+    }
+
+    fn track_silences(&mut self, now: Timestamp, state: &State) {
         let table = state.silences().table();
         let unexpired = table.iter().filter(|it| it.ends_at > now);
         unexpired.for_each(|it| self.track_silence(it, state.config()));

@@ -108,7 +108,8 @@ impl Node {
             let refires = fires && was_resolved;
             let is_first = fires && old.is_some_and(|it| it.restored.is_unconfirmed);
             // The start of an alert that was posted before in this run of the process.
-            let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at());
+            let renewed =
+                old.filter(|it| it.alert.updated_at >= self.state.downtime().resumed_at());
             let renewed_start = renewed.map(|it| it.alert.starts_at.at);
             // It may also have resolved and fired again while the process did not run.
             let is_new_firing = refires
@@ -123,7 +124,7 @@ impl Node {
             if fires && !repeated.is_empty() && (refires || known.is_none()) {
                 core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
             }
-            self.downtime.track_expiry(now.wall, times.1.at);
+
             match self.state.upsert(now.wall, known, &posted, times) {
                 Ok(Upserted::Known(id, change)) => {
                     self.storage.note_alert(now.instant, id, change);
@@ -227,7 +228,8 @@ impl Node {
     /// the last run may have sent its resolution without recording it. Peers would have that
     /// record.
     fn check_restored_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
-        if self.replication.is_alone() && self.downtime.may_have_lost_resolution(starts_at) {
+        if self.replication.is_alone() && self.state.downtime().may_have_lost_resolution(starts_at)
+        {
             let entry = self.state.alerts().get(id).expect("it was just posted");
             self.nflog.mark_earlier_episode_unconfirmed(
                 now.wall,
@@ -810,21 +812,13 @@ impl Node {
     /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
     /// now ended. If very many expire at once, the deadline is "now" until all are done.
     pub(super) fn unmute(&mut self, now: Now) {
-        let mut ended = self.dispatcher.take_expired(
-            now.wall,
-            self.state.silences(),
-            self.scheduler.batch_size().items(),
-        );
-        // Escalations cannot restart during a regrouping, which the end of a window can wait for.
-        if !self.reloader.is_regrouping() {
-            self.window_ends.take_ended(now.wall, self.state.config(), &mut ended);
-        }
+        let (count, is_regrouping) =
+            (self.scheduler.batch_size().items(), self.reloader.is_regrouping());
+        let ended = self.dispatcher.take_expired(now.wall, &self.state, count, is_regrouping);
         if ended.is_empty() {
             return;
         }
-        if !self.state.config().extensions().escalations.is_empty()
-            && !self.reloader.is_regrouping()
-        {
+        if !self.state.config().extensions().escalations.is_empty() && !is_regrouping {
             let Parts { cx, escalator, .. } = self.parts(now);
             // A silence that was expired before its start has muted nothing.
             for silence in ended.iter().filter(|it| it.starts_at < it.ends_at) {

@@ -9,7 +9,6 @@ use core::time::Duration;
 use super::{
     Input, Node, Regroup, Start,
     dispatcher::{self, Dispatcher},
-    downtime::{Downtime, RUNNING_MARK, SHUTDOWN_MARK},
     effects::Effects,
     escalator::Escalator,
     heartbeats::HeartbeatMonitor,
@@ -23,10 +22,9 @@ use super::{
     reloader::{Loading, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
-    state::State,
+    state::{RUNNING_MARK, SHUTDOWN_MARK, State},
     storage::Storage,
     what_if::WhatIfs,
-    window_ends::WindowEnds,
 };
 use crate::{
     alert::{Alert, AlertBatch},
@@ -72,9 +70,9 @@ impl Node {
             dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
             escalator: Escalator::default(),
             heartbeats: HeartbeatMonitor::default(),
-            window_ends: WindowEnds::default(),
+
             notifier: Notifier::new(now, &options, deliveries, external_url.clone()),
-            downtime: Downtime::new(now.wall, options.dispatch_warm_up),
+
             replication: Replication::new(now, gossip, seed),
             storage: Storage::new(now.instant, &options, &saved),
             observers: Observers::new(now, &options, &saved, recorder, seed),
@@ -96,7 +94,7 @@ impl Node {
         node.observers.configure(now, &config, &node.options, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
-        node.window_ends.recheck(now.wall, &config);
+
         node.heartbeats.start(&node.state.lend(now), &mut node.nflog);
         node.publish_log(now);
         if node.replication.is_enabled() {
@@ -122,7 +120,7 @@ impl Node {
         // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
         let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
         self.state.restore_silences(now.wall, saved.silences);
-        self.dispatcher.track_silences(now.wall, &self.state);
+        self.dispatcher.start(now.wall, &self.state);
         let ignored: Vec<silence::Id> = self
             .state
             .silences()
@@ -135,16 +133,12 @@ impl Node {
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at =
             self.nflog().iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
-        let posted_at = saved.alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
-        let restored = self.state.lend(now).alerts.restore(saved.alerts, now.wall);
-        // Earlier releases did not record when they stopped running.
-        let running = saved.groups.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
-        running.inspect(|mark| Downtime::restore(self.state.lend(now).alerts, mark));
-        let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now.wall);
-        // After a clean shutdown, those releases leave a checkpoint and no journal.
-        if running.is_some() || saved.is_replayed {
-            self.downtime.note_last_run(stopped_at, &saved.groups);
-        }
+        let (restored, stopped_at) = self.state.restore_alerts(
+            now.wall,
+            (saved.alerts, &saved.groups),
+            logged_at,
+            saved.is_replayed,
+        );
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
         // The inhibitor must have every source alert before the first group can flush.
         restored.iter().for_each(|id| self.state.index_alert(*id));
@@ -182,7 +176,7 @@ impl Node {
         log_known_until: Timestamp,
     ) -> bool {
         self.notifier.resume(log_known_until);
-        let has_changed = self.downtime.resume(now.wall, stopped_at, self.state.lend(now).alerts);
+        let has_changed = self.state.resume(now.wall, stopped_at);
         if has_changed {
             self.save_extension(now);
         }
@@ -266,12 +260,10 @@ impl Node {
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
         self.escalator.recheck(now.instant, self.state.config());
-        self.window_ends.recheck(now.wall, self.state.config());
+
         self.heartbeats.configure(&self.state.lend(now), &mut self.nflog);
         self.publish_log(now);
-        if old.extensions().escalations.is_empty() && !self.options.dispatch_flush_on_unmute {
-            self.dispatcher.track_silences(now.wall, &self.state);
-        }
+        self.dispatcher.configure(now.wall, &self.state, old);
         self.observers.configure(now, self.state.config(), &self.options, &mut self.effects);
         self.record(now, |history, cx| history.record_config(cx));
     }
@@ -392,7 +384,7 @@ impl Node {
         node.disable_heartbeats();
         node.state.continue_from(view, Groups::default());
         node.nflog = NotificationLog::new(view.nflog.clone(), node.options.data_retention);
-        node.dispatcher.track_silences(view.at.wall, &node.state);
+        node.dispatcher.start(view.at.wall, &node.state);
         node
     }
 
@@ -489,7 +481,7 @@ impl Node {
         };
         self.started_at = running.started_at;
         self.notifier.continue_warm_up(running.started_at);
-        self.downtime.set_unrecorded_since(running.crashed_after);
+        self.state.set_unrecorded_since(running.crashed_after);
         let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.options.data_retention;
@@ -500,7 +492,7 @@ impl Node {
 
     fn continue_groups(&mut self, now: Now, timers: &[Timer], states: &[AlertState]) {
         // The node must not extend the recorded alerts once more.
-        self.downtime.wake_up(now.wall);
+        self.state.wake_up(now.wall);
         for (id, tick) in self.state.continue_groups(now, timers, states) {
             self.resume_flush(now, id, tick);
         }
@@ -563,7 +555,7 @@ impl Node {
     /// Gives alerts the ends that they got after a start or a pause.
     pub(crate) fn replay_extension(&mut self, now: Now, alerts: &[AlertState]) {
         // The node must not extend them once more.
-        self.downtime.wake_up(now.wall);
+        self.state.wake_up(now.wall);
         self.state.extend_alerts(now, alerts);
     }
 

@@ -3,10 +3,10 @@
 use alloc::{string::String, sync::Arc};
 
 use super::{
-    downtime::Downtime,
     notification_log::NotificationLog,
     notifier::{Abandoned, Notifier, Wait},
     pipeline::Flush,
+    state::Downtime,
     storage::Storage,
 };
 use crate::{

@@ -1,5 +1,6 @@
 //! The configuration, alerts, groups and silences of a node, and muting over them.
 
+mod downtime;
 mod grouping;
 mod replay;
 mod timers;
@@ -7,18 +8,20 @@ mod timers;
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 use core::ops::Range;
 
+pub(super) use self::downtime::{Downtime, RUNNING_MARK, SHUTDOWN_MARK};
 use super::{
     boot::label_mode,
     pipeline::{self, Flush, Sources},
 };
 use crate::{
-    alert::{AlertBatch, Entry, Mark, PostedRef, Rejected, RouteLists, Store, Upserted},
+    alert::{Alert, AlertBatch, Entry, Mark, PostedRef, Rejected, RouteLists, Store, Upserted},
     cli::Options,
     config::Config,
     group::Groups,
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
     notify::NotificationAlert,
+    persist::{GroupMark, GroupState},
     rng::{Rng, Seed, Stream},
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
@@ -37,6 +40,7 @@ pub(super) struct State {
     silences: Silences,
     silence_ids: Rng,
     inhibitor: Inhibitor,
+    downtime: Downtime,
     scratch: Scratch,
 }
 
@@ -62,6 +66,7 @@ impl State {
             silences: Silences::new(options.data_retention, limits, label_mode(options)),
             silence_ids: Rng::new(seed, Stream::Silence),
             inhibitor: Inhibitor::new(config.inhibit_rules.clone()),
+            downtime: Downtime::new(now.wall, options.dispatch_warm_up),
             scratch: Scratch::default(),
             config,
         }
@@ -94,6 +99,10 @@ impl State {
 
     pub(super) const fn inhibitor(&self) -> &Inhibitor {
         &self.inhibitor
+    }
+
+    pub(super) const fn downtime(&self) -> &Downtime {
+        &self.downtime
     }
 
     /// Lends the state to a component for one call.
@@ -130,6 +139,7 @@ impl State {
         posted: &PostedRef<'_>,
         times: (Stamp, Stamp, bool),
     ) -> Result<Upserted, Rejected> {
+        self.downtime.track_expiry(now, times.1.at);
         self.alerts.upsert_found(known, posted, times, now)
     }
 
@@ -181,6 +191,49 @@ impl State {
     /// Removes the silences in these slots that are past their retention. Returns their number.
     pub(super) fn sweep_silences(&mut self, now: Timestamp, slots: Range<u32>) -> usize {
         self.silences.sweep_some(now, slots)
+    }
+}
+
+// Downtime.
+impl State {
+    /// Loads the alerts of the last run, whose newest log entry is from `logged_at`. Returns their
+    /// IDs, and the time at which that run stopped.
+    pub(super) fn restore_alerts(
+        &mut self,
+        now: Timestamp,
+        (alerts, timers): (Vec<Alert>, &[(GroupMark, GroupState)]),
+        logged_at: Timestamp,
+        has_journal: bool,
+    ) -> (Vec<AlertId>, Timestamp) {
+        let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
+        let restored = self.alerts.restore(alerts, now);
+        // Earlier releases did not record when they stopped running.
+        let running = timers.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
+        running.inspect(|mark| Downtime::restore(&mut self.alerts, mark));
+        let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now);
+        // After a clean shutdown, those releases leave a checkpoint and no journal.
+        if running.is_some() || has_journal {
+            self.downtime.note_last_run(stopped_at, timers);
+        }
+        (restored, stopped_at)
+    }
+
+    /// Takes the wake-ups for expiring alerts that are due. Returns `None` without one, else
+    /// whether the process was paused.
+    #[inline]
+    pub(super) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
+        self.downtime.wake_up(now)
+    }
+
+    /// Extends the alerts that were firing when the process stopped running. Returns whether any
+    /// end changed.
+    pub(super) fn resume(&mut self, now: Timestamp, stopped_at: Timestamp) -> bool {
+        self.downtime.resume(now, stopped_at, &mut self.alerts)
+    }
+
+    /// Sets where the stored state of a crashed run ends, for a replay.
+    pub(super) const fn set_unrecorded_since(&mut self, since: Option<Timestamp>) {
+        self.downtime.set_unrecorded_since(since);
     }
 }
 

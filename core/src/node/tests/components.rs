@@ -22,7 +22,6 @@ use crate::{
     node::{
         Output, Work,
         dispatcher::Dispatcher,
-        downtime::Downtime,
         effects::Effects,
         history::History,
         load_config,
@@ -31,7 +30,7 @@ use crate::{
         reloader::{Loading, Reloader},
         replication::Replication,
         scheduler::{Scheduler, ShutdownStep, Task},
-        state::State,
+        state::{Downtime, State},
         storage::{Ack, Storage},
         what_if::WhatIfs,
     },
@@ -121,10 +120,10 @@ fn state_groups_alerts_and_regroups_them_for_other_routes() {
 fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
     let (mut state, mut dispatcher) = (state(), Dispatcher::new(Arc::default(), true));
     let id = silence(&mut state);
-    dispatcher.track_silences(at(0).wall, &state);
+    dispatcher.start(at(0).wall, &state);
     assert_eq!(state.expire_silence(at(10).wall, &id), Ok(true));
-    dispatcher.track_silences(at(0).wall, &state);
-    let mut expired = |now| dispatcher.take_expired(at(now).wall, state.silences(), 10).len();
+    dispatcher.start(at(0).wall, &state);
+    let mut expired = |now| dispatcher.take_expired(at(now).wall, &state, 10, false).len();
     assert_eq!([expired(9), expired(10), expired(60)], [0, 1, 0]);
 }
 

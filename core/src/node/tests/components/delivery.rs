@@ -20,7 +20,6 @@ use crate::{
     node::{
         Output,
         dispatcher::{self, Dispatcher},
-        downtime::Downtime,
         effects::Effects,
         notification_log::NotificationLog,
         notifier::{Context, Notifier, Report, Wait},
@@ -158,7 +157,7 @@ impl Rig {
             cluster: None,
             log: &self.log,
             notifier: &self.notifier,
-            downtime: &Downtime::new(at(0).wall, Duration::ZERO),
+            downtime: self.state.downtime(),
             storage: &Storage::new(at(0).instant, &self.options, &Saved::default()),
             started_at: at(0).wall,
         };

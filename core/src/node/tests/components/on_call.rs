@@ -13,13 +13,12 @@ use crate::{
     label::Labels,
     node::{
         access::Auditor,
-        dispatcher,
+        dispatcher::{self, Dispatcher},
         escalator::{Escalator, Occasion},
         heartbeats::{BeatSource, HeartbeatMonitor},
         load_config,
         notification_log::NotificationLog,
         state::State,
-        window_ends::WindowEnds,
     },
     rng::Seed,
     silence::Draft,
@@ -87,11 +86,10 @@ fn the_heartbeat_monitor_raises_an_alert_one_timeout_after_the_last_beat() {
 #[test]
 fn the_end_of_a_maintenance_window_is_reported_once() {
     let state = state("maintenance_windows: [{name: w, matchers: [job=a], during: [morning]}]");
-    let mut windows = WindowEnds::default();
-    windows.recheck(at(0).wall, state.config());
+    let mut dispatcher = Dispatcher::new(Arc::default(), true);
+    dispatcher.start(at(0).wall, &state);
     let ends = [0, 119, 125, 130].map(|now| {
-        let mut ended = Vec::new();
-        windows.take_ended(at(now).wall, state.config(), &mut ended);
+        let ended = dispatcher.take_expired(at(now).wall, &state, 10, false);
         Vec::from_iter(ended.iter().map(|it| it.ends_at))
     });
     assert_eq!(ends, [vec![], vec![], vec![at(120).wall], vec![]]);

@@ -19,11 +19,11 @@ use crate::{
 /// The last time that the process was running is stored as the timer of this pseudo-group, which
 /// earlier releases ignore: `next_flush` is that time, `flushes` the last resumption in Unix
 /// seconds.
-pub(super) const RUNNING_MARK: GroupMark = GroupMark(0);
+pub(in crate::node) const RUNNING_MARK: GroupMark = GroupMark(0);
 
 /// Like [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to
 /// `next_flush`.
-pub(super) const SHUTDOWN_MARK: GroupMark = GroupMark(1);
+pub(in crate::node) const SHUTDOWN_MARK: GroupMark = GroupMark(1);
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -34,7 +34,7 @@ const LEAD: i64 = 4;
 
 /// Detects pauses of the process, and extends the alerts whose renewals it missed.
 #[derive(Debug)]
-pub(super) struct Downtime {
+pub(in crate::node) struct Downtime {
     /// The Unix seconds at which to wake up: at most one for each second of an hour.
     wake_ups: BTreeSet<i64>,
     /// The second of the last tracked expiry. The alerts of one post usually share it.
@@ -58,7 +58,7 @@ fn seconds(at: Timestamp) -> Option<NonZeroU32> {
 }
 
 impl Downtime {
-    pub(super) const fn new(now: Timestamp, warm_up: Duration) -> Self {
+    pub(in crate::node) const fn new(now: Timestamp, warm_up: Duration) -> Self {
         Self {
             wake_ups: BTreeSet::new(),
             last_expiry: 0,
@@ -70,7 +70,7 @@ impl Downtime {
 
     /// Records when a firing alert expires.
     #[inline]
-    pub(super) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
+    pub(in crate::node) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
         let second = expiry.as_nanos() / 1_000_000_000 + 1;
         if second != self.last_expiry && expiry <= now + RENEWABLE_EXPIRY_MAX {
             self.last_expiry = second;
@@ -79,7 +79,7 @@ impl Downtime {
         }
     }
 
-    pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
+    pub(in crate::node) fn deadline(&self, now: Now) -> Option<Deadline> {
         let at = Timestamp::from_parts(*self.wake_ups.first()?, 0);
         Some(Deadline { at: now.instant + at.since(now.wall), reason: Reason::Group })
     }
@@ -87,7 +87,7 @@ impl Downtime {
     /// Takes the wake-ups that are due. Returns `None` without one, else whether the process was
     /// paused.
     #[inline]
-    pub(super) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
+    pub(in crate::node) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
         let first = Timestamp::from_parts(*self.wake_ups.first()?, 0);
         if first > now {
             return None;
@@ -97,7 +97,7 @@ impl Downtime {
     }
 
     /// Returns the record that the process is running.
-    pub(super) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
+    pub(in crate::node) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
         (
             RUNNING_MARK,
             GroupState { next_flush: now, flushes: self.resumed_at.parts().0.unsigned_abs() },
@@ -105,7 +105,11 @@ impl Downtime {
     }
 
     /// Returns the records for a checkpoint, ascending.
-    pub(super) fn marks(&self, now: Timestamp, is_shutdown: bool) -> Vec<(GroupMark, GroupState)> {
+    pub(in crate::node) fn marks(
+        &self,
+        now: Timestamp,
+        is_shutdown: bool,
+    ) -> Vec<(GroupMark, GroupState)> {
         let running = self.mark(now);
         [running].into_iter().chain(is_shutdown.then_some((SHUTDOWN_MARK, running.1))).collect()
     }
@@ -123,7 +127,7 @@ impl Downtime {
 
     /// Returns whether the resolution before an episode that began at `starts_at` may have been
     /// sent without a record.
-    pub(super) fn may_have_lost_resolution(&self, starts_at: Timestamp) -> bool {
+    pub(in crate::node) fn may_have_lost_resolution(&self, starts_at: Timestamp) -> bool {
         self.unrecorded_since.is_some_and(|since| since < starts_at)
     }
 
@@ -145,7 +149,7 @@ impl Downtime {
 
     /// Extends the alerts that were firing when the process stopped running. Returns whether any
     /// end changed.
-    pub(super) fn resume(
+    pub(in crate::node) fn resume(
         &mut self,
         now: Timestamp,
         stopped_at: Timestamp,
@@ -182,12 +186,12 @@ impl Downtime {
     }
 
     /// Returns when the process started, or its last pause ended.
-    pub(super) const fn resumed_at(&self) -> Timestamp {
+    pub(in crate::node) const fn resumed_at(&self) -> Timestamp {
         self.resumed_at
     }
 
     /// Returns where the stored state ends, if the last run crashed.
-    pub(super) const fn unrecorded_since(&self) -> Option<Timestamp> {
+    pub(in crate::node) const fn unrecorded_since(&self) -> Option<Timestamp> {
         self.unrecorded_since
     }
 
