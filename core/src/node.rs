@@ -7,16 +7,16 @@
 //! reloads, forks and replays.
 
 mod access;
-mod acknowledge;
+
 mod boot;
 mod digest;
 mod dispatcher;
 
 mod effects;
-mod escalator;
+
 mod exchange;
 mod flow;
-mod heartbeats;
+
 mod history;
 mod io;
 mod lifecycle;
@@ -24,6 +24,7 @@ mod notification_log;
 mod notifier;
 mod observation;
 mod observers;
+mod on_call;
 mod parts;
 mod pipeline;
 mod receiver_tests;
@@ -54,13 +55,12 @@ use self::{
     access::Auditor,
     dispatcher::Dispatcher,
     effects::Effects,
-    escalator::Escalator,
-    heartbeats::HeartbeatMonitor,
     history::History,
     notification_log::NotificationLog,
     notifier::Notifier,
     observation::{Observation, ObserverContext},
     observers::Observers,
+    on_call::OnCall,
     parts::Parts,
     receiver_tests::ReceiverTests,
     reloader::Reloader,
@@ -105,8 +105,7 @@ pub struct Node {
     state: State,
     nflog: NotificationLog,
     dispatcher: Dispatcher,
-    escalator: Escalator,
-    heartbeats: HeartbeatMonitor,
+    on_call: OnCall,
 
     notifier: Notifier,
 
@@ -199,8 +198,7 @@ impl Node {
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
         earliest_of([
             group,
-            self.escalator.deadline(),
-            self.heartbeats.deadline(),
+            self.on_call.deadline(),
             self.dispatcher.deadline(self.now),
             self.state.downtime().deadline(self.now),
             self.storage.next_round(),
@@ -214,7 +212,7 @@ impl Node {
         let mut decision_log = self.observers.decisions().clone();
         decision_log.outlook.pending = self.nflog.share_pending();
         decision_log.outlook.acknowledgements = self.nflog.acknowledgements().clone();
-        decision_log.outlook.heartbeats = self.heartbeats.statuses();
+        decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
         decision_log.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
         decision_log.outlook.is_recording =
             self.observers.history().is_some_and(History::is_recording);
@@ -316,7 +314,7 @@ impl Node {
     fn take(&mut self, now: Now, input: Input) {
         match input {
             Input::Appended(id, result) => self.on_appended(now, id, result),
-            Input::Call(id, call) => self.on_call(now, id, call),
+            Input::Call(id, call) => self.handle_call(now, id, call),
             Input::Datagram { from, bytes } => {
                 self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
             }
@@ -396,7 +394,7 @@ impl Node {
         ])
     }
 
-    fn on_call(&mut self, now: Now, id: CallId, call: Call) {
+    fn handle_call(&mut self, now: Now, id: CallId, call: Call) {
         if self.scheduler.is_shutting_down() {
             self.effects.push(Output::Reply(id, Reply::Stopping));
             return;
@@ -408,7 +406,7 @@ impl Node {
             Call::Drill(request) => self.begin_receiver_test(now, id, &request),
             Call::ExpireSilence(silence) => self.expire_silence(now, id, &silence),
             Call::PostAlerts(batch) => match Request::of(&batch) {
-                Some(request) => self.on_request(now, id, request),
+                Some(request) => self.handle_request(now, id, request),
                 None => self.post_alerts(now, id, &batch),
             },
             Call::PutSilence(draft) => self.put_silence(now, id, *draft),
@@ -424,9 +422,9 @@ impl Node {
         }
     }
 
-    fn on_request(&mut self, now: Now, id: CallId, request: &Request) {
+    fn handle_request(&mut self, now: Now, id: CallId, request: &Request) {
         match request {
-            Request::As(actor, call) => self.on_call_as(now, id, actor, Call::clone(call)),
+            Request::As(actor, call) => self.handle_call_as(now, id, actor, Call::clone(call)),
             Request::Audit(record) => self.audit(now, AuditRecord::clone(record)),
             Request::Acknowledge(draft) => self.acknowledge(now, id, draft),
             Request::Beat { name, labels } => self.beat(now, id, name, labels),
@@ -604,9 +602,9 @@ impl Node {
 // Access control.
 impl Node {
     /// Handles the call of a user within the user's scopes, and audits it.
-    fn on_call_as(&mut self, now: Now, id: CallId, actor: &Arc<Actor>, mut call: Call) {
+    fn handle_call_as(&mut self, now: Now, id: CallId, actor: &Arc<Actor>, mut call: Call) {
         match self.auditor.begin(now.instant, actor, &mut call, &self.state, &self.nflog) {
-            Ok(()) => self.on_call(now, id, call),
+            Ok(()) => self.handle_call(now, id, call),
             Err(reason) => {
                 self.effects.push(Output::Reply(id, Reply::forbidden(&reason.to_string())))
             }
@@ -970,7 +968,7 @@ impl Node {
             return;
         }
         self.abort_regrouping(now);
-        self.heartbeats.write_all(now, &mut self.nflog);
+        self.on_call.stop(now, &mut self.nflog);
         self.publish_log(now);
         self.record_detail(now, Detail::Stopping);
         self.notifier.stop();

@@ -11,14 +11,13 @@ use alloc::{
 use core::ops::Range;
 
 use super::{
-    Node, Output, Records, Work, access, acknowledge,
+    Node, Output, Records, Work, access,
     dispatcher::{self, Dispatcher},
-    escalator::{Occasion, Selection},
     exchange::FullState,
-    heartbeats::{BeatSource, HeartbeatMonitor},
     notification_log::{self, is_outside},
     notifier::{self, Context, LeaseMessage, Report},
     observation::Observation,
+    on_call::{BeatSource, Selection},
     parts::Parts,
     pipeline::Flush,
     receiver_tests::ReceiverTests,
@@ -42,9 +41,7 @@ use crate::{
     metrics::Suppressed,
     nflog,
     notify::Integration,
-    on_call::{
-        AcknowledgementDraft, Acknowledgements, BeatError, Heartbeat, escalation::Count, record,
-    },
+    on_call::{AcknowledgementDraft, Acknowledgements, BeatError, record},
     silence::{self, Draft, Id, SetError, Silence},
     time::{Instant, Now, Timestamp},
 };
@@ -64,10 +61,9 @@ impl Node {
     /// Stores the valid alerts of a batch and replies with the errors of the others.
     pub(super) fn post_alerts(&mut self, now: Now, call: CallId, batch: &AlertBatch) {
         let Stored { errors, firing, waits } = self.store_alerts(now, batch);
-        let heartbeats = &self.state.config().extensions().heartbeats;
-        if heartbeats.has_matchers() {
-            let beats = HeartbeatMonitor::beats_in(heartbeats, batch, now);
-            self.on_beats(now, &beats, BeatSource::Alert);
+        if self.state.config().extensions().heartbeats.has_matchers() {
+            let posts = self.on_call.on_posted(&self.state.lend(now), &mut self.nflog, batch);
+            self.publish_heartbeats(now, &posts);
         }
         let ended = batch.len() as u64 - firing;
         self.report(now, &Observation::Posted { firing, ended, errors: &errors });
@@ -278,7 +274,7 @@ impl Node {
         Parts {
             cx,
             dispatcher: &mut self.dispatcher,
-            escalator: &mut self.escalator,
+            on_call: &mut self.on_call,
             notifier: &mut self.notifier,
             ids: self.effects.ids(),
         }
@@ -300,7 +296,7 @@ impl Node {
 
     fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
         let config = self.state.config().clone();
-        let Parts { mut cx, dispatcher, escalator, notifier, .. } = self.parts(now);
+        let Parts { mut cx, dispatcher, on_call, notifier, .. } = self.parts(now);
         // Handling a tick late does not change its nominal time.
         let tick = now.wall - now.instant.since(tick);
         let state = &mut cx.state;
@@ -318,16 +314,7 @@ impl Node {
         let is_empty = flush.alerts.is_empty() || integrations.is_empty();
         let submission =
             (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
-        let steps = if config.extensions().escalates(receiver) {
-            escalator.evaluate(state, cx.log, &config, (id, &flush), Occasion::Flush)
-        } else {
-            Vec::new()
-        };
-        if !cx.log.acknowledgements().is_empty() {
-            for (alert, _) in &in_progress.resolved {
-                acknowledge::on_resolved(now.wall, state.alert(*alert).nflog_hash, cx.log);
-            }
-        }
+        let steps = on_call.on_flush(state, cx.log, &config, (id, &flush), &in_progress.resolved);
         let group = state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
         let (group_key, alerts, is_busy) =
@@ -573,10 +560,10 @@ impl Node {
 // Acknowledgements and escalations.
 impl Node {
     pub(super) fn acknowledge(&mut self, now: Now, call: CallId, draft: &AcknowledgementDraft) {
-        match acknowledge::create(now.wall, draft, &mut self.state, &mut self.nflog) {
+        match self.on_call.acknowledge(now, draft, &mut self.state, &mut self.nflog) {
             Ok(new) => {
                 self.auditor.on_acknowledgement_changed(access::ACKNOWLEDGE, &new);
-                self.on_acknowledgement_changed(now);
+                self.publish_log(now);
                 let reply = Reply::SilencePut(Ok(Id(new.id)));
                 self.acknowledge_when_durable(Ack::Reply(
                     call,
@@ -592,10 +579,11 @@ impl Node {
     }
 
     pub(super) fn expire_acknowledgement(&mut self, now: Now, call: CallId, id: &str) {
-        let result = acknowledge::expire(now.wall, id, &mut self.nflog);
+        let result =
+            self.on_call.expire_acknowledgement(now, id, self.state.config(), &mut self.nflog);
         if let Ok(Some(ended)) = &result {
             self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);
-            self.on_acknowledgement_changed(now);
+            self.publish_log(now);
         }
         let reply = Reply::SilenceExpired(result.map(drop));
         self.acknowledge_when_durable(Ack::Reply(call, reply, "the acknowledgement was expired"));
@@ -604,49 +592,35 @@ impl Node {
     /// Merges a recorded acknowledgement, as if a peer had sent it.
     pub(crate) fn replay_acknowledgement(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
         let (key, entry) = record;
-        if self.nflog.get(key) != Some(entry)
-            && self.nflog.put(now.wall, key, entry.clone(), notification_log::Change::Local)
-        {
-            self.on_acknowledgement_changed(now);
+        if self.nflog.get(key) != Some(entry) {
+            self.on_call.merge(&self.state.lend(now), &mut self.nflog, key, entry.clone());
+            self.publish_log(now);
         }
     }
 
-    fn on_acknowledgement_changed(&mut self, now: Now) {
-        self.escalator.recheck(now.instant, self.state.config());
-        self.publish_log(now);
-    }
-
-    /// Ends the acknowledgements of an alert that fires again, and keeps its escalations.
+    /// Ends the acknowledgements of an alert that fires again.
     #[cold]
     fn on_refired(&mut self, now: Now, id: AlertId) {
-        // The routes of an alert may be those of another configuration during a regrouping.
-        let has_routes = !self.reloader.is_regrouping();
-        let Parts { mut cx, escalator, .. } = self.parts(now);
-        if has_routes {
-            escalator.on_refired(&mut cx.state, cx.log, id);
-        }
-        if acknowledge::on_resolved(now.wall, cx.state.alert(id).nflog_hash, cx.log) {
-            escalator.recheck(now.instant, cx.state.config);
-        }
+        let is_regrouping = self.reloader.is_regrouping();
+        self.on_call.on_refired(&mut self.state.lend(now), &mut self.nflog, id, is_regrouping);
         self.publish_log(now);
     }
 
     /// Submits a batch of the escalation steps that fall due between flushes.
     pub(super) fn escalate_due(&mut self, now: Now) {
-        if self.escalator.deadline().is_none_or(|it| it.at > now.instant) {
+        if !self.on_call.has_due_steps(now.instant) {
             return;
         }
         let config = self.state.config().clone();
         for _ in 0..FLUSHES_PER_CALL_MAX {
-            let Parts { mut cx, escalator, .. } = self.parts(now);
-            let Some(id) = escalator.pop_due(&cx.state) else { break };
+            let Parts { mut cx, on_call, .. } = self.parts(now);
+            let Some(id) = on_call.pop_due(&cx.state) else { break };
             // The flush sends the steps. If it found them in flight, it would flush once more.
             if cx.state.groups.is_due(now.instant, id) {
                 continue;
             }
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
-            let steps =
-                escalator.evaluate(&mut cx.state, cx.log, &config, (id, &flush), Occasion::Timer);
+            let steps = on_call.overdue_steps(&mut cx.state, cx.log, &config, (id, &flush));
             // An alert that has expired gets no step, which a replay must know even after a crash.
             let resolved = dispatcher::resolved_members(&cx.state, id);
             self.record(now, |history, cx| history.record_resolutions(cx, &resolved));
@@ -685,7 +659,9 @@ impl Node {
     pub(super) fn beat(&mut self, now: Now, call: CallId, name: &str, labels: &Labels) {
         let reply = match self.state.config().extensions().heartbeats.select(name, labels) {
             Ok(beats) => {
-                self.on_beats(now, &beats, BeatSource::Request);
+                let (state, log) = (self.state.lend(now), &mut self.nflog);
+                let posts = self.on_call.on_beats(&state, log, &beats, BeatSource::Request);
+                self.publish_heartbeats(now, &posts);
                 let reply = Reply::SilenceExpired(Ok(()));
                 let ack = Ack::Reply(call, reply, "the beat was accepted");
                 return self.acknowledge_when_durable(ack);
@@ -696,28 +672,18 @@ impl Node {
         self.effects.push(Output::Reply(call, reply));
     }
 
-    /// Takes the beats that this member has received, as indexes of the configured heartbeats.
-    fn on_beats(&mut self, now: Now, beats: &[usize], source: BeatSource) {
-        let (state, mut posts) = (self.state.lend(now), AlertBatch::new());
-        for &index in beats {
-            self.heartbeats.on_beat(&state, &mut self.nflog, (index, source), &mut posts);
-        }
-        self.publish_heartbeats(now, &posts);
-    }
-
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
     pub(super) fn check_heartbeats(&mut self, now: Now) {
-        if self.heartbeats.deadline().is_some_and(|it| it.at <= now.instant) {
-            let (is_settled, count) =
-                (self.notifier.is_settled(), self.scheduler.batch_size().timers());
-            let state = self.state.lend(now);
-            let posts = self.heartbeats.due(&state, &mut self.nflog, is_settled, count);
+        let (is_settled, count) =
+            (self.notifier.is_settled(), self.scheduler.batch_size().timers());
+        let (state, log) = (self.state.lend(now), &mut self.nflog);
+        if let Some(posts) = self.on_call.check_heartbeats(&state, log, is_settled, count) {
             self.publish_heartbeats(now, &posts);
         }
     }
 
     fn record_beat_gaps(&mut self, now: Now) {
-        self.heartbeats.take_gaps().into_iter().for_each(|gap| self.record_detail(now, gap));
+        self.on_call.take_beat_gaps().into_iter().for_each(|gap| self.record_detail(now, gap));
     }
 
     /// Journals and gossips the records of heartbeats, and then posts their alerts.
@@ -819,11 +785,7 @@ impl Node {
             return;
         }
         if !self.state.config().extensions().escalations.is_empty() && !is_regrouping {
-            let Parts { cx, escalator, .. } = self.parts(now);
-            // A silence that was expired before its start has muted nothing.
-            for silence in ended.iter().filter(|it| it.starts_at < it.ends_at) {
-                escalator.on_unmuted(&cx.state, cx.log, silence.ends_at, |it| silence.matches(it));
-            }
+            self.on_call.on_unmuted(&self.state.lend(now), &mut self.nflog, &ended);
             self.publish_log(now);
         }
         if self.options.dispatch_flush_on_unmute {
@@ -937,18 +899,9 @@ impl Node {
 
     /// Merges a peer's record of on-call state.
     fn merge_record(&mut self, now: Now, key: &nflog::Key, entry: nflog::Entry, source: Source) {
-        if Heartbeat::owns(key) {
-            let wins = entry.expires_at >= now.wall && self.nflog.get(key) < Some(&entry);
-            self.heartbeats.on_peer_record(now, key, &entry, wins);
-            self.record_beat_gaps(now);
-        }
-        let Parts { cx, escalator, .. } = self.parts(now);
-        let is_wanted =
-            !Count::owns(key) || escalator.on_peer_count(&cx.state, cx.log, key, &entry);
-        if is_wanted && cx.log.put(now.wall, key, entry, notification_log::Change::Local) {
-            if Acknowledgements::owns(key) {
-                escalator.recheck(now.instant, cx.state.config);
-            }
+        let is_stored = self.on_call.merge(&self.state.lend(now), &mut self.nflog, key, entry);
+        self.record_beat_gaps(now);
+        if is_stored {
             self.replication.relay_entry(now.instant, self.nflog.entries(), key, source);
             self.pump_cluster(now);
         }

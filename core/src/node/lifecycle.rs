@@ -10,13 +10,12 @@ use super::{
     Input, Node, Regroup, Start,
     dispatcher::{self, Dispatcher},
     effects::Effects,
-    escalator::Escalator,
-    heartbeats::HeartbeatMonitor,
     history,
     notification_log::NotificationLog,
     notifier::{Abandoned, Notifier},
     observation::Observation,
     observers::{self, Observers},
+    on_call::OnCall,
     parts::Parts,
     receiver_tests::ReceiverTests,
     reloader::{Loading, Progress, Reloader},
@@ -68,8 +67,7 @@ impl Node {
             state: State::new(now, &options, config.clone(), seed),
             nflog: NotificationLog::new(Log::new(options.data_retention), options.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
-            escalator: Escalator::default(),
-            heartbeats: HeartbeatMonitor::default(),
+            on_call: OnCall::default(),
 
             notifier: Notifier::new(now, &options, deliveries, external_url.clone()),
 
@@ -90,12 +88,12 @@ impl Node {
         node.report(now, &Observation::Configured(&config));
         node.warn_of_access_rules();
         node.notifier.configure_fallbacks(now.instant, &config);
-        node.escalator.recheck(now.instant, &config);
+
         node.observers.configure(now, &config, &node.options, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
 
-        node.heartbeats.start(&node.state.lend(now), &mut node.nflog);
+        node.on_call.start(&node.state.lend(now), &mut node.nflog);
         node.publish_log(now);
         if node.replication.is_enabled() {
             // No notification is sent until the cluster has settled.
@@ -259,9 +257,8 @@ impl Node {
         let keeps_memory = self.state.config().receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
-        self.escalator.recheck(now.instant, self.state.config());
 
-        self.heartbeats.configure(&self.state.lend(now), &mut self.nflog);
+        self.on_call.configure(&self.state.lend(now), &mut self.nflog);
         self.publish_log(now);
         self.dispatcher.configure(now.wall, &self.state, old);
         self.observers.configure(now, self.state.config(), &self.options, &mut self.effects);
@@ -391,7 +388,7 @@ impl Node {
     /// Stops the monitoring of heartbeats for good, in a simulation that gets no beats. Their
     /// alerts then change only through posts, like any other.
     pub(crate) fn disable_heartbeats(&mut self) {
-        self.heartbeats.disable();
+        self.on_call.disable_heartbeats();
     }
 
     /// Copies the owed alerts of the view's node to a fork.

@@ -2,8 +2,8 @@
 
 use super::{
     dispatcher::Dispatcher,
-    escalator::Escalator,
     notifier::{Context, Notifier},
+    on_call::OnCall,
 };
 use crate::delivery::Ids;
 
@@ -11,7 +11,7 @@ use crate::delivery::Ids;
 pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
     pub(super) dispatcher: &'a mut Dispatcher,
-    pub(super) escalator: &'a mut Escalator,
+    pub(super) on_call: &'a mut OnCall,
     pub(super) notifier: &'a mut Notifier,
     pub(super) ids: &'a mut Ids,
 }

@@ -18,8 +18,9 @@ use crate::{
     label::Severity,
     nflog::{Decision, Entry, Reason, SkipReason, notified},
     node::{
-        dispatcher, escalator,
+        dispatcher,
         notification_log::{has, integration_data},
+        on_call,
         submission::hashes,
     },
     notify::{Notification, NotificationAlert, service::DEFERRED},
@@ -248,7 +249,7 @@ impl Notifier {
                 let route = cx.state.groups.get(group).map(|it| config.tree.route(it.route));
                 let step = config.receiver(&plan.log_key.receiver);
                 let alerts = match step.filter(|it| route.is_some_and(|r| r.receiver != it.name)) {
-                    Some(step) => escalator::select(&mut cx.state, cx.log, group, step, now.wall),
+                    Some(step) => on_call::select(&mut cx.state, cx.log, group, step, now.wall),
                     None => {
                         dispatcher::select(&mut cx.state, cx.log, config, group, now.wall).alerts
                     }

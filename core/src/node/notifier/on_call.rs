@@ -3,9 +3,7 @@
 use alloc::vec::Vec;
 
 use super::context::Context;
-use crate::{
-    decision_log::Note, delivery::Plan, id::GroupId, node::escalator, on_call::escalation,
-};
+use crate::{decision_log::Note, delivery::Plan, id::GroupId, node::on_call, on_call::escalation};
 
 /// The firing alerts of a notification that are treated specially. The hashes are ascending.
 #[derive(Debug, Default)]
@@ -44,7 +42,7 @@ impl OnCall {
         let group =
             group.filter(|id| cx.has_group(*id, key)).and_then(|id| cx.state.groups.get(id));
         let source = group.map(|it| &config.tree.route(it.route).receiver);
-        let (schedule, entry) = (escalator::schedule(config, cx.log, now), cx.log.get(key));
+        let (schedule, entry) = (on_call::schedule(config, cx.log, now), cx.log.get(key));
         let mut found = Self::default();
         for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
             let steps = source.map(|it| schedule.steps(it, copy.hash, &copy.alert));

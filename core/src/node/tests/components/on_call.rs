@@ -5,7 +5,6 @@ use alloc::{boxed::Box, string::ToString as _, sync::Arc, vec, vec::Vec};
 use super::{CONFIG, at, log, post, silence};
 use crate::{
     access::Peer,
-    alert::AlertBatch,
     call::Call,
     cli::Options,
     config::join_extensions,
@@ -14,10 +13,9 @@ use crate::{
     node::{
         access::Auditor,
         dispatcher::{self, Dispatcher},
-        escalator::{Escalator, Occasion},
-        heartbeats::{BeatSource, HeartbeatMonitor},
         load_config,
         notification_log::NotificationLog,
+        on_call::{BeatSource, OnCall},
         state::State,
     },
     rng::Seed,
@@ -38,15 +36,19 @@ fn state(extensions: &str) -> State {
 
 /// Evaluates the escalations of a group. Returns the number of alerts for each selected receiver.
 fn evaluate(
-    (escalator, state, log): &mut (Escalator, State, NotificationLog),
+    (on_call, state, log): &mut (OnCall, State, NotificationLog),
     seconds: u64,
     id: GroupId,
-    occasion: Occasion,
+    is_flush: bool,
 ) -> Vec<usize> {
     let config = state.config().clone();
     let mut state = state.lend(at(seconds));
     let flush = dispatcher::select(&mut state, log, &config, id, at(seconds).wall);
-    let steps = escalator.evaluate(&mut state, log, &config, (id, &flush), occasion);
+    let steps = if is_flush {
+        on_call.on_flush(&mut state, log, &config, (id, &flush), &[])
+    } else {
+        on_call.overdue_steps(&mut state, log, &config, (id, &flush))
+    };
     steps.iter().map(|(_, alerts)| alerts.len()).collect()
 }
 
@@ -58,26 +60,27 @@ escalations: [{receiver: hook, steps: [{after: 1m, receiver: lead}]}]",
     );
     post(&mut state, "A", "x");
     let (id, _) = state.pop_due(at(2).instant).expect("a tick");
-    let mut rig = (Escalator::default(), state, log());
-    assert_eq!(evaluate(&mut rig, 2, id, Occasion::Flush), [0]);
+    let mut rig = (OnCall::default(), state, log());
+    assert_eq!(evaluate(&mut rig, 2, id, true), [0]);
     assert_eq!(rig.0.deadline().map(|it| it.at), Some(at(62).instant));
     assert_eq!([61, 62].map(|now| rig.0.pop_due(&rig.1.lend(at(now)))), [None, Some(id)]);
-    assert_eq!(evaluate(&mut rig, 62, id, Occasion::Timer), [1]);
+    assert_eq!(evaluate(&mut rig, 62, id, false), [1]);
     assert!(rig.0.deadline().is_none());
 }
 
 #[test]
 fn the_heartbeat_monitor_raises_an_alert_one_timeout_after_the_last_beat() {
     let (mut state, mut log) = (state("heartbeats: [{name: job, timeout: 1m}]"), log());
-    let mut monitor = HeartbeatMonitor::default();
-    monitor.start(&state.lend(at(0)), &mut log);
-    let mut posts = AlertBatch::new();
-    monitor.on_beat(&state.lend(at(30)), &mut log, (0, BeatSource::Request), &mut posts);
+    let mut on_call = OnCall::default();
+    on_call.start(&state.lend(at(0)), &mut log);
+    let posts = on_call.on_beats(&state.lend(at(30)), &mut log, &[0], BeatSource::Request);
     assert!(posts.is_empty());
-    assert_eq!(monitor.deadline().map(|it| it.at), Some(at(90).instant));
+    assert_eq!(on_call.deadline().map(|it| it.at), Some(at(90).instant));
     // Peers may know a later beat until the cluster has settled.
-    assert!(monitor.due(&state.lend(at(90)), &mut log, false, 10).is_empty());
-    let posts = monitor.due(&state.lend(at(91)), &mut log, true, 10);
+    assert!(
+        on_call.check_heartbeats(&state.lend(at(90)), &mut log, false, 10).expect("due").is_empty()
+    );
+    let posts = on_call.check_heartbeats(&state.lend(at(91)), &mut log, true, 10).expect("due");
     let [alert] = &Vec::from_iter(posts.iter())[..] else { panic!("one alert") };
     assert_eq!(Labels::from_packed(alert.labels).get("alertname"), Some("HeartbeatMissing"));
     assert_eq!(alert.starts_at.map(|it| it.at), Some(at(90).wall));

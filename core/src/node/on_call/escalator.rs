@@ -8,12 +8,6 @@
 
 use alloc::vec::Vec;
 
-use super::{
-    dispatcher,
-    notification_log::{Change, NotificationLog, has},
-    pipeline::Flush,
-    state::StateRef,
-};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -21,6 +15,12 @@ use crate::{
     label::Labels,
     limits::{ESCALATION_RECHECK, ON_CALL_RETENTION},
     nflog::{Entry, Key, notified},
+    node::{
+        dispatcher,
+        notification_log::{Change, NotificationLog, has},
+        pipeline::Flush,
+        state::StateRef,
+    },
     on_call::escalation::{self, Count, Schedule},
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
@@ -44,9 +44,9 @@ pub(super) enum Occasion {
 }
 
 /// The alerts of a group, ascending, for one receiver.
-pub(super) type Selection<'c> = (&'c Receiver, Vec<AlertId>);
+pub(in crate::node) type Selection<'c> = (&'c Receiver, Vec<AlertId>);
 
-pub(super) fn schedule<'a>(
+pub(in crate::node) fn schedule<'a>(
     config: &'a Config,
     log: &'a NotificationLog,
     now: Timestamp,
@@ -185,7 +185,8 @@ impl Escalator {
         log: &mut NotificationLog,
         id: AlertId,
     ) {
-        let (now, config, alert) = (state.now, state.config, state.alert(id).clone());
+        let (now, config) = (state.now, state.config);
+        let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
             if alert.groups > 0 && config.extensions().escalates(&route.receiver) {
                 let key = Count::key(&route.receiver, alert.nflog_hash);
@@ -283,7 +284,7 @@ fn update_count(
 
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
 /// those that a step is due for, and those that it already has, so that it can resolve them.
-pub(super) fn select(
+pub(in crate::node) fn select(
     state: &mut StateRef<'_>,
     log: &NotificationLog,
     id: GroupId,

@@ -2,12 +2,12 @@
 
 use alloc::sync::Arc;
 
-use super::{
-    notification_log::{Change, NotificationLog},
-    state::State,
-};
 use crate::{
     limits::ACKNOWLEDGEMENTS_MAX,
+    node::{
+        notification_log::{Change, NotificationLog},
+        state::State,
+    },
     on_call::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     silence::NotFound,
     time::Timestamp,

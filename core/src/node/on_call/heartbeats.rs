@@ -8,10 +8,6 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{
-    notification_log::{Change, NotificationLog},
-    state::StateRef,
-};
 use crate::{
     alert::{self, Alert, AlertBatch, Store},
     history::detail::Detail,
@@ -22,6 +18,10 @@ use crate::{
         HEARTBEAT_WRITES_PER_TIMEOUT, ON_CALL_RETENTION,
     },
     nflog::{Entry, Key},
+    node::{
+        notification_log::{Change, NotificationLog},
+        state::StateRef,
+    },
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats,
         heartbeat::{ALERT_NAME, NAME_LABEL, Sign},
@@ -62,7 +62,7 @@ struct Schedule {
 
 /// How a beat arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum BeatSource {
+pub(in crate::node) enum BeatSource {
     /// As a firing alert. Senders repeat those, so its record may be delayed.
     Alert,
     /// As a request of its own, whose response waits for the record.
