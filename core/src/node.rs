@@ -20,6 +20,7 @@ mod flow;
 mod history;
 mod io;
 mod lifecycle;
+mod naming;
 mod notification_log;
 mod notifier;
 mod observation;
@@ -27,7 +28,7 @@ mod observers;
 mod on_call;
 mod parts;
 mod pipeline;
-mod receiver_tests;
+
 mod recorder;
 mod reloader;
 mod replication;
@@ -40,7 +41,6 @@ mod submission;
 #[cfg(test)]
 mod tests;
 mod tracing;
-mod what_if;
 
 use alloc::{
     boxed::Box,
@@ -62,13 +62,11 @@ use self::{
     observers::Observers,
     on_call::OnCall,
     parts::Parts,
-    receiver_tests::ReceiverTests,
     reloader::Reloader,
     replication::Replication,
     scheduler::{Scheduler, ShutdownStep, Task},
     state::State,
     storage::{Ack, Storage},
-    what_if::WhatIfs,
 };
 use crate::{
     access::{Actor, Rules, UNCHECKED},
@@ -112,8 +110,7 @@ pub struct Node {
     replication: Replication,
     storage: Storage,
     observers: Observers,
-    receiver_tests: ReceiverTests,
-    what_ifs: WhatIfs,
+
     auditor: Auditor,
     reloader: Reloader,
     scheduler: Scheduler,
@@ -228,7 +225,7 @@ impl Node {
             nflog: self.nflog().clone(),
             trail: decision_log,
             health: self.observers.health().table(),
-            what_if: self.what_ifs.last(),
+            what_if: self.observers.what_if(),
             disk: view::disk::Disk {
                 error: self.storage.error().cloned(),
                 saved_at: self.storage.saved_at(),
@@ -414,10 +411,9 @@ impl Node {
             Call::Reload { dry_run } => {
                 self.reloader.request(Some(id), dry_run, &self.options, &mut self.effects);
             }
-            Call::WhatIf(ask) => {
-                let (history, options) = (self.observers.history(), &self.options);
-                let ask = what_if::with_extensions(ask, self.state.config());
-                self.what_ifs.on_request(now, id, ask, history, options, &mut self.effects);
+            Call::WhatIf(request) => {
+                let (config, options) = (self.state.config(), &self.options);
+                self.observers.on_what_if(now, id, request, config, options, &mut self.effects);
             }
         }
     }
@@ -433,12 +429,8 @@ impl Node {
     }
 
     fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &ReceiverTest) {
-        let deliveries = self.notifier.deliveries_mut();
-        match self.receiver_tests.begin(now, call, request, self.state.config(), deliveries) {
-            Ok(()) => {
-                self.pump(now);
-                self.receiver_tests.reply_if_done(call, &mut self.effects);
-            }
+        match self.notifier.begin_test(now, call, request, self.state.config()) {
+            Ok(()) => self.pump(now),
             Err(reason) => self.effects.push(Output::Reply(call, Reply::Drilled(Err(reason)))),
         }
     }
@@ -497,7 +489,7 @@ impl Node {
                 .recorder_mut()
                 .is_some_and(|it| it.on_read(now, id, &content, &mut self.effects)),
             Requester::WhatIf => {
-                self.what_ifs.on_read(id, content, self.observers.history(), &mut self.effects);
+                self.observers.on_history_read(id, content, &mut self.effects);
                 true
             }
             Requester::Deliveries | Requester::Tracer => {
@@ -520,12 +512,8 @@ impl Node {
                 if let Some(warnings) = step.attempt.take_warnings() {
                     self.report(now, &Observation::ServiceWarned(&warnings));
                 }
-                if !self.receiver_tests.is_empty()
-                    && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)
-                {
-                    let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
-                    self.receiver_tests.record_step(delivery, &step.attempt, failures);
-                }
+                let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
+                self.notifier.record_step(id, &step.attempt, failures);
                 if !self.notifier.deliveries_mut().on_worked(
                     now.instant,
                     self.effects.ids(),
@@ -566,7 +554,7 @@ impl Node {
                 self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
             }
             WorkResult::Panicked(text) => self.on_panicked(now, id, text),
-            WorkResult::Part(parted) => self.what_ifs.on_part(now, id, parted, &mut self.effects),
+            WorkResult::Part(result) => self.observers.on_part(now, id, result, &mut self.effects),
         }
     }
 
@@ -587,9 +575,7 @@ impl Node {
         } else if self.reloader.is_regrouping_job(id) {
             self.abort_regrouping(now);
             self.end_reload(Err(err));
-        } else if self.observers.history_mut().is_some_and(|it| it.on_job_lost(now, id))
-            || self.what_ifs.on_part_lost(now, id, &err, &mut self.effects)
-        {
+        } else if self.observers.on_work_lost(now, id, &err, &mut self.effects) {
             // The handler has already dealt with the failure.
         } else if self.reloader.reply_to_dry_run(id, &Err(err), &mut self.effects) {
             // Only the callers of the dry run were waiting for the job.

@@ -20,7 +20,6 @@ use super::{
     on_call::{BeatSource, Selection},
     parts::Parts,
     pipeline::Flush,
-    receiver_tests::ReceiverTests,
     recorder::Recorder,
     replication::Notice,
     scheduler::Task,
@@ -419,6 +418,9 @@ impl Node {
                     self.effects.log(Event::Escalated { group_key, receiver });
                 }
                 Some(Report::GossipLease(lease)) => self.gossip_lease(now, &lease),
+                Some(Report::Tested(call, results)) => {
+                    self.effects.push(Output::Reply(call, Reply::Drilled(Ok(results))))
+                }
             }
         }
     }
@@ -472,18 +474,7 @@ impl Node {
                 self.report(now, &Observation::Canceled(id));
                 self.effects.push(Output::Cancel(id));
             }
-            Effect::Decide(id) => ReceiverTests::decide(now, id, self.notifier.deliveries_mut()),
-            Effect::Finished(finished) if self.receiver_tests.has(finished.id) => {
-                let (is_shutting_down, deliveries) =
-                    (self.scheduler.is_shutting_down(), self.notifier.deliveries_mut());
-                self.receiver_tests.on_finished(
-                    now,
-                    &finished,
-                    is_shutting_down,
-                    deliveries,
-                    &mut self.effects,
-                );
-            }
+            Effect::Decide(_) => unreachable!("the notifier decides about every delivery"),
             Effect::Finished(finished) => self.on_finished(now, &finished),
             Effect::Mail(id, session, deadline) => {
                 self.effects.push(Output::Mail(id, session, deadline))

@@ -11,19 +11,18 @@ use super::{
     dispatcher::{self, Dispatcher},
     effects::Effects,
     history,
+    naming::integration_name,
     notification_log::NotificationLog,
     notifier::{Abandoned, Notifier},
     observation::Observation,
-    observers::{self, Observers},
+    observers::Observers,
     on_call::OnCall,
     parts::Parts,
-    receiver_tests::ReceiverTests,
     reloader::{Loading, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
     state::{RUNNING_MARK, SHUTDOWN_MARK, State},
     storage::Storage,
-    what_if::WhatIfs,
 };
 use crate::{
     alert::{Alert, AlertBatch},
@@ -69,13 +68,12 @@ impl Node {
             dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
             on_call: OnCall::default(),
 
-            notifier: Notifier::new(now, &options, deliveries, external_url.clone()),
+            notifier: Notifier::new(now, &options, deliveries, external_url),
 
             replication: Replication::new(now, gossip, seed),
             storage: Storage::new(now.instant, &options, &saved),
             observers: Observers::new(now, &options, &saved, recorder, seed),
-            receiver_tests: ReceiverTests::new(external_url),
-            what_ifs: WhatIfs::default(),
+
             auditor: Default::default(),
             reloader: Reloader::default(),
             scheduler: Scheduler::default(),
@@ -588,7 +586,7 @@ impl Node {
     pub(crate) fn replay_recovery(&mut self, now: Now, failure: &Failure) {
         let Some(receiver) = self.state.config().receiver(&failure.receiver) else { return };
         let mut integrations = receiver.integrations.iter();
-        let Some(found) = integrations.find(|it| *observers::name(it) == *failure.integration)
+        let Some(found) = integrations.find(|it| *integration_name(it) == *failure.integration)
         else {
             return;
         };

@@ -10,6 +10,7 @@ mod draft;
 mod fallback;
 mod lease;
 mod on_call;
+mod receiver_tests;
 mod throttle;
 mod wait;
 
@@ -28,13 +29,16 @@ pub(super) use self::{
     lease::{LEASES, LeaseMessage},
     wait::Wait,
 };
-use self::{fallback::Fallbacks, lease::Leases, throttle::Throttles};
+use self::{
+    fallback::Fallbacks, lease::Leases, receiver_tests::ReceiverTests, throttle::Throttles,
+};
 use super::{
     digest::is_digest,
     notification_log::{Accepted, NotificationLog, is_same_integration},
     submission::Submission,
 };
 use crate::{
+    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError},
     cli::Options,
     client::Cause,
     config::Config,
@@ -43,18 +47,18 @@ use crate::{
         Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
         Plan, Progress,
     },
-    id::{DeliveryId, GroupId},
+    id::{CallId, DeliveryId, GroupId, WorkId},
     limits::FLUSH_TIME_MIN,
     map::Map,
     nflog::{self, FollowUp, Key},
-    notify::{Integration, NotificationAlert},
+    notify::{Attempt, Integration, NotificationAlert, render::TemplateFailure},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
 /// An action for the node to execute, or an event for it to report.
 #[derive(Debug)]
 pub(super) enum Report {
-    /// An effect of a delivery. [`Effect::Decide`] comes for receiver tests only.
+    /// An effect of a delivery, except [`Effect::Decide`].
     Effect(Effect),
     /// The notification log was consulted, and had an entry or not.
     LookedUp(bool),
@@ -69,6 +73,8 @@ pub(super) enum Report {
     Escalated(Key),
     /// Gossip a lease.
     GossipLease(Box<LeaseMessage>),
+    /// The receiver test of a call has ended.
+    Tested(CallId, Vec<IntegrationTestResult>),
 }
 
 /// Owed alerts that will never be delivered as firing.
@@ -96,6 +102,7 @@ pub(super) struct Notifier {
     throttles: Throttles,
     leases: Leases,
     fallbacks: Fallbacks,
+    tests: ReceiverTests,
     reports: VecDeque<Report>,
     /// A decision that takes effect after its reports, whose observers still need the delivery.
     decided: Option<(DeliveryId, Basis, nflog::Decision, BTreeMap<String, nflog::Value>)>,
@@ -156,6 +163,7 @@ impl Notifier {
             throttles: Throttles::default(),
             leases: Leases::new(options.cluster.peer_timeout, options.cluster.gossip_interval),
             fallbacks: Fallbacks::default(),
+            tests: ReceiverTests::new(external_url.clone()),
             reports: VecDeque::new(),
             decided: None,
             external_url,
@@ -172,7 +180,7 @@ impl Notifier {
         &self.deliveries
     }
 
-    /// Returns the deliveries, for the results of their effects and for receiver tests.
+    /// Returns the deliveries, for the results of their effects.
     pub(super) const fn deliveries_mut(&mut self) -> &mut Deliveries {
         &mut self.deliveries
     }
@@ -334,6 +342,16 @@ impl Notifier {
                 Some(Progress::Effect(Effect::Decide(id))) if self.is_own(id) => {
                     self.decide(cx, id)
                 }
+                Some(Progress::Effect(Effect::Decide(id))) => {
+                    ReceiverTests::decide(cx.state.now, id, &mut self.deliveries)
+                }
+                Some(Progress::Effect(Effect::Finished(it)))
+                    if it.plan.errand == DeliveryPurpose::Test =>
+                {
+                    let (now, deliveries) = (cx.state.now, &mut self.deliveries);
+                    let call = self.tests.on_finished(now, &it, self.is_stopping, deliveries);
+                    call.into_iter().for_each(|call| self.report_test(call));
+                }
                 Some(Progress::Retrying(id, failure)) => self.on_failure(cx, id, *failure),
                 Some(Progress::Effect(effect)) => {
                     if let Effect::Finished(finished) = &effect {
@@ -348,6 +366,39 @@ impl Notifier {
                 },
             }
         }
+    }
+
+    /// Starts a receiver test, which ends with [`Report::Tested`]. Poll afterwards.
+    pub(super) fn begin_test(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: &ReceiverTest,
+        config: &Config,
+    ) -> Result<(), ReceiverTestError> {
+        self.tests.begin(now, call, request, config, &mut self.deliveries)?;
+        // The receiver may have no integrations.
+        self.report_test(call);
+        Ok(())
+    }
+
+    /// Records the result of a step and its failed templates, if it belongs to a receiver test.
+    pub(super) fn record_step(
+        &mut self,
+        id: WorkId,
+        attempt: &Attempt,
+        failures: &[TemplateFailure],
+    ) {
+        if !self.tests.is_empty()
+            && let Some(delivery) = self.deliveries.delivery_at_work(id)
+        {
+            self.tests.record_step(delivery, attempt, failures);
+        }
+    }
+
+    /// Reports the results of a receiver test if it has ended.
+    fn report_test(&mut self, call: CallId) {
+        self.reports.extend(self.tests.take(call).map(|results| Report::Tested(call, results)));
     }
 
     /// Lets up to `count` throttled deliveries continue. Poll afterwards.

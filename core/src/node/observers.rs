@@ -4,6 +4,8 @@
 //! Nothing is built for a disabled observer. The variant of an observation is known at each call
 //! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
 
+mod what_if;
+
 use alloc::{
     boxed::Box,
     format,
@@ -13,38 +15,41 @@ use alloc::{
 };
 use core::time::Duration;
 
+use self::what_if::WhatIfs;
 use super::{
-    Output,
+    Output, PartResult,
     digest::is_digest,
     effects::Effects,
     history::History,
+    naming::{integration_id, integration_id_of, integration_name},
     notifier::Abandoned,
     observation::{Observation, ObserverContext},
     recorder::Recorder,
     tracing::{Served, Tracer},
 };
 use crate::{
+    call::WhatIfRequest,
     cli::Options,
     client::{Exchange, HttpResponse, SendError},
     config::{self, Config},
-    decision_log::{DecisionKind, DecisionLog, IntegrationId, Note, Record},
+    decision_log::{DecisionKind, DecisionLog, Note, Record},
     delivery::{Deliveries, End, Finished},
     event::{Event, Level, Part, SilenceChange},
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
-    id::SendId,
+    id::{CallId, ReadId, SendId, WorkId},
     limits::{EVENT_DRAIN, SPAN_DRAIN},
     metrics::{FailureReason, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{
         Integration,
         attempt::{AttemptWarnings, FallbackReport},
-        integration::METRIC_NAMES,
     },
     persist::Saved,
     rng::{Rng, Seed, Stream},
     silence::Silence,
     time::{Deadline, Now, earliest_of},
+    view::compared::WhatIfJob,
 };
 
 /// How many abandoned alerts one log line names.
@@ -59,6 +64,7 @@ pub(super) struct Observers {
     tracer: Tracer,
     recorder: Option<Box<Recorder>>,
     history: Option<Box<History>>,
+    what_ifs: WhatIfs,
 }
 
 impl Observers {
@@ -79,6 +85,7 @@ impl Observers {
             tracer: Tracer::new(Rng::new(seed, Stream::Trace), options.environment.clone()),
             recorder,
             history: History::new(now.instant, options, saved).map(Box::new),
+            what_ifs: WhatIfs::default(),
         }
     }
 
@@ -194,6 +201,55 @@ impl Observers {
     }
 }
 
+// Jobs on history.
+impl Observers {
+    /// Starts, reports or cancels a what-if job.
+    pub(super) fn on_what_if(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: WhatIfRequest,
+        config: &Config,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) {
+        let request = what_if::with_extensions(request, config);
+        self.what_ifs.on_request(now, call, request, self.history.as_deref(), options, fx);
+    }
+
+    /// Passes the content of a history file to the what-if job.
+    pub(super) fn on_history_read(
+        &mut self,
+        id: ReadId,
+        content: Result<Vec<u8>, String>,
+        fx: &mut Effects,
+    ) {
+        self.what_ifs.on_read(id, content, self.history.as_deref(), fx);
+    }
+
+    /// Continues the what-if job after one of its parts.
+    pub(super) fn on_part(&mut self, now: Now, id: WorkId, result: PartResult, fx: &mut Effects) {
+        self.what_ifs.on_part(now, id, result, fx);
+    }
+
+    /// Returns the status of the latest what-if job.
+    pub(super) fn what_if(&self) -> Option<WhatIfJob> {
+        self.what_ifs.last()
+    }
+
+    /// Handles a panic on a worker. Returns whether the job encoded or replayed history.
+    pub(super) fn on_work_lost(
+        &mut self,
+        now: Now,
+        id: WorkId,
+        error: &str,
+        fx: &mut Effects,
+    ) -> bool {
+        self.history.as_mut().is_some_and(|it| it.on_job_lost(now, id))
+            || self.what_ifs.on_part_lost(now, id, error, fx)
+    }
+}
+
 // Tracing.
 impl Observers {
     /// Returns whether spans wait for their export.
@@ -274,7 +330,7 @@ impl Observers {
             Observation::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {
                 return Some(Event::NotifySuccess {
                     receiver: it.plan.notification.receiver.clone(),
-                    integration: name(&it.plan.integration),
+                    integration: integration_name(&it.plan.integration),
                     group_key: it.plan.notification.group_key.clone(),
                     alerts: it.plan.notification.alerts.len() as u64,
                     attempts: it.attempts,
@@ -554,7 +610,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             let texts = texts.iter().map(|it| format!("{}: {}", it.field, it.error).into());
             Event::TemplatesFailed {
                 receiver: receiver.clone(),
-                integration: name(integration),
+                integration: integration_name(integration),
                 group_key: group_key.clone(),
                 err: texts.collect(),
             }
@@ -562,14 +618,14 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
         Observation::ServiceWarned(AttemptWarnings { receiver, integration, group_key, texts }) => {
             Event::NotifyRemark {
                 receiver: receiver.clone(),
-                integration: name(integration),
+                integration: integration_name(integration),
                 group_key: group_key.clone(),
                 remarks: texts.iter().map(|text| text.as_str().into()).collect(),
             }
         }
         Observation::Attempted(it) => Event::NotifyAttemptFailed {
             receiver: it.receiver.clone(),
-            integration: name(&it.integration),
+            integration: integration_name(&it.integration),
             group_key: it.group_key.clone(),
             attempts: it.attempt,
             err: it.retried.clone()?,
@@ -578,7 +634,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             let plan = cx.deliveries.plan(*id)?;
             Event::NotifyDelayed {
                 receiver: plan.notification.receiver.clone(),
-                integration: name(&plan.integration),
+                integration: integration_name(&plan.integration),
                 group_key: plan.notification.group_key.clone(),
                 reason: wait.as_str().into(),
             }
@@ -655,19 +711,4 @@ fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Eve
         Some(file) => Event::ConfigurationLoaded { file },
         None => Event::ConfigurationEmbedded {},
     });
-}
-
-const fn integration_id(integration: &Integration) -> IntegrationId {
-    IntegrationId { name: integration.name, index: integration.index }
-}
-
-/// Returns the integration of a log key.
-pub(super) fn integration_id_of(key: &nflog::Key) -> IntegrationId {
-    let name = METRIC_NAMES.into_iter().find(|name| **name == *key.integration);
-    IntegrationId { name: name.unwrap_or("log"), index: key.index }
-}
-
-/// Returns an integration's name and index, such as `webhook[0]`.
-pub(super) fn name(integration: &Integration) -> Arc<str> {
-    integration_id(integration).to_string().into()
 }

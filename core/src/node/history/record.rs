@@ -24,9 +24,9 @@ use crate::{
     metrics::FailureReason,
     nflog,
     node::{
+        naming::{integration_id_of, integration_name},
         notifier::Abandoned,
         observation::{Observation, ObserverContext},
-        observers,
     },
     notify::{Integration, NotificationAlert},
     on_call::record,
@@ -45,7 +45,7 @@ fn micros(duration: Duration) -> u64 {
 }
 
 fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Duration) -> Detail {
-    let integration = observers::name(integration).to_string();
+    let integration = integration_name(integration).to_string();
     let target = Target { receiver: receiver.into(), integration, group_key: group_key.into() };
     Detail::Retrying(target, micros(ago))
 }
@@ -275,7 +275,7 @@ impl History {
     fn record_abandoned(&mut self, cx: &ObserverContext<'_>, abandoned: &Abandoned) {
         let report = Report {
             receiver: abandoned.key.receiver.clone(),
-            integration: observers::integration_id_of(&abandoned.key).to_string(),
+            integration: integration_id_of(&abandoned.key).to_string(),
             group_key: abandoned.key.group_key.clone(),
             reason: "",
             error: abandoned.error(),

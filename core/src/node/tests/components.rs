@@ -23,16 +23,15 @@ use crate::{
         Output, Work,
         dispatcher::Dispatcher,
         effects::Effects,
-        history::History,
         load_config,
         notification_log::NotificationLog,
-        receiver_tests::ReceiverTests,
+        notifier::Notifier,
+        observers::Observers,
         reloader::{Loading, Reloader},
         replication::Replication,
         scheduler::{Scheduler, ShutdownStep, Task},
         state::{Downtime, State},
         storage::{Ack, Storage},
-        what_if::WhatIfs,
     },
     persist::Saved,
     rng::{Rng, Seed, Stream},
@@ -266,35 +265,29 @@ fn a_shutdown_saves_after_notifications_and_drains_after_saving() {
 #[test]
 fn receiver_tests_are_limited_and_need_a_known_receiver() {
     let rng = || Rng::new(Seed::from_number(0), Stream::Delivery);
-    let mut deliveries = Deliveries::new(rng(), rng(), Arc::default(), Arc::default());
-    let (mut tests, config) = (ReceiverTests::new(Arc::default()), config(CONFIG));
+    let deliveries = Deliveries::new(rng(), rng(), Arc::default(), Arc::default());
+    let mut notifier = Notifier::new(at(0), &Options::default(), deliveries, Arc::default());
+    let config = config(CONFIG);
     let mut begin = |call: usize, receiver: &str| {
         let request = ReceiverTest { receiver: receiver.into(), labels: Labels::empty() };
-        tests.begin(at(0), CallId(call as u64), &request, &config, &mut deliveries)
+        notifier.begin_test(at(0), CallId(call as u64), &request, &config)
     };
     assert!(matches!(begin(0, "other"), Err(ReceiverTestError::Unknown(_))));
     assert!((0..RECEIVER_TESTS_MAX).all(|call| begin(call, "hook").is_ok()));
     assert!(matches!(begin(RECEIVER_TESTS_MAX, "hook"), Err(ReceiverTestError::Busy)));
-    assert_eq!(deliveries.len(), RECEIVER_TESTS_MAX);
+    assert_eq!(notifier.deliveries().len(), RECEIVER_TESTS_MAX);
 }
 
 #[test]
 fn cancelling_a_what_if_job_also_replies_to_the_call_that_started_it() {
     let options = Arc::new(Options::default());
     let saved = Saved { history: Some(Vec::new()), ..Saved::default() };
-    let history = History::new(at(0).instant, &options, &saved);
-    let (mut jobs, mut fx) = (WhatIfs::default(), Effects::new(Level::Error));
+    let mut observers = Observers::new(at(0), &options, &saved, None, Seed::from_number(0));
+    let (config, mut fx) = (config(CONFIG), Effects::new(Level::Error));
     let begin = WhatIfRequest::Begin { config: CONFIG.into(), since: Duration::from_secs(60) };
-    jobs.on_request(at(0), CallId(1), begin, history.as_ref(), &options, &mut fx);
+    observers.on_what_if(at(0), CallId(1), begin, &config, &options, &mut fx);
     assert!(matches!(drain(&mut fx)[..], [Output::Work(_, Work::WhatIf(_))]));
-    jobs.on_request(
-        at(0),
-        CallId(2),
-        WhatIfRequest::Cancel(1),
-        history.as_ref(),
-        &options,
-        &mut fx,
-    );
+    observers.on_what_if(at(0), CallId(2), WhatIfRequest::Cancel(1), &config, &options, &mut fx);
     let outputs = drain(&mut fx);
     assert!(matches!(
         outputs[..],

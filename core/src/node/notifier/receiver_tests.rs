@@ -3,16 +3,16 @@
 
 use alloc::{collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec};
 
-use super::{Output, effects::Effects, observers, submission::NO_FLUSH};
 use crate::{
     alert::Alert,
-    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError, Reply, TestNotificationResult},
+    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
     config::Config,
     delivery::{Basis, Deliveries, DeliveryPurpose, End, Finished, Hashes, Plan},
     id::{CallId, DeliveryId},
     label::Labels,
     limits::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
     nflog,
+    node::{naming::integration_name, submission::NO_FLUSH},
     notify::{Attempt, Integration, Notification, NotificationAlert, render::TemplateFailure},
     time::{Now, Stamp, Timestamp},
 };
@@ -49,11 +49,6 @@ struct RunningTest {
 impl ReceiverTests {
     pub(super) const fn new(external_url: Arc<str>) -> Self {
         Self { external_url, running: BTreeMap::new(), deliveries: BTreeMap::new() }
-    }
-
-    /// Returns whether a delivery belongs to a receiver test.
-    pub(super) fn has(&self, id: DeliveryId) -> bool {
-        self.deliveries.contains_key(&id)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -104,7 +99,7 @@ impl ReceiverTests {
     }
 
     /// Removes a finished test and returns its results.
-    fn take(&mut self, call: CallId) -> Option<Vec<IntegrationTestResult>> {
+    pub(super) fn take(&mut self, call: CallId) -> Option<Vec<IntegrationTestResult>> {
         if self.running.get(&call).is_none_or(|test| test.left > 0) {
             return None;
         }
@@ -112,7 +107,7 @@ impl ReceiverTests {
         let results =
             test.integrations.iter().zip(test.outcomes).map(|(it, [firing, resolved])| {
                 IntegrationTestResult {
-                    integration: observers::name(it),
+                    integration: integration_name(it),
                     firing: firing.unwrap_or_default(),
                     resolved,
                 }
@@ -208,28 +203,20 @@ impl ReceiverTests {
         deliveries.decided(now.instant, id, basis, decision, BTreeMap::new());
     }
 
-    /// Handles the end of a test delivery, which the resolved notification may follow.
+    /// Handles the end of a test delivery, which the resolved notification may follow. Returns the
+    /// call of its test.
     pub(super) fn on_finished(
         &mut self,
         now: Now,
         finished: &Finished,
-        is_shutting_down: bool,
+        is_stopping: bool,
         deliveries: &mut Deliveries,
-        fx: &mut Effects,
-    ) {
-        let Some((call, sends_resolved)) = self.record_outcome(finished) else { return };
-        if let Some(index) = sends_resolved
-            && !is_shutting_down
-        {
+    ) -> Option<CallId> {
+        let (call, sends_resolved) = self.record_outcome(finished)?;
+        if let Some(index) = sends_resolved.filter(|_| !is_stopping) {
             self.open_test(now, call, index, true, deliveries);
         }
-        self.reply_if_done(call, fx);
-    }
-
-    pub(super) fn reply_if_done(&mut self, call: CallId, fx: &mut Effects) {
-        if let Some(results) = self.take(call) {
-            fx.push(Output::Reply(call, Reply::Drilled(Ok(results))));
-        }
+        Some(call)
     }
 }
 

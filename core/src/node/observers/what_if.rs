@@ -12,7 +12,6 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::{Output, PartResult, WhatIf, Work, effects::Effects, history::History};
 use crate::{
     call::{Reply, WhatIfRequest},
     cli::Options,
@@ -20,6 +19,7 @@ use crate::{
     history::detail::mark_live,
     id::{CallId, ReadId, Requester, WorkId},
     limits::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
+    node::{Output, PartResult, WhatIf, Work, effects::Effects, history::History},
     time::{Instant, Now},
     view::compared::{Comparison, WhatIfJob},
 };
@@ -62,13 +62,13 @@ enum BeginError {
 }
 
 /// Gives a candidate without extensions those of the active configuration.
-pub(super) fn with_extensions(mut ask: WhatIfRequest, active: &Config) -> WhatIfRequest {
-    if let WhatIfRequest::Begin { config, .. } = &mut ask
+pub(super) fn with_extensions(mut request: WhatIfRequest, active: &Config) -> WhatIfRequest {
+    if let WhatIfRequest::Begin { config, .. } = &mut request
         && let Some(joined) = keep_extensions(config.as_bytes(), &active.joined_original())
     {
         *config = String::from_utf8_lossy(&joined).into();
     }
-    ask
+    request
 }
 
 impl WhatIfs {
@@ -99,12 +99,12 @@ impl WhatIfs {
         &mut self,
         now: Now,
         call: CallId,
-        ask: WhatIfRequest,
+        request: WhatIfRequest,
         history: Option<&History>,
         options: &Arc<Options>,
         fx: &mut Effects,
     ) {
-        let reply = match ask {
+        let reply = match request {
             WhatIfRequest::Begin { config, since } => {
                 match self.begin(now, (config, since), history, options, fx) {
                     Ok(()) => {
@@ -199,14 +199,14 @@ impl WhatIfs {
     }
 
     /// Continues the job after one part, or stores its result.
-    pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: PartResult, fx: &mut Effects) {
+    pub(super) fn on_part(&mut self, now: Now, id: WorkId, result: PartResult, fx: &mut Effects) {
         let is_awaited = matches!(self.phase, Phase::Working(working, _) if working == id);
         if !is_awaited {
             // The job was cancelled, so its remaining work is dropped.
             return;
         }
         let began = self.began.unwrap_or(now.instant);
-        match parted {
+        match result {
             PartResult::GoesOn(..) if now.instant.since(began) > WHAT_IF_TIME => {
                 self.end(Err("the what-if job timed out; choose a shorter period".to_string()));
             }

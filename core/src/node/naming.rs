@@ -1,0 +1,24 @@
+//! How records, log events and responses identify an integration.
+
+use alloc::{string::ToString as _, sync::Arc};
+
+use crate::{
+    decision_log::IntegrationId,
+    nflog,
+    notify::{Integration, integration::METRIC_NAMES},
+};
+
+pub(super) const fn integration_id(integration: &Integration) -> IntegrationId {
+    IntegrationId { name: integration.name, index: integration.index }
+}
+
+/// Returns an integration's name and index, such as `webhook[0]`.
+pub(super) fn integration_name(integration: &Integration) -> Arc<str> {
+    integration_id(integration).to_string().into()
+}
+
+/// Returns the integration of a log key.
+pub(super) fn integration_id_of(key: &nflog::Key) -> IntegrationId {
+    let name = METRIC_NAMES.into_iter().find(|name| **name == *key.integration);
+    IntegrationId { name: name.unwrap_or("log"), index: key.index }
+}
