@@ -5,9 +5,9 @@
 //! a silence at the moment of the change.
 
 mod actor;
-mod identity;
+pub(crate) mod identity;
 mod permission;
-mod refusal_limit;
+pub(crate) mod refusal_limit;
 mod rules;
 mod scope;
 

@@ -19,16 +19,16 @@
 mod access;
 mod acknowledge_form;
 mod acknowledgements;
-mod decode;
-mod eviction;
+pub(crate) mod decode;
+pub(crate) mod eviction;
 mod forecast;
 pub mod frame;
-mod guard;
+pub(crate) mod guard;
 mod head;
-mod health;
+pub(crate) mod health;
 mod heartbeats;
-mod history;
-mod json;
+pub(crate) mod history;
+pub(crate) mod json;
 mod maintenance;
 mod mount;
 mod origin;
@@ -71,7 +71,7 @@ pub use self::{
     stream::ResponseStream,
 };
 use self::{
-    decode::refuse,
+    decode::{refuse, silence::SILENCE_BODY_MAX},
     history::HistoryQuery,
     params::Params,
     query::QueryKind,
@@ -84,11 +84,21 @@ pub use crate::call::{
 use crate::{
     event::Event,
     label::quote::quote,
-    limits::{ALERTS_BODY_MAX, OTHER_BODY_MAX, SILENCE_BODY_MAX, SILENCES_BODY_MAX},
     silence::{Id, SetError},
     time::duration::format_go_duration,
     wire::json::{Escape, Json},
 };
+
+/// Maximum body size of `POST /api/v2/alerts` in bytes. Prometheus posts 64 to 256 alerts at once,
+/// a few hundred kilobytes. A larger body gets status 413.
+pub const ALERTS_BODY_MAX: usize = 32 << 20;
+
+/// Maximum body size of a bulk silence request in bytes: several such requests fit into the
+/// journal's buffer (`JOURNAL_PENDING_BYTES_MAX`). A larger body gets status 413.
+pub const SILENCES_BODY_MAX: usize = 8 << 20;
+
+/// Maximum bytes of an ignored body, such as one sent with GET. A larger body gets status 413.
+pub const OTHER_BODY_MAX: usize = 64 << 10;
 
 /// The decision about a request, based on its head alone.
 #[derive(Clone, Debug, PartialEq, Eq)]

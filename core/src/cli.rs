@@ -3,7 +3,7 @@
 //! `parse` turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
 //! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
 
-mod activation;
+pub(crate) mod activation;
 mod command;
 mod extensions_file;
 mod flags;
@@ -11,10 +11,10 @@ mod help;
 pub mod manual;
 mod options;
 mod parse;
-mod parsers;
+pub(crate) mod parsers;
 mod program;
 mod recorded;
-mod scan;
+pub(crate) mod scan;
 pub mod shell;
 mod startup;
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Released items that new code does not use: renamed methods, and the [`client`](crate::client)
 //! items that were in `notify`, which re-exports this module.
 
+pub(crate) mod limits;
 mod methods;
 
 pub use crate::client::{

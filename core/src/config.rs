@@ -9,23 +9,23 @@ mod client;
 mod declarations;
 mod documents;
 mod dump;
-mod error;
+pub(crate) mod error;
 mod extensions;
 pub mod glob;
 mod invisible;
-mod lint;
+pub(crate) mod lint;
 mod load;
 mod location;
 pub mod parts;
 pub mod raw;
-mod resolve;
+pub(crate) mod resolve;
 #[cfg(test)]
 mod scope_tests;
 mod share;
-mod source;
+pub(crate) mod source;
 mod templates;
 mod tls;
-mod web;
+pub(crate) mod web;
 
 use alloc::{
     borrow::ToOwned as _,

@@ -5,11 +5,13 @@ use core::fmt;
 
 use crate::{
     cow::Sorted,
-    limits::DECISION_LOG_RECORDS_MAX,
     nflog::{Key, Pending, SkipReason},
     on_call::{Acknowledgements, HeartbeatStatus},
     time::Timestamp,
 };
+
+/// Maximum records in the decision log, which explanations are based on: about 150 bytes each.
+pub const DECISION_LOG_RECORDS_MAX: usize = 4096;
 
 /// One decision about a group.
 #[derive(Clone, Debug, PartialEq, Eq)]

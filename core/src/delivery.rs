@@ -9,8 +9,8 @@ mod accounts;
 mod backoff;
 mod effect;
 mod plan;
-mod queue;
-mod state;
+pub(crate) mod queue;
+pub(crate) mod state;
 #[cfg(test)]
 mod tests;
 

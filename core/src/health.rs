@@ -11,9 +11,11 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    decision_log::IntegrationId, instrument::Histogram, limits::FAILING_ATTEMPTS, time::Timestamp,
-};
+use crate::{decision_log::IntegrationId, instrument::Histogram, time::Timestamp};
+
+/// Consecutive failed attempts after which a receiver counts as failing. An abandoned delivery has
+/// that effect immediately.
+pub const FAILING_ATTEMPTS: u32 = 3;
 
 /// One integration of a receiver.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -30,7 +30,7 @@ pub use self::{
     text::{Family, Kind, Label, Page},
     traffic::{ConcurrencyLimitReached, Traffic, handler_label, scrape},
 };
-use crate::{limits::METRIC_LABEL_VALUES_MAX, time::Timestamp};
+use crate::{instrument::METRIC_LABEL_VALUES_MAX, time::Timestamp};
 
 /// The label value that aggregates all values beyond [`METRIC_LABEL_VALUES_MAX`].
 const OVERFLOW: &str = "__overflow__";

@@ -7,40 +7,34 @@
 //! reloads, forks and replays.
 
 mod access;
-
 mod boot;
 mod digest;
 mod dispatcher;
-
 mod effects;
-
 mod exchange;
-mod flow;
-
-mod history;
+pub(crate) mod flow;
+pub(crate) mod history;
 mod io;
 mod lifecycle;
 mod naming;
-mod notification_log;
-mod notifier;
+pub(crate) mod notification_log;
+pub(crate) mod notifier;
 mod observation;
-mod observers;
+pub(crate) mod observers;
 mod on_call;
 mod parts;
 mod pipeline;
-
-mod recorder;
+pub(crate) mod recorder;
 mod reloader;
-mod replication;
+pub(crate) mod replication;
 mod resume;
-mod scheduler;
-mod state;
-mod storage;
+pub(crate) mod scheduler;
+pub(crate) mod state;
+pub(crate) mod storage;
 mod submission;
-
 #[cfg(test)]
 mod tests;
-mod tracing;
+pub(crate) mod tracing;
 
 use alloc::{
     boxed::Box,
@@ -62,9 +56,10 @@ use self::{
     observers::Observers,
     on_call::OnCall,
     parts::Parts,
+    recorder::EVENT_DRAIN,
     reloader::Reloader,
-    replication::Replication,
-    scheduler::{Scheduler, ShutdownStep, Task},
+    replication::{LEAVE_WAIT, Replication},
+    scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
     state::State,
     storage::{Ack, Storage},
 };
@@ -77,7 +72,6 @@ use crate::{
     event::{self, Event},
     history::{audit::AuditRecord, detail::Detail},
     id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId},
-    limits::{EVENT_DRAIN, GOSSIP_INLINE_BYTES_MAX, LEAVE_WAIT, TASK_BATCH_SIZE},
     nflog::{self, Log},
     persist::{Image, Round},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
@@ -292,11 +286,7 @@ impl Node {
     /// alerts exercise the same code as many.
     pub fn set_batch_size(&mut self, batch_size: usize) {
         self.scheduler.set_batch_size(batch_size);
-        if let Some(cluster) = self.replication.cluster_mut() {
-            cluster.set_inline_max(
-                batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / TASK_BATCH_SIZE),
-            );
-        }
+        self.replication.scale_inline_limit(batch_size, TASK_BATCH_SIZE);
     }
 
     #[deprecated(note = "renamed to `set_batch_size`")]

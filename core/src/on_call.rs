@@ -3,13 +3,13 @@
 //!
 //! The records are entries of the notification log under reserved keys; see `record`.
 
-mod acknowledgement;
+pub(crate) mod acknowledgement;
 mod acknowledgements;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
 pub(crate) mod record;
-mod settings;
+pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
 

@@ -14,16 +14,16 @@
 //! rename, so a file that fails validation was corrupted externally and is never silently treated
 //! as empty.
 
-mod block;
+pub(crate) mod block;
 mod changes;
 mod directory;
 mod error;
 mod import;
-mod journal;
+pub(crate) mod journal;
 mod record;
 mod recover;
 mod replay;
-mod schedule;
+pub(crate) mod schedule;
 mod stream;
 #[cfg(test)]
 mod tests;

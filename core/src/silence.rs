@@ -28,6 +28,9 @@ use crate::{
     time::Timestamp,
 };
 
+/// Maximum matchers of one posted silence; a silence with more is rejected.
+pub const MATCHERS_PER_SILENCE_MAX: usize = 1000;
+
 /// A silence's ID: a UUID if it was created here, or any string if it came from a peer or a file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Id(pub Arc<str>);

@@ -38,6 +38,9 @@ use crate::{
     time::{Instant, Now, Timestamp},
 };
 
+/// Maximum matchers in one parameter of a GET request; a request with more is rejected.
+pub const FILTERS_MAX: usize = 100;
+
 /// A snapshot of a node's state. It is cheap to create, because its parts are shared with the node
 /// until the node changes them.
 #[derive(Clone, Debug)]

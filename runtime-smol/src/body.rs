@@ -13,16 +13,19 @@ use std::{
 
 use campana_core::{
     api::{Response, ResponseStream},
-    limits::{RESPONSE_CHUNK_BYTES, RESPONSE_TURN_CHUNKS},
     metrics::Traffic,
 };
-use campana_host::unwind::catch_panic;
+use campana_host::{response::RESPONSE_CHUNK_BYTES, unwind::catch_panic};
 use hyper::{
     Method,
     body::{Body, Bytes, Frame, SizeHint},
 };
 
 use crate::pace::ActiveRequest;
+
+/// Response chunks that a thread with several connections writes before it yields to the others:
+/// about half a millisecond.
+const RESPONSE_TURN_CHUNKS: usize = 8;
 
 /// The maximum number of pooled buffers: as many as one streamed response has in flight.
 const POOLED_MAX: usize = 8;

@@ -7,13 +7,14 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::{
-    api::EvictionQueue,
-    limits::{CONNECTIONS_LEAVING_SHARE, LEAVE_NOTICE},
-};
+use campana_core::api::EvictionQueue;
 use campana_host::clock::Clock;
 
-use crate::pace::Phase;
+use crate::pace::{LEAVE_NOTICE, Phase};
+
+/// Maximum evicted connections that are not yet closed, in percent of the connection limit: an
+/// HTTP/2 client gets a GOAWAY first. While there are more, new clients are closed immediately.
+const CONNECTIONS_LEAVING_SHARE: usize = 5;
 
 /// How often a new client checks whether evicted connections have closed.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);

@@ -13,10 +13,9 @@ use async_io::{Async, Timer};
 use campana_core::{
     client::{SendError, egress::Egress, http::TlsConfig},
     event::Event,
-    limits::CONNECT_WAIT,
 };
 use campana_host::{
-    dial::{Race, Step},
+    dial::{CONNECT_WAIT, Race, Step},
     log::Log,
     send_error, trust,
 };

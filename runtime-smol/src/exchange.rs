@@ -14,14 +14,12 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::{
-    client::{
-        Exchange, HttpResponse, Redirects, SendError, SendErrorKind,
-        connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
-    },
-    limits::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
+use campana_core::client::{
+    Exchange, HttpResponse, Redirects, SendError, SendErrorKind,
+    connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
 };
 use campana_host::{
+    client::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
     compress,
     send_error::{self, connection, invalid, io_message},
     trust,

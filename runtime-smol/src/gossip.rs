@@ -15,11 +15,12 @@ use async_io::{Async, Timer};
 use campana_core::{
     cluster::{StreamCommand, StreamEvent},
     id::{ResolveId, StreamId},
-    limits::{ACCEPT_PAUSE, GOSSIP_LINGER, GOSSIP_SOCKETS_MAX, GOSSIP_WRITES_MAX},
+    limits::{GOSSIP_PIPE_PACKETS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
     node::Input,
 };
 use campana_host::{
-    gossip::{Sockets, Tls, canonical, for_socket_family, resolved},
+    gossip::{GOSSIP_LINGER, Sockets, Tls, canonical, for_socket_family, resolved},
+    listen::ACCEPT_PAUSE,
     send_error,
 };
 use futures_rustls::{TlsAcceptor, TlsConnector};
@@ -33,6 +34,14 @@ use crate::{
     mailbox::Mailbox,
     resolver::Resolver,
 };
+
+/// Maximum writes queued for one gossip stream. A full exchange takes one or two, and packets that
+/// waited for a connection arrive all at once; a longer queue means that the peer is not reading.
+const GOSSIP_WRITES_MAX: usize = 4 * GOSSIP_PIPE_PACKETS_MAX;
+
+/// Maximum sockets of inbound streams, including those that the node has closed and the peer has
+/// not.
+const GOSSIP_SOCKETS_MAX: usize = 2 * GOSSIP_STREAMS_MAX + GOSSIP_PIPES_MAX;
 
 /// Larger than any UDP packet.
 const PACKET_BYTES_MAX: usize = 65_536;

@@ -10,15 +10,11 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{
-    access::Peer,
-    api::PLAIN_ON_TLS,
-    event::Event,
-    limits::{
-        ACCEPT_PAUSE, HEADER_BYTES_MAX, HTTP2_STREAMS_MAX, HTTP2_WINDOW_BYTES, REFUSED_BODY_WAIT,
-    },
+use campana_core::{access::Peer, api::PLAIN_ON_TLS, event::Event};
+use campana_host::{
+    listen::{ACCEPT_PAUSE, HEADER_BYTES_MAX, REFUSED_BODY_WAIT},
+    web::{Handshake, WebConfig},
 };
-use campana_host::web::{Handshake, WebConfig};
 use futures_rustls::TlsAcceptor;
 use hyper::{
     server::conn::{http1, http2},
@@ -35,6 +31,13 @@ use crate::{
     serve::{Server, respond},
     wire::Wire,
 };
+
+/// Maximum concurrent requests per HTTP/2 connection; further ones wait.
+const HTTP2_STREAMS_MAX: u32 = 100;
+
+/// The HTTP/2 flow-control window: bytes of bodies per connection that may arrive before being
+/// read.
+const HTTP2_WINDOW_BYTES: u32 = 256 << 10;
 
 /// State shared by all listeners.
 pub(crate) struct Listeners {

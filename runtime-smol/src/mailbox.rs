@@ -11,12 +11,19 @@ use std::{
 
 use campana_core::{
     api::{Call, Reply},
-    limits::{GOSSIP_MAILBOX_MAX, MAILBOX_MAX},
     node::Input,
     view::View,
 };
-use campana_host::{event_loop, lanes::Lanes};
+use campana_host::{
+    event_loop,
+    lanes::{Lanes, MAILBOX_MAX},
+};
 use smol::{channel, lock::Semaphore};
+
+/// Maximum packets and stream chunks from peers that are queued for the event loop. Further packets
+/// are dropped, and further chunks wait. The separate queue keeps clients from starving peers'
+/// probes.
+const GOSSIP_MAILBOX_MAX: usize = 1024;
 
 /// A message to the event loop.
 pub(crate) type Message = event_loop::Message<channel::Sender<Reply>, channel::Sender<Arc<View>>>;

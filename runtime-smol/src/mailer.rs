@@ -2,17 +2,22 @@
 
 use std::{
     sync::{Mutex, MutexGuard, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use async_io::Timer;
 use campana_core::{
     client::{HttpResponse, SendError, smtp::Session},
-    limits::{IDLE_SENDS_MAX, SMTP_IDLE_AGE, SMTP_QUIT_WAIT},
+    limits::SMTP_QUIT_WAIT,
 };
+use campana_host::client::IDLE_SENDS_MAX;
 use smol::Executor;
 
 use crate::{dialer::Stream, stream_protocol::Driver};
+
+/// How long an SMTP connection waits for another email before it is closed. The emails of a burst
+/// follow each other within milliseconds, and mail servers limit the connections per client.
+const SMTP_IDLE_AGE: Duration = Duration::from_millis(250);
 
 /// Runs SMTP sessions and pools their connections.
 pub(crate) struct Mailer {

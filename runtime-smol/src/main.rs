@@ -25,15 +25,10 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{
-    api::Site,
-    event::Event,
-    limits::{CONNECTIONS_MAX, CONNECTIONS_SHARE, LARGE_BODIES_MAX, SHUTDOWN_GRACE},
-    metrics::Traffic,
-    node::Node,
-};
+use campana_core::{api::Site, event::Event, limits::SHUTDOWN_GRACE, metrics::Traffic, node::Node};
 use campana_host::{
     event_loop::Resources,
+    listen::CONNECTIONS_SHARE,
     refusals::Refusals,
     service_manager,
     start::{self, Started, startup_failed},
@@ -47,6 +42,16 @@ use crate::{
     listen::Listeners, mailbox::Mailbox, mailer::Mailer, node::Runtime, resolver::Resolver,
     serve::Server, stream_protocol::Driver,
 };
+
+/// Maximum open client connections. At the limit, the connection that has been idle longest is
+/// evicted for a new client; if all have requests in flight, the new one is closed immediately.
+/// More than a large installation needs, and at most a few hundred megabytes of buffers. With a low
+/// open-file limit, a share of that applies instead; see `CONNECTIONS_SHARE`.
+const CONNECTIONS_MAX: usize = 8192;
+
+/// Maximum large bodies held at once; further ones wait before they are read. Bounds the total
+/// memory of requests.
+const LARGE_BODIES_MAX: usize = 8;
 
 #[cfg(target_env = "musl")]
 #[global_allocator]

@@ -16,22 +16,24 @@ use std::{
         },
     },
     task::{Context, Poll, Waker, ready},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use async_io::{Async, Timer};
-use campana_core::{
-    api::ConnectionState,
-    limits::{HEAD_GRACE, HEADER_WAIT, IDLE_WAIT, LEAVE_NOTICE, WRITE_WAIT},
-    time,
+use campana_core::{api::ConnectionState, limits::HEAD_GRACE, time};
+use campana_host::{
+    clock::Clock,
+    listen::{HEADER_WAIT, IDLE_WAIT, WRITE_WAIT},
 };
-use campana_host::clock::Clock;
 use smol::{
     future,
     io::{AsyncRead, AsyncWrite},
 };
 
 use crate::wire::Socket;
+
+/// How long an HTTP/2 client has to close an idle connection after the server's GOAWAY.
+pub(crate) const LEAVE_NOTICE: Duration = Duration::from_secs(1);
 
 /// The state of a connection, shared with the tasks that serve its requests.
 #[derive(Clone, Debug)]
@@ -359,8 +361,6 @@ impl Limit {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -6,8 +6,7 @@ use std::{
     net::{IpAddr, SocketAddr, ToSocketAddrs as _},
 };
 
-use campana_core::limits::SENDERS_MAX;
-use campana_host::pool::Pool;
+use campana_host::pool::{Pool, SENDERS_MAX};
 use smol::channel;
 
 /// The stack size of a thread that calls the system resolver.

@@ -9,7 +9,6 @@ use async_io::Timer;
 use campana_core::{
     access::{Actor, Peer},
     api::{Action, Admit, Handled, Head, Query, Reply, Response, ResponseStream, Site},
-    limits::{BODY_WAIT, LARGE_BODY_BYTES, REFUSED_BODY_WAIT, USUAL_BODY_BYTES},
     metrics::{ConcurrencyLimitReached, Traffic},
     node::{Input, Served},
     view::View,
@@ -17,6 +16,7 @@ use campana_core::{
 use campana_host::{
     access::{AccessControl, Authentication, PendingLogin},
     clock,
+    listen::{BODY_WAIT, LARGE_BODY_BYTES, REFUSED_BODY_WAIT},
     log::Log,
     refusals::Refusals,
     response,
@@ -37,6 +37,9 @@ use crate::{
     mailbox::Mailbox,
     pace::ActiveRequest,
 };
+
+/// Bytes preallocated for a body before it arrives: a POST of 64 typical alerts.
+const USUAL_BODY_BYTES: usize = 64 * 1024;
 
 /// The request handler, shared by all connections.
 pub(crate) struct Server {

@@ -22,13 +22,17 @@ use campana_core::{
         frame::{self, Body, Frame, Refusal},
     },
     event::Event,
-    limits::{
-        ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, REFUSED_BODY_WAIT,
-        RESPONSE_CHUNK_BYTES,
-    },
     time,
 };
-use campana_host::{clock::Clock, log::Log, unwind::catch_panic};
+use campana_host::{
+    clock::Clock,
+    listen::{
+        ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, REFUSED_BODY_WAIT,
+    },
+    log::Log,
+    response::RESPONSE_CHUNK_BYTES,
+    unwind::catch_panic,
+};
 use rustix::net::{RecvFlags, recv};
 use tiny_http::StatusCode;
 

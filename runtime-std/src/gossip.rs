@@ -15,14 +15,12 @@ use campana_core::{
     cluster::{StreamCommand, StreamEvent},
     event::Event,
     id::{ResolveId, StreamId},
-    limits::{
-        ACCEPT_PAUSE, GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX,
-        GOSSIP_STREAMS_MAX,
-    },
+    limits::{GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
     node::Input,
 };
 use campana_host::{
     gossip::{Sockets, Tls, canonical, for_socket_family, resolved},
+    listen::ACCEPT_PAUSE,
     log::Log,
 };
 use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};

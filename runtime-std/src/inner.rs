@@ -19,14 +19,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    api::frame::{Frame, TICKET},
-    limits::{BODIES_BYTES_MAX, HEADER_BYTES_MAX},
-};
-use campana_host::clock;
+use campana_core::api::frame::{Frame, TICKET};
+use campana_host::{clock, listen::HEADER_BYTES_MAX};
 use tiny_http::{Response, Server};
 
 use crate::{line::ClientStream, streaming::StreamingResponse};
+
+/// Maximum total bytes of client bodies that the threaded runtime buffers. Further requests get
+/// status 503, and further responses are streamed.
+const BODIES_BYTES_MAX: usize = 64 << 20;
 
 /// The number of requests served concurrently; further ones wait. This is enough to keep the cores
 /// of a small host busy while some requests wait for the node.

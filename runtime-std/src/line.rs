@@ -6,8 +6,8 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{access::Peer, limits::WRITE_WAIT};
-use campana_host::web::Handshake;
+use campana_core::access::Peer;
+use campana_host::{listen::WRITE_WAIT, web::Handshake};
 use rustls::{ServerConnection, Stream};
 
 /// A connection to a client.

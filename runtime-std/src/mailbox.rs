@@ -11,11 +11,10 @@ use std::{
 
 use campana_core::{
     api::{Call, Reply},
-    limits::MAILBOX_MAX,
     node::Input,
     view::View,
 };
-use campana_host::event_loop;
+use campana_host::{event_loop, lanes::MAILBOX_MAX};
 
 /// A message to the event loop. Input from peers shares the one queue, as `Input`.
 pub(crate) type Message = event_loop::Message<SyncSender<Reply>, SyncSender<Arc<View>>>;

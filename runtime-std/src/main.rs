@@ -20,17 +20,12 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{
-    api::Site,
-    cli::Options,
-    event::Event,
-    limits::{CONNECTIONS_SHARE, SENDERS_MAX, THREADED_CONNECTIONS_MAX},
-    node::Node,
-};
+use campana_core::{api::Site, cli::Options, event::Event, node::Node};
 use campana_host::{
     client::{Client, Mailer},
     event_loop::Resources,
-    pool::Pool,
+    listen::CONNECTIONS_SHARE,
+    pool::{Pool, SENDERS_MAX},
     process, service_manager,
     start::{self, Started, startup_failed},
     storage::Writer,
@@ -41,6 +36,10 @@ use crate::{
     front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox, node::Runtime,
     serve::Server,
 };
+
+/// Maximum open client connections in the threaded runtime, each of which costs a small thread. The
+/// behaviour at the limit is as for `CONNECTIONS_MAX`.
+const THREADED_CONNECTIONS_MAX: usize = 256;
 
 /// The stack size of a compute thread. Parser nesting is bounded, and untouched pages cost nothing.
 const COMPUTE_STACK: usize = 2 << 20;

@@ -15,7 +15,7 @@ use campana_core::{
     client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     id::{ResolveId, SendId, StreamId},
-    limits::{MAILBOX_MAX, SHUTDOWN_GRACE},
+    limits::SHUTDOWN_GRACE,
     node::{Input, Node},
     time::Instant,
     view::View,
@@ -24,7 +24,7 @@ use campana_host::{
     client::{Client, Mailer},
     clock::Clock,
     event_loop::{Backend, EventLoop, Resources},
-    lanes::Lanes,
+    lanes::{Lanes, MAILBOX_MAX},
     pool::Pool,
 };
 

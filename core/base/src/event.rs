@@ -6,7 +6,7 @@
 mod kinds;
 mod record;
 mod table;
-mod write;
+pub(crate) mod write;
 
 pub use self::{
     kinds::{Level, Part, Signal, SilenceChange},

@@ -1,5 +1,4 @@
-//! The limits that this crate enforces, with the reason for each value.
+//! Re-exports the limits that have a released path or that other packages need. Each is defined
+//! beside the code that enforces it.
 
-/// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which
-/// may list thousands of hosts.
-pub const LOG_VALUE_BYTES_MAX: usize = 4096;
+pub use crate::{event::write::LOG_VALUE_BYTES_MAX, instrument::METRIC_LABEL_VALUES_MAX};

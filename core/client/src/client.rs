@@ -18,7 +18,7 @@ pub mod oauth2;
 pub mod outcome;
 pub mod proxy;
 pub mod redactor;
-mod redirect;
+pub(crate) mod redirect;
 pub mod request;
 pub mod secret;
 pub mod secret_cache;

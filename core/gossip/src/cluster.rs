@@ -29,6 +29,9 @@
 //! * Peers are dialled concurrently, not one after the other.
 //! * Members, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
 
+/// Maximum concurrent inbound full exchanges, as in memberlist; further ones are closed.
+pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;
+
 // `Cluster` owns the components and routes inputs and timers to them. A component borrows only
 // those of earlier lines, and reports to the others through return values:
 //
@@ -42,33 +45,33 @@
 
 mod address;
 mod advertise;
-mod bulk;
-mod dial;
-mod digest;
+pub(crate) mod bulk;
+pub(crate) mod dial;
+pub(crate) mod digest;
 mod error;
 mod exchange;
 mod formula;
-mod gossip;
+pub(crate) mod gossip;
 mod inbound;
-mod local;
+pub(crate) mod local;
 mod member;
-mod merge;
+pub(crate) mod merge;
 mod part;
 mod peers;
 mod ping;
-mod probe;
+pub(crate) mod probe;
 mod purpose;
 mod queue;
 mod rejoin;
-mod settle;
-mod state;
-mod streams;
+pub(crate) mod settle;
+pub(crate) mod state;
+pub(crate) mod streams;
 mod suspicion;
 #[cfg(test)]
 mod tests;
 mod timer;
-mod tls;
-mod transfer;
+pub(crate) mod tls;
+pub(crate) mod transfer;
 mod types;
 
 use alloc::{string::String, sync::Arc, vec::Vec};
@@ -113,7 +116,6 @@ pub use self::{
 use crate::{
     event::Event,
     id::{Counter, ResolveId, StreamId, WorkId},
-    limits::GOSSIP_INBOUND_SYNCS_MAX,
     rng::Rng,
     time::{Deadline, Instant, Now, Reason},
     wire::{

@@ -6,7 +6,10 @@ use core::net::IpAddr;
 use thiserror::Error;
 
 use super::{Actor, Rules};
-use crate::limits::ACCESS_NAME_BYTES_MAX;
+
+/// Maximum bytes of a user or group name; an email address has at most 254. A longer name is an
+/// error in the configuration, and gets status 400 in a request.
+pub(crate) const ACCESS_NAME_BYTES_MAX: usize = 256;
 
 /// The facts about a client's connection that its headers cannot change.
 #[derive(Clone, Debug, Default)]

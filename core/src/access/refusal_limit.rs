@@ -1,13 +1,20 @@
 //! The rate limit on audited refusals, which keeps them from pushing out the rest of history.
 
 use alloc::{string::String, vec::Vec};
-use core::mem;
+use core::{mem, time::Duration};
 
-use crate::{
-    history::audit::AuditRecord,
-    limits::{AUDIT_REFUSALS_MAX, AUDIT_REFUSALS_PER_USER_MAX, AUDIT_REFUSALS_WINDOW},
-    time::Instant,
-};
+use crate::{history::audit::AuditRecord, time::Instant};
+
+/// The period of the rate limit on audited refusals.
+const AUDIT_REFUSALS_WINDOW: Duration = Duration::from_secs(600);
+
+/// Maximum number of refusals that are audited per [`AUDIT_REFUSALS_WINDOW`]: about 1 MB of history
+/// per day, and 10 MB with the longest texts. Further ones are only counted.
+const AUDIT_REFUSALS_MAX: usize = 60;
+
+/// The share of [`AUDIT_REFUSALS_MAX`] for one user, so that a client that keeps retrying does not
+/// hide the others.
+pub(crate) const AUDIT_REFUSALS_PER_USER_MAX: usize = 20;
 
 /// Decides which refusals are recorded. All anonymous clients count as one user, so that they
 /// cannot hide the refusals of others.

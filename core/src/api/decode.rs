@@ -5,8 +5,8 @@
 //! precedence.
 
 mod acknowledgement;
-mod alerts;
-mod silence;
+pub(crate) mod alerts;
+pub(crate) mod silence;
 #[cfg(test)]
 mod tests;
 

@@ -1,9 +1,14 @@
 //! Selects the client connection to evict when the connection limit is reached.
 
 use alloc::vec::Vec;
-use core::cmp::Reverse;
+use core::{cmp::Reverse, time::Duration};
 
-use crate::{limits::HEAD_GRACE, time::Instant};
+use crate::time::Instant;
+
+/// How long a request head may take to arrive before its connection may be evicted for a new
+/// client, if none is idle. Heads normally arrive at once; only a client that sends byte by byte
+/// takes longer.
+pub const HEAD_GRACE: Duration = Duration::from_secs(1);
 
 /// The state of a client connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,12 +1,11 @@
 //! Forecasts as JSON.
 
 use crate::{
-    limits::{FORECAST_HORIZON, FORECAST_ITEMS_MAX},
     silence::Draft,
     time::{Timestamp, rfc3339::utc_millis},
     view::{
         View,
-        forecast::{Forecast, ForecastNotification},
+        forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, ForecastNotification},
     },
     wire::json::Json,
 };

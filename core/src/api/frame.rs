@@ -7,7 +7,10 @@
 use alloc::{format, string::ToString as _, vec::Vec};
 
 use super::Head;
-use crate::{client::header::is_token, limits::HEADERS_MAX};
+use crate::client::header::is_token;
+
+/// Maximum header lines of a request; more get status 431. Equals hyper's default.
+pub const HEADERS_MAX: usize = 100;
 
 /// The header that identifies a request's connection to tiny_http. It is dropped if a client sends
 /// it.

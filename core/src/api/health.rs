@@ -5,12 +5,15 @@ use alloc::{string::String, vec::Vec};
 use crate::{
     decision_log::IntegrationId,
     health::{Health, IntegrationKey, State},
-    limits::HEALTH_SERIES_MAX,
     metrics::{Kind, Page},
     time::{Stamp, Timestamp, rfc3339::write_millis},
     view::View,
     wire::json::{Escape, Json},
 };
+
+/// Maximum integrations with health metrics in a scrape. If there are more, unhealthy ones are
+/// shown.
+pub const HEALTH_SERIES_MAX: usize = 1000;
 
 /// Lists the integrations of all receivers in use, in configuration order.
 pub(super) fn health(view: &View, now: Timestamp) -> String {

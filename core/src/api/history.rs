@@ -11,7 +11,6 @@ use crate::{
         on_call::{ACKNOWLEDGEMENT_KIND, AnyEvent},
     },
     label::{Regex, quote::quote},
-    limits::HISTORY_EVENTS_MAX,
     time::{Timestamp, duration, rfc3339::parse_api, zone::LocalZone},
     view::{
         View,
@@ -19,6 +18,9 @@ use crate::{
     },
     wire::json::{Escape, Json},
 };
+
+/// Maximum history events per response; older ones are requested with `skip`.
+pub const HISTORY_EVENTS_MAX: usize = 10_000;
 
 /// An absolute time, or a duration before now.
 #[derive(Clone, Copy, Debug)]

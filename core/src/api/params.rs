@@ -10,9 +10,8 @@ use super::{acknowledgements, head::parse_query, response::Response};
 use crate::{
     event::Event,
     label::{Matcher, Mode, Regex, parse},
-    limits::FILTERS_MAX,
     silence::States,
-    view::AlertFilter,
+    view::{AlertFilter, FILTERS_MAX},
 };
 
 /// The parameters of one request.

@@ -1,14 +1,20 @@
 //! The rate-limited log of refused alerts. Senders log only the status of the response.
 
 use alloc::{string::String, vec::Vec};
-use core::mem;
+use core::{mem, time::Duration};
 
 use super::{Head, Response};
-use crate::{
-    event::Event,
-    limits::{REFUSAL_LOG_BYTES_MAX, REFUSAL_LOG_LINES_MAX, REFUSAL_LOG_WINDOW},
-    time::Instant,
-};
+use crate::{event::Event, time::Instant};
+
+/// How long a reason for rejecting alerts is not logged again. Prometheus resends every minute.
+const REFUSAL_LOG_WINDOW: Duration = Duration::from_secs(60);
+
+/// Maximum number of distinct reasons for rejecting alerts that are logged per
+/// [`REFUSAL_LOG_WINDOW`]. Further ones are only counted.
+const REFUSAL_LOG_LINES_MAX: usize = 10;
+
+/// Maximum bytes of a logged rejection reason, and of the sender's name. The rest is truncated.
+const REFUSAL_LOG_BYTES_MAX: usize = 512;
 
 /// Decides which refused posts of alerts are logged.
 #[derive(Clone, Debug, Default)]

@@ -16,9 +16,8 @@ use crate::{
     call::WhatIfRequest,
     config::join_extensions,
     label::quote::quote,
-    limits::WHAT_IF_ITEMS_MAX,
     time::duration,
-    view::compared::WhatIfJob,
+    view::compared::{WHAT_IF_ITEMS_MAX, WhatIfJob},
     wire::json::{Escape, Json},
 };
 

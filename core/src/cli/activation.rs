@@ -3,7 +3,8 @@
 use alloc::{format, string::String};
 use core::ops::Range;
 
-use crate::limits::ACTIVATED_SOCKETS_MAX;
+/// Maximum sockets that a service manager may pass by socket activation.
+pub const ACTIVATED_SOCKETS_MAX: u32 = 64;
 
 /// The first file descriptor that the service manager passes.
 const FIRST_FD: i32 = 3;

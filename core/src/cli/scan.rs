@@ -12,7 +12,10 @@ use alloc::{
 use thiserror::Error;
 
 use super::command::{Command, Flag, Kind};
-use crate::limits::CLI_ARGUMENTS_MAX;
+
+/// Maximum number of command-line arguments, including those from `@file`. A file that includes
+/// itself would expand forever; parsing fails at the limit.
+pub const CLI_ARGUMENTS_MAX: usize = 10_000;
 
 /// The flags that were given, by long name, with their values as written; a switch has `true` or
 /// `false`.

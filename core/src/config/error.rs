@@ -3,8 +3,10 @@
 use alloc::{string::String, vec::Vec};
 use core::fmt;
 
-use crate::limits::CONFIG_PROBLEMS_MAX;
 use crate::yaml::Problem;
+
+/// Maximum errors shown for one configuration; the rest are only counted.
+pub const CONFIG_PROBLEMS_MAX: usize = 100;
 
 /// Why a configuration is rejected: one problem per line, as
 /// `FILE:LINE:COLUMN: field.path: cause; fix`.

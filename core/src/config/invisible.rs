@@ -34,7 +34,7 @@ fn explain(text: &str, problems: &mut [Problem], check: impl FnOnce(&str) -> Vec
         return;
     }
     let remaining = check(&as_seen(text));
-    for problem in problems.iter_mut().take(crate::limits::CONFIG_PROBLEMS_MAX) {
+    for problem in problems.iter_mut().take(crate::config::error::CONFIG_PROBLEMS_MAX) {
         if remaining.iter().any(|other| other.line == problem.line) {
             continue;
         }

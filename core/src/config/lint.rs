@@ -20,13 +20,16 @@ use crate::{
     id::RouteId,
     inhibit,
     label::Matcher,
-    limits::LINT_PAIRS_MAX,
     notify::Kind,
     route::{Route, Tree},
     schema::Warning,
     time::duration::format_prometheus,
     yaml::{self, Node, Problem},
 };
+
+/// Maximum pairs of sibling routes that the configuration linter compares; later routes get no
+/// reachability warnings. Enough for 600 siblings.
+pub const LINT_PAIRS_MAX: usize = 200_000;
 
 /// Returns the lint warnings, in the order of the file's sections.
 ///

@@ -25,11 +25,13 @@ use crate::{
     inhibit,
     interval::{Intervals, TimeInterval},
     label::{Labels, Matcher, Matchers, Op},
-    limits::FALLBACK_AFTER,
     notify::{Integration, Kind},
     route::{Draft, GROUP_INTERVAL, GroupBy, REPEAT_INTERVAL, Tree},
     yaml::{Problem, decode::SourceLocation},
 };
+
+/// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
+pub const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 
 /// Resolves a file. The caller, which has the source text, sets the hash.
 ///

@@ -5,7 +5,11 @@ use alloc::{
     string::String,
 };
 
-use crate::{limits::CONFIG_BYTES_MAX, wire::text, yaml::Problem};
+use crate::{wire::text, yaml::Problem};
+
+/// Maximum bytes of a configuration file. A file with 20,000 routes is under 3 MB. A larger file
+/// is rejected so that a reload cannot exhaust memory, and the running configuration stays active.
+pub const CONFIG_BYTES_MAX: usize = 16 << 20;
 
 pub(super) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
     if bytes.len() > CONFIG_BYTES_MAX {

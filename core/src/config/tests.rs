@@ -1,7 +1,7 @@
 use alloc::string::ToString as _;
 
-use super::*;
-use crate::{limits::CONFIG_BYTES_MAX, notify::Kind};
+use super::{source::CONFIG_BYTES_MAX, *};
+use crate::notify::Kind;
 
 const ORIGIN: Origin<'_> = Origin { file: "f.yml", directory: "/etc/am" };
 const RULES: LoadOptions =

@@ -14,10 +14,15 @@ use super::{ConfigError, Origin, ServerTls, invisible, tls};
 use crate::{
     client::Secret,
     label::Mode,
-    limits::{WEB_RATE_BURST_MAX, WEB_USERS_MAX},
     schema::{Context, Field as _, PromDuration},
     yaml::{self, Abort, Cursor, Log, Problem},
 };
+
+/// Maximum users in the web configuration, which is a hand-written file.
+pub const WEB_USERS_MAX: usize = 1000;
+
+/// The largest burst of a rate limit.
+pub const WEB_RATE_BURST_MAX: u64 = 1_000_000;
 
 /// The access control and protocol settings of the web server.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -21,10 +21,13 @@ use crate::{
         secret_cache::{Account, Entry, SecretCache},
     },
     id::DeliveryId,
-    limits::ACCOUNT_ENTRIES_MAX,
     notify::Attempt,
     time::Timestamp,
 };
+
+/// Cached tokens and login results of all accounts. Beyond it the cache is emptied, and only the
+/// newest refresh tokens are kept, up to half this number.
+const ACCOUNT_ENTRIES_MAX: usize = 8192;
 
 /// The shared state of all accounts, and the deliveries that wait to use it.
 #[derive(Debug, Default)]

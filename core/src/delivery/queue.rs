@@ -11,11 +11,17 @@ use alloc::{
 };
 
 use super::Plan;
-use crate::{
-    id::DeliveryId,
-    limits::{INTEGRATION_SENDS_MAX, SENDS_MAX},
-    time::Instant,
-};
+use crate::{id::DeliveryId, time::Instant};
+
+/// Maximum concurrent deliveries per integration; further ones are queued. Enough to hide a
+/// receiver's latency, few enough that a hanging receiver cannot take every connection.
+pub const INTEGRATION_SENDS_MAX: usize = 64;
+
+/// Maximum concurrent deliveries of all integrations, in addition to the one that each is always
+/// allowed. An integration may hold at most as many slots as are still free, so that several
+/// hanging ones leave room for the others. Each delivery costs a connection, and a thread in
+/// `campana-std`.
+pub const SENDS_MAX: usize = 256;
 
 /// Identifies an integration: its receiver, its kind, and its index among those of its kind.
 pub(super) type IntegrationKey = (Arc<str>, &'static str, u32);

@@ -10,11 +10,14 @@ use super::{
 use crate::{
     client::{Cause, secret_cache::Account},
     id::{DeliveryId, ReadId, SendId},
-    limits::FLUSH_TIME_MIN,
     nflog,
     notify::{Attempt, Job},
     time::Instant,
 };
+
+/// Minimum timeout of a flush's notifications, regardless of `group_interval`. Alertmanager's
+/// value.
+pub const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
 
 /// The event that a delivery waits for.
 #[derive(Debug)]

@@ -1,10 +1,12 @@
 use alloc::{format, string::ToString as _, vec};
 
-use super::*;
+use super::{
+    queue::{INTEGRATION_SENDS_MAX, SENDS_MAX},
+    *,
+};
 use crate::{
     client::{HttpConfig, Secret, SendErrorKind, secret::TemplateUrl},
     id::FlushId,
-    limits::{INTEGRATION_SENDS_MAX, SENDS_MAX},
     nflog::{Decision, SkipReason},
     notify::{
         Kind, NotificationAlert, WebhookConfig,

@@ -5,7 +5,10 @@ use alloc::{string::String, sync::Arc};
 use serde::{Deserialize, Serialize};
 
 use super::time_json;
-use crate::{event::Event, limits::AUDIT_TEXT_BYTES_MAX, time::Timestamp, wire::json::Json};
+use crate::{event::Event, time::Timestamp, wire::json::Json};
+
+/// Maximum bytes of the object and of the reason in an audit record. The rest is truncated.
+const AUDIT_TEXT_BYTES_MAX: usize = 400;
 
 /// One action of a user. It is stored as a detail of format 1, so its fields never change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

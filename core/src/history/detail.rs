@@ -23,12 +23,15 @@ use super::{
 use crate::{
     alert::{Alert, Restored},
     label::{Labels, quote::quote},
-    limits::HISTORY_WAIT,
     nflog::{self, Value, notified},
     on_call::record,
     persist::{GroupMark, GroupState},
     time::Timestamp,
 };
+
+/// How long history is buffered before it is written. A crash loses that much history, and nothing
+/// else.
+pub const HISTORY_WAIT: Duration = Duration::from_secs(2);
 
 /// A length-prefixed record that describes history coverage or state for an exact replay.
 #[derive(Clone, Debug, Serialize, Deserialize)]

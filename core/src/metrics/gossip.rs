@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, sync::Arc};
 
 use super::{Histogram, SECONDS};
-use crate::limits::METRIC_LABEL_VALUES_MAX;
+use crate::instrument::METRIC_LABEL_VALUES_MAX;
 
 /// Bucket bounds for probe round-trip times, in seconds.
 const PINGS: [f64; 7] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5];

@@ -10,7 +10,7 @@
 //! and implementations that do not know the key pass them on.
 
 use super::{Decision, Entry, Reason, SkipReason, Value, decide};
-use crate::{limits::CLOCK_SKEW_MAX, time::Timestamp};
+use crate::time::Timestamp;
 use alloc::{
     collections::BTreeMap,
     string::{String, ToString as _},
@@ -18,6 +18,10 @@ use alloc::{
     vec::Vec,
 };
 use core::time::Duration;
+
+/// How far a peer's clock may be ahead for its timestamps to be compared with local ones. Beyond
+/// that, its updates are accepted but their order is unknown.
+pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
 
 /// The receiver data key of the hashes of unconfirmed alerts.
 const UNCONFIRMED: &str = "campana/unsure";

@@ -36,7 +36,6 @@ use crate::{
     group::FlushResult,
     id::{AlertId, CallId, FlushId, GroupId},
     label::Labels,
-    limits::FLUSHES_PER_CALL_MAX,
     metrics::Suppressed,
     nflog,
     notify::Integration,
@@ -44,6 +43,10 @@ use crate::{
     silence::{self, Draft, Id, SetError, Silence},
     time::{Instant, Now, Timestamp},
 };
+
+/// Maximum groups flushed per call. Remaining groups make the deadline "now", so that inputs are
+/// handled between the batches of a burst.
+pub const FLUSHES_PER_CALL_MAX: usize = 8;
 
 /// The result of storing a batch of alerts.
 struct Stored {

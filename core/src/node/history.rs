@@ -6,32 +6,45 @@
 
 mod packing;
 mod peer;
-mod record;
+pub(crate) mod record;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use self::packing::{InitialState, Note, NoteKind};
+use self::{
+    packing::{InitialState, Note, NoteKind},
+    record::HISTORY_STATE_MAX,
+};
 use super::{Output, Work, effects::Effects, observation::ObserverContext};
 use crate::{
     cli::Options,
     event::Event,
     history::{
         Lifecycle, Writer,
-        detail::{Detail, State},
+        detail::{Detail, HISTORY_WAIT, State},
         file_name,
     },
     id::{Counter, RecordId, WorkId},
-    limits::{
-        HISTORY_BUFFER_RECORDS, HISTORY_FILE_BYTES, HISTORY_FILE_PERIOD, HISTORY_PAUSE,
-        HISTORY_STATE_MAX, HISTORY_WAIT,
-    },
     persist::{HistoryFile, Saved},
     time::{Deadline, Instant, Now, Reason, Timestamp},
     view,
 };
 
 pub use self::packing::{Packed, Packing};
+
+/// History records that are buffered before they are compressed and written, unless
+/// `HISTORY_WAIT` passes first. Each alert of a notification counts as one.
+pub const HISTORY_BUFFER_RECORDS: usize = 4096;
+
+/// Bytes after which a new history file is started, not counting its initial snapshot. A file with
+/// a larger snapshot may grow by the size of that snapshot.
+pub const HISTORY_FILE_BYTES: u64 = 8 << 20;
+
+/// Maximum period covered by one history file, since expired history is deleted file by file.
+pub const HISTORY_FILE_PERIOD: Duration = Duration::from_secs(86_400);
+
+/// How long history writes pause after a failure, to leave disk space for more important data.
+pub const HISTORY_PAUSE: Duration = Duration::from_secs(600);
 
 /// The id bit that distinguishes history writes from those of the event recorder.
 const HISTORY_ID_BIT: u64 = 1 << 63;

@@ -30,7 +30,6 @@ use crate::{
     cow::Sorted,
     delivery::Plan,
     id::DeliveryId,
-    limits::UNCONFIRMED_DEPARTED_MAX,
     nflog::{
         self, Entry, FollowUp, Intent, Key, Pending, Value,
         notified::{self, NotifiedAt},
@@ -39,6 +38,11 @@ use crate::{
     on_call::{Acknowledgements, record},
     time::Timestamp,
 };
+
+/// Maximum alerts that have left a group and that its record keeps as unconfirmed (possibly
+/// notified as firing), 17 bytes each. Beyond that, an alert that returns and resolves immediately
+/// may be treated as never notified.
+pub const UNCONFIRMED_DEPARTED_MAX: usize = 256;
 
 /// The minimum time between the entries of two deliveries. Peers treat a smaller step as the same
 /// entry with more unconfirmed alerts.

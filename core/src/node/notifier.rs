@@ -7,10 +7,10 @@
 mod context;
 mod decision;
 mod draft;
-mod fallback;
-mod lease;
+pub(crate) mod fallback;
+pub(crate) mod lease;
 mod on_call;
-mod receiver_tests;
+pub(crate) mod receiver_tests;
 mod throttle;
 mod wait;
 
@@ -45,10 +45,9 @@ use crate::{
     decision_log::Note,
     delivery::{
         Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
-        Plan, Progress,
+        Plan, Progress, state::FLUSH_TIME_MIN,
     },
     id::{CallId, DeliveryId, GroupId, WorkId},
-    limits::FLUSH_TIME_MIN,
     map::Map,
     nflog::{self, FollowUp, Key},
     notify::{Attempt, Integration, NotificationAlert, render::TemplateFailure},

@@ -4,7 +4,7 @@
 //! Nothing is built for a disabled observer. The variant of an observation is known at each call
 //! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
 
-mod what_if;
+pub(crate) mod what_if;
 
 use alloc::{
     boxed::Box,
@@ -24,8 +24,8 @@ use super::{
     naming::{integration_id, integration_id_of, integration_name},
     notifier::Abandoned,
     observation::{Observation, ObserverContext},
-    recorder::Recorder,
-    tracing::{Served, Tracer},
+    recorder::{EVENT_DRAIN, Recorder},
+    tracing::{SPAN_DRAIN, Served, Tracer},
 };
 use crate::{
     call::WhatIfRequest,
@@ -38,7 +38,6 @@ use crate::{
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     id::{CallId, ReadId, SendId, WorkId},
-    limits::{EVENT_DRAIN, SPAN_DRAIN},
     metrics::{FailureReason, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{

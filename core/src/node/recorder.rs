@@ -3,12 +3,14 @@
 //! The recorder exists, and events are built, only if its feature flag is set. Events accumulate
 //! while an input is handled and are then passed to each output in one write. Events that occur
 //! during a write wait until it has finished.
+//!
+//! Unless stated otherwise, the limits are Alertmanager's.
 
 mod json;
 mod line;
 mod record;
 mod sink;
-mod webhook;
+pub(crate) mod webhook;
 
 use alloc::{
     boxed::Box,
@@ -17,6 +19,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::time::Duration;
 
 use self::{
     json::{Format, Json},
@@ -32,11 +35,19 @@ use crate::{
     config::Config,
     event::Event,
     id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
-    limits::{EVENT_DRAIN, EVENTS_PER_WRITE_MAX, EVENTS_WAITING_MAX},
     metrics::Recorder as Counts,
     rng::Rng,
     time::{self, Deadline, Instant, Now, earliest},
 };
+
+/// Maximum events queued for the outputs; further ones are dropped and counted.
+pub const EVENTS_WAITING_MAX: usize = 8192;
+
+/// Maximum events passed to the outputs at once.
+pub const EVENTS_PER_WRITE_MAX: usize = 1024;
+
+/// How long pending events may drain at shutdown, or after a reload has removed their output.
+pub const EVENT_DRAIN: Duration = Duration::from_secs(30);
 
 /// The recorder of a node.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! Replication: broadcasts and relays records to the cluster, and executes its I/O.
 
 use alloc::{boxed::Box, string::ToString as _, vec::Vec};
+use core::time::Duration;
 
 use super::{
     Output, Records, Work,
@@ -11,7 +12,6 @@ use super::{
 use crate::{
     cluster::{self, Cluster, Effect, Source, StateRequest},
     event::Event,
-    limits::GOSSIP_INLINE_BYTES_MAX,
     metrics::Metrics,
     nflog::{self, Log},
     rng::{Rng, Seed, Stream},
@@ -19,6 +19,14 @@ use crate::{
     time::{Deadline, Instant, Now},
     wire::gossip::{NFLOG_KEY, SILENCES_KEY},
 };
+
+/// Maximum bytes of a peer's message, or of its records, that are decoded inline. Larger ones are
+/// decoded on a worker, so that a large state does not block the event loop.
+pub const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
+
+/// How long a node that shuts down waits for its peers to learn that it leaves. Alertmanager's
+/// value.
+pub const LEAVE_WAIT: Duration = Duration::from_secs(10);
 
 /// The node's membership in a cluster. After each change, call [`poll`](Self::poll) until it
 /// returns `None`.
@@ -71,6 +79,13 @@ impl Replication {
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
         self.cluster.as_ref().and_then(Cluster::deadline)
+    }
+
+    /// Multiplies the size limit for decoding a peer's message inline by a fraction.
+    pub(super) fn scale_inline_limit(&mut self, numerator: usize, denominator: usize) {
+        if let Some(cluster) = self.cluster_mut() {
+            cluster.set_inline_max(numerator.saturating_mul(GOSSIP_INLINE_BYTES_MAX / denominator));
+        }
     }
 
     /// Starts to join the cluster.

@@ -1,8 +1,8 @@
 //! The scheduler: names the work that is next, which the node then runs. That is the next batch of
 //! an incremental [task], or the next step of a [shutdown].
 
-mod shutdown;
-mod task;
+pub(crate) mod shutdown;
+pub(crate) mod task;
 
 use alloc::collections::VecDeque;
 

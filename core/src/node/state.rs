@@ -1,6 +1,6 @@
 //! The configuration, alerts, groups and silences of a node, and muting over them.
 
-mod downtime;
+pub(crate) mod downtime;
 mod grouping;
 mod replay;
 mod timers;

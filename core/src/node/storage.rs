@@ -17,6 +17,7 @@ mod tokens;
 use alloc::{
     borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
 };
+use core::time::Duration;
 
 use super::{
     Output, Work,
@@ -32,7 +33,6 @@ use crate::{
     event::Event,
     group::Group,
     id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
-    limits::{INTENT_TIMEOUT, JOURNAL_RETRY, POST_DISK_WAIT, POST_SLOW_DISK_WAIT},
     nflog,
     persist::{
         AckCondition, Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Record, Round,
@@ -42,6 +42,22 @@ use crate::{
     silence::{self, Silences},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
+
+/// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
+/// after the other, so a longer wait would hold back their next alerts. With the time to handle the
+/// request, it stays below one second.
+const POST_DISK_WAIT: Duration = Duration::from_millis(900);
+
+/// Replaces `POST_DISK_WAIT` while the disk is known to be slow: enough for a recovered disk.
+const POST_SLOW_DISK_WAIT: Duration = Duration::from_millis(50);
+
+/// How long a notification waits for its intent to be written. A write takes less than a
+/// millisecond; if the disk hangs, the page matters more than its record.
+pub const INTENT_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// Delay before a checkpoint starts after a failed append. The buffered changes are not on disk,
+/// and only a checkpoint restores the journal.
+pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
 
 /// The journal, the checkpoint in progress, and their waiters.
 #[derive(Debug)]

@@ -17,6 +17,7 @@ use alloc::{
     vec,
     vec::Vec,
 };
+use core::time::Duration;
 
 use self::{
     span::{Attribute, Kind, Parent, Span, encode, host},
@@ -30,7 +31,6 @@ use crate::{
     event::Event,
     hash::hex,
     id::{DeliveryId, FlushId, Requester, SendId},
-    limits::{SPAN_TRIES_MAX, SPAN_WAIT, SPANS_PER_EXPORT_MAX, SPANS_WAITING_MAX},
     notify::Notification,
     rng::Rng,
     time::{Deadline, Instant, Now, Reason, Timestamp},
@@ -38,6 +38,24 @@ use crate::{
 };
 
 pub use self::span::Served;
+
+/// Maximum spans queued for export; beyond that, the oldest are dropped. As in Alertmanager's
+/// tracing library.
+pub const SPANS_WAITING_MAX: usize = 2048;
+
+/// Maximum spans per export; a full batch is sent immediately. As in Alertmanager's tracing
+/// library.
+pub const SPANS_PER_EXPORT_MAX: usize = 512;
+
+/// How long spans are batched before they are exported. As in Alertmanager's tracing library.
+pub const SPAN_WAIT: Duration = Duration::from_secs(5);
+
+/// Maximum attempts to export a batch of spans while the collector is overloaded. The backoff
+/// doubles from [`SPAN_WAIT`] and totals over a minute, as in Alertmanager's tracing library.
+pub const SPAN_TRIES_MAX: u32 = 5;
+
+/// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
+pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
 
 /// Creates and exports the spans of a node.
 #[derive(Debug)]

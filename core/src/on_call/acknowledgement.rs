@@ -10,19 +10,30 @@ use core::time::Duration;
 use thiserror::Error;
 
 use super::{
-    record::{self, Fields},
+    record::{self, Fields, ON_CALL_RETENTION},
     settings::AcknowledgementSettings,
 };
 use crate::{
     alert,
     label::{Labels, Matchers, Mode, parse},
-    limits::{
-        ACKNOWLEDGED_ALERTS_MAX, ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
-        ACKNOWLEDGEMENTS_MAX, ON_CALL_RETENTION,
-    },
     nflog::{Entry, Key, Value, notified},
     time::{Timestamp, duration::format_prometheus},
 };
+
+/// The maximum number of active acknowledgements. Every member stores and gossips them; more are
+/// rejected.
+pub(crate) const ACKNOWLEDGEMENTS_MAX: usize = 10_000;
+
+/// The maximum number of alerts of one acknowledgement, whose record lists them. One that matches
+/// more is rejected.
+pub(crate) const ACKNOWLEDGED_ALERTS_MAX: usize = 10_000;
+
+/// The maximum length of an acknowledgement's author. A longer one is rejected.
+pub(crate) const ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX: usize = 256;
+
+/// The maximum length of an acknowledgement's comment, and of its matchers. Longer ones are
+/// rejected.
+pub(crate) const ACKNOWLEDGEMENT_TEXT_BYTES_MAX: usize = 16 << 10;
 
 /// The kind of the records of acknowledgements, which are named by their IDs.
 pub(super) const KIND: &str = "campana/acknowledgement";

@@ -4,12 +4,11 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::{
     acknowledgement::{Acknowledgement, KIND},
-    record::{self, Fields},
+    record::{self, Fields, ON_CALL_RETENTION},
 };
 use crate::{
     alert::Alert,
     cow::Sorted,
-    limits::ON_CALL_RETENTION,
     nflog::{Entry, Key, Log},
     time::{Timestamp, earliest},
 };

@@ -7,13 +7,12 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::{
     acknowledgements::Acknowledgements,
-    record::{self, Fields},
+    record::{self, Fields, ON_CALL_RETENTION},
     settings::{Escalation, EscalationStep},
 };
 use crate::{
     alert::Alert,
-    limits::{CLOCK_SKEW_MAX, ON_CALL_RETENTION},
-    nflog::{Entry, Key, Log},
+    nflog::{Entry, Key, Log, notified::CLOCK_SKEW_MAX},
     time::Timestamp,
 };
 

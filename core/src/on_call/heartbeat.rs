@@ -10,13 +10,20 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::record::{self, Fields};
+use super::record::{self, Fields, ON_CALL_RETENTION};
 use crate::{
     label::{Labels, Matchers, index::Index},
-    limits::ON_CALL_RETENTION,
     nflog::{Entry, Key},
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
+
+/// How long at most a process that could not receive beats waits for one before it raises an alert.
+/// Prometheus resends alerts every minute. A shorter timeout shortens the wait.
+pub(crate) const HEARTBEAT_GRACE_MAX: Duration = Duration::from_secs(3 * 60);
+
+/// History has the gaps between beats that exceed the timeout divided by this, and so at most this
+/// many records per timeout. What-if cannot test a shorter timeout than that, and says so.
+pub(crate) const HEARTBEAT_GAP_DIVISOR: u32 = 2;
 
 /// The name of the alert for a missing heartbeat.
 pub(crate) const ALERT_NAME: &str = "HeartbeatMissing";

@@ -2,14 +2,18 @@
 //! configuration and the clock.
 
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use crate::{
     interval::Intervals,
     label::{Labels, Matchers, index::Index},
-    limits::MAINTENANCE_HORIZON,
     silence::{Id, Silence, State},
     time::{Timestamp, earliest},
 };
+
+/// How far ahead the start and the end of a maintenance window are searched for display. Later ones
+/// are not shown; muting is not affected.
+const MAINTENANCE_HORIZON: Duration = Duration::from_secs(400 * 86_400);
 
 /// What precedes the name of a window where it is listed among the IDs of silences.
 const ID_PREFIX: &str = "maintenance-window:";

@@ -11,6 +11,10 @@ use crate::{
     time::Timestamp,
 };
 
+/// How long the record of an acknowledgement outlives it, and that of an escalation its last write.
+/// A member that is down for longer starts its escalations again.
+pub(crate) const ON_CALL_RETENTION: Duration = Duration::from_secs(5 * 24 * 3600);
+
 /// The start of the reserved group keys. It sorts before `{`, with which those of groups start.
 const PREFIX: &str = "campana/";
 

@@ -3,10 +3,13 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use crate::{
-    label::{Labels, Matchers},
-    limits::{ACKNOWLEDGEMENT_DURATION, ACKNOWLEDGEMENT_DURATION_MAX},
-};
+use crate::label::{Labels, Matchers};
+
+/// The default of `acknowledgements.duration`: one shift.
+pub(crate) const ACKNOWLEDGEMENT_DURATION: Duration = Duration::from_secs(8 * 3600);
+
+/// The default of `acknowledgements.max_duration`: a long weekend. A longer one is rejected.
+pub(crate) const ACKNOWLEDGEMENT_DURATION_MAX: Duration = Duration::from_secs(4 * 24 * 3600);
 
 /// The durations of acknowledgements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

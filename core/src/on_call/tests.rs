@@ -5,11 +5,10 @@ use core::time::Duration;
 
 use proptest::prelude::*;
 
-use super::{escalation::Count, *};
+use super::{acknowledgement::ACKNOWLEDGED_ALERTS_MAX, escalation::Count, *};
 use crate::{
     alert::{self, AlertBatch, Store},
     label::{Labels, Matcher, Matchers, Op},
-    limits::ACKNOWLEDGED_ALERTS_MAX,
     nflog::{self, Log, Value},
     time::Timestamp,
     wire::mesh,

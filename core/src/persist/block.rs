@@ -13,7 +13,11 @@
 
 use alloc::vec::Vec;
 
-use crate::{hash::xxh64_seeded, limits::JOURNAL_SCAN_FACTOR};
+use crate::hash::xxh64_seeded;
+
+/// Maximum bytes read while searching for a valid block after a corrupt one, as a multiple of the
+/// file length.
+pub const JOURNAL_SCAN_FACTOR: usize = 64;
 
 const MAGIC: &[u8; 8] = b"campjrnl";
 const VERSION: u32 = 1;

@@ -9,6 +9,7 @@
 //! not wait for an fsync, a second append may [overtake](Journal::overtake) one that syncs.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -21,12 +22,31 @@ use super::{
 use crate::{
     alert::{Change, Store},
     id::{AlertId, AppendId, Counter},
-    limits::{
-        JOURNAL_APPEND_BYTES, JOURNAL_PENDING_BYTES_MAX, JOURNAL_REPETITIONS,
-        JOURNAL_SYNC_INTERVAL, JOURNAL_TIMEOUT,
-    },
     time::{Deadline, Instant, Reason},
 };
+
+/// Interval between fsyncs of changes that need not be durable immediately. This much is lost on
+/// power failure, as in databases that are configured to sync every second.
+pub const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Timeout of one append, after which the journal counts as broken, so that responses do not wait
+/// forever for a hung disk.
+pub const JOURNAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Maximum bytes of changes buffered while the disk is busy. Beyond that, the journal counts as
+/// broken until a checkpoint, which is smaller than those changes, has been written.
+pub const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
+
+/// Bytes of buffered changes that trigger a write before the next sync. A full second of changes
+/// under load would take the event loop milliseconds to hand over.
+pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
+
+/// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
+/// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second.
+pub const JOURNAL_REPETITIONS: usize = 4096;
+
+/// Capacity in bytes that the change buffer retains between appends.
+pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
 
 /// When changes are fsynced (`--storage.sync`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -514,7 +534,7 @@ impl Journal {
         let at = self.offset + bytes.len() as u64;
         block::encode(&mut bytes, &self.pending, (self.generation, at), self.synced);
         // Release a buffer that a burst has enlarged.
-        if self.pending.capacity() > crate::limits::JOURNAL_BUFFER_BYTES_KEPT {
+        if self.pending.capacity() > JOURNAL_BUFFER_BYTES_KEPT {
             self.pending = Vec::new();
         }
         self.pending.clear();

@@ -4,9 +4,12 @@ use core::time::Duration;
 
 use crate::{
     id::SaveId,
-    limits::CHECKPOINT_RETRY,
     time::{Deadline, Instant, Reason, earliest},
 };
+
+/// Delay before a failed checkpoint write is retried, as on a full disk. The state stays in memory
+/// meanwhile; each failure is logged as an error.
+pub const CHECKPOINT_RETRY: Duration = Duration::from_secs(10);
 
 /// A node's periodic maintenance tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

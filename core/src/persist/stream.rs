@@ -11,9 +11,12 @@ use super::{HEADER, Saved, header};
 use crate::{
     alert::Alert,
     label::{Labels, share},
-    limits::CHECKPOINT_READ_BYTES,
     nflog,
 };
+
+/// Bytes of the checkpoint that are read at a time at startup, few enough for the CPU's cache. The
+/// buffer grows for a larger record.
+pub(crate) const CHECKPOINT_READ_BYTES: usize = 64 << 10;
 
 /// Decodes a checkpoint file of `size` bytes. `read` fills its argument with the file's next bytes,
 /// and returns whether it could.

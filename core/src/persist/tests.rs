@@ -4,12 +4,15 @@ use alloc::{borrow::Cow, vec};
 
 use proptest::prelude::*;
 
-use super::*;
+use super::{
+    journal::{JOURNAL_APPEND_BYTES, JOURNAL_SYNC_INTERVAL},
+    stream::CHECKPOINT_READ_BYTES,
+    *,
+};
 use crate::{
     alert::Store,
     event::Event,
     label::Labels,
-    limits::{CHECKPOINT_READ_BYTES, JOURNAL_APPEND_BYTES, JOURNAL_SYNC_INTERVAL},
     time::{Instant, Stamp, Timestamp},
 };
 

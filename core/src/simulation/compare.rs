@@ -16,12 +16,14 @@ use crate::{
     config::Config,
     history::{EventKind, GapCause, NotificationRecord, RecordedHistory, ReplayInput},
     label::Labels,
-    limits::REPLAY_TOLERANCE,
     on_call::heartbeat::ALERT_NAME,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
+
+/// Tolerance for times when two runs are compared, which allows for request latency.
+pub const REPLAY_TOLERANCE: Duration = Duration::from_secs(5);
 
 /// Returns whether a notification was delivered.
 fn is_delivered(notification: &NotificationRecord) -> bool {

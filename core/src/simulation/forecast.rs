@@ -17,15 +17,20 @@ use crate::{
     event::Event,
     group::Group,
     id::{AlertId, CallId, GroupId},
-    limits::{FORECAST_ALERTS_MAX, FORECAST_HORIZON, FORECAST_ITEMS_MAX, FORECAST_STOPS},
     node::{Input, Node, Output},
     silence::{self, Draft},
     time::{Now, Stamp, Timestamp},
     view::{
         Scratch, View,
-        forecast::{Forecast, STEP_REASON},
+        forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, STEP_REASON},
     },
 };
+
+/// The maximum number of timer events that a forecast simulates per group.
+pub const FORECAST_STOPS: usize = 2000;
+
+/// The maximum number of alerts in the groups of a forecast. Beyond it, nothing is predicted.
+pub const FORECAST_ALERTS_MAX: usize = 20_000;
 
 /// A time that no forecast reaches.
 const FOREVER: Duration = Duration::from_secs(10 * 366 * 86_400);

@@ -25,14 +25,17 @@ use crate::{
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
-    limits::{HISTORY_FILE_PERIOD, REPLAY_STOPS},
-    node::{Input, Node, Start, load_config},
+    node::{Input, Node, Start, history::HISTORY_FILE_PERIOD, load_config},
     persist::Saved,
     rng::Seed,
     template,
     time::{Instant, Now, Stamp, Timestamp},
     view::View,
 };
+
+/// Replay steps per batch: a few tenths of a second, so that notifications that wait for the same
+/// CPU core can run in between.
+pub const REPLAY_STOPS: usize = 4096;
 
 /// The monotonic time at which a replay starts: late enough for all earlier times in its state.
 const FIRST: Instant = Instant::from_nanos(1 << 58);

@@ -15,11 +15,13 @@ use crate::{
     config::Config,
     group::{Change, Next},
     id::GroupId,
-    limits::DRY_RUN_ITEMS_MAX,
     node::{Node, ReloadDryRun},
     view::View,
     wire::json::Json,
 };
+
+/// Maximum entries in each list of groups or notifications in the response to a reload dry run.
+pub const DRY_RUN_ITEMS_MAX: usize = 1000;
 
 /// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of
 /// the change itself are listed, not notifications that are due anyway.

@@ -13,7 +13,7 @@ pub use self::recorded::Period;
 use super::{
     ReplayError,
     compare::{Comparison, compare_tallies, note_peers},
-    past::{Replay, Slot, load_routing, read_recorded_config},
+    past::{REPLAY_STOPS, Replay, Slot, load_routing, read_recorded_config},
     pending,
     tally::Tally,
 };
@@ -24,7 +24,6 @@ use crate::{
         script::{Purpose, Script},
     },
     id::RouteId,
-    limits::REPLAY_STOPS,
     node::{Part, PartResult, WhatIf},
 };
 

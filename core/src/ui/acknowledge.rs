@@ -16,9 +16,10 @@ use super::{
     conditions::write_set,
     context::{About, Context, link},
     cover::cover,
-    formatting::{linked, long, plural, severity_of, short},
+    formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, linked, long, plural, severity_of, short},
     layout::{self, Head, Tab, severity_icon},
     on_call,
+    paging::PREVIEW_ALERTS_MAX,
     problems::{headline, short_name, worst_first},
 };
 use crate::{
@@ -26,10 +27,7 @@ use crate::{
     alert::Entry,
     id::AlertId,
     label::{Labels, Matcher, Matchers, Mode, parse},
-    limits::{
-        ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX, ANNOTATION_TEXT_MAX,
-        CHIP_TEXT_MAX, PREVIEW_ALERTS_MAX,
-    },
+    on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
     time::duration::format_prometheus,
     wire::json::Json,
 };

@@ -16,8 +16,8 @@ use super::{
     acknowledge,
     context::Context,
     formatting::{
-        all_equal, and, brief, equals, exact, external_link, is_link, linked, long, plural,
-        severity_of, short,
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, and, brief, equals, exact,
+        external_link, is_link, linked, long, plural, severity_of, short,
     },
     layout::{self, Head, Tab, icon, labelled_icon, severity_icon},
     maintenance,
@@ -35,15 +35,12 @@ use crate::{
     history::{EventKind, HistoryFilter, RecordedHistory, Resolution},
     id::AlertId,
     label::Labels,
-    limits::{
-        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, FORECAST_HORIZON, FORECAST_ITEMS_MAX,
-    },
     route::{GroupBy, Route},
     silence::Silence,
     time::{Stamp, Timestamp},
     view::{
         explanation::Explanation,
-        forecast::{Forecast, STEP_REASON},
+        forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, STEP_REASON},
     },
 };
 

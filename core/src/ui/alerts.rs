@@ -13,12 +13,15 @@ use super::{
     acknowledge,
     context::{Context, filters},
     filter::Filters,
-    formatting::{all_equal, external_link, is_link, plural, short},
+    formatting::{
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
+        plural, short,
+    },
     layout::{self, Head, Tab, errors, icon, keep, severity_icon},
     maintenance,
     notified::{self, Ack, ReceiverStatus},
     on_call::Acknowledged,
-    paging::Part,
+    paging::{PAGE_ALERTS_MAX, Part},
     problems::{
         Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
         location_labels, short_name,
@@ -28,14 +31,20 @@ use super::{
 use crate::{
     alert::Entry,
     label::{Labels, Regex},
-    limits::{
-        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, PAGE_ALERTS_MAX, PAGE_GROUP_ALERTS_MAX,
-        PAGE_GROUPS_MAX, PAGE_LIST_BYTES_MAX,
-    },
     notify::data::quote_meta,
     time::Timestamp,
     view::{AlertFilter, Scratch},
 };
+
+/// Maximum alert groups on one page of the web UI.
+pub const PAGE_GROUPS_MAX: usize = 30;
+
+/// Maximum bytes of a page's rows, which keeps the page below 150 kB with its layout and assets.
+/// Groups are always shown, and their alerts as long as there is room.
+pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
+
+/// Maximum alerts of a collapsed group on a page with several groups.
+pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
 
 /// The query parameters of the alert list.
 #[derive(Clone, Debug)]

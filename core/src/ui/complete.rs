@@ -9,14 +9,16 @@ use alloc::{
 };
 use core::cmp::Reverse;
 
-use super::filter::Filters;
+use super::{filter::Filters, formatting::CHIP_LINK_MAX};
 use crate::{
     label::{Mode, Regex, contains_ignore_case},
-    limits::{CHIP_LINK_MAX, COMPLETIONS_MAX},
     notify::data::quote_meta,
     view::View,
     wire::json::Json,
 };
+
+/// Maximum completions offered while a user types a filter.
+pub const COMPLETIONS_MAX: usize = 20;
 
 /// The suggested `@` filters. Those that end in `=` need a value.
 const AT_FILTERS: [&str; 8] = [

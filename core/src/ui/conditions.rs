@@ -8,10 +8,12 @@ use alloc::{
 
 use maud::{Markup, html};
 
-use super::{context::Context, formatting::short};
+use super::{
+    context::Context,
+    formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, short},
+};
 use crate::{
     label::{Matcher, Op, regex::RegexError},
-    limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX},
     notify::data::quote_meta,
     silence::Silence,
     wire::json::Json,

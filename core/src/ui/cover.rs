@@ -7,7 +7,8 @@ use alloc::{collections::BTreeMap, string::ToString as _, vec, vec::Vec};
 
 use crate::{
     label::{Labels, Matcher, Matchers, Op},
-    limits::{ACKNOWLEDGEMENT_TEXT_BYTES_MAX, MATCHERS_PER_SILENCE_MAX},
+    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
+    silence::MATCHERS_PER_SILENCE_MAX,
 };
 
 /// The alerts that satisfy some matchers, as those to select and the others.

@@ -16,12 +16,11 @@ use crate::{
         Labels, Matcher, Mode, contains_ignore_case, lookalike,
         parse::{self, ParseError},
     },
-    limits::FILTERS_MAX,
     time::{
         Timestamp,
         duration::{self, DurationError},
     },
-    view::{AlertSummary, View},
+    view::{AlertSummary, FILTERS_MAX, View},
 };
 
 /// The parsed filters of a search.

@@ -15,9 +15,10 @@ use super::{
     conditions::{self, OPERATORS},
     context::Context,
     filter::Filters,
-    formatting::{datetime_local, plural, severity_of, short},
+    formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, datetime_local, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
     notified,
+    paging::PREVIEW_ALERTS_MAX,
     problems::{GroupingLabels, short_name, worst_first},
     rendered::Rendered,
 };
@@ -25,10 +26,9 @@ use crate::{
     access::Permission,
     alert::Entry,
     label::{Labels, Matcher},
-    limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, FILTERS_MAX, PREVIEW_ALERTS_MAX},
     silence::State,
     time::Timestamp,
-    view::selects,
+    view::{FILTERS_MAX, selects},
     wire::json::Json,
 };
 

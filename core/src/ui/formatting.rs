@@ -20,6 +20,16 @@ use crate::{
     },
 };
 
+/// Maximum characters of a label name or value in lists.
+pub const CHIP_TEXT_MAX: usize = 120;
+
+/// Maximum bytes of the matcher that a label in a list links to; a longer one makes an unusable
+/// URL.
+pub const CHIP_LINK_MAX: usize = 600;
+
+/// Maximum characters of an annotation in lists.
+pub const ANNOTATION_TEXT_MAX: usize = 600;
+
 const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS: [&str; 12] = [
     "January",

@@ -9,7 +9,10 @@ use super::{
     formatting::{brief, grouped, short},
     layout::icon,
 };
-use crate::{limits::PAGE_HEARTBEATS_MAX, on_call::HeartbeatStatus};
+use crate::on_call::HeartbeatStatus;
+
+/// Maximum heartbeats that the status page lists, the missing ones first. The API lists all.
+const PAGE_HEARTBEATS_MAX: usize = 200;
 
 /// Lists the heartbeats, the missing ones first. Without any, there is no section.
 pub(super) fn section(cx: Context<'_>) -> Markup {

@@ -1,6 +1,6 @@
 //! The history page: alerts and notifications over time, and the noise report.
 
-mod chart;
+pub(crate) mod chart;
 mod lanes;
 mod noise;
 
@@ -13,12 +13,11 @@ use self::{chart::SHAPES, lanes::Selection};
 use super::{
     context::{Context, filters},
     filter::Filters,
-    formatting::{datetime_local, grouped, short},
+    formatting::{CHIP_TEXT_MAX, datetime_local, grouped, short},
     layout::{self, Head, Tab, errors, icon, keep},
 };
 use crate::{
     history::{Gap, HistoryFilter, RecordedHistory},
-    limits::CHIP_TEXT_MAX,
     time::{
         Timestamp,
         civil::{Civil, date_of, day_number},

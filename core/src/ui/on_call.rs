@@ -9,11 +9,11 @@ use super::{
     context::{Context, encode},
     formatting::{grouped, short},
     notified::Ack,
+    paging::PAGE_ALERTS_MAX,
 };
 use crate::{
     id::AlertId,
     label::Labels,
-    limits::PAGE_ALERTS_MAX,
     on_call::{Acknowledgement, DueStep, EscalationStep},
 };
 

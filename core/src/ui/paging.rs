@@ -4,6 +4,13 @@ use alloc::format;
 
 use maud::{Markup, html};
 
+/// Maximum alerts of one group on one page, about 400 bytes each. The rest is paginated with the
+/// same page size.
+pub const PAGE_ALERTS_MAX: usize = 40;
+
+/// Maximum alerts in a preview.
+pub const PREVIEW_ALERTS_MAX: usize = 20;
+
 /// One page of a list.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Part {

@@ -10,19 +10,21 @@ use super::{
     context::{Context, filters},
     filter::Filters,
     form,
-    formatting::{linked, plural, short},
+    formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, linked, plural, short},
     layout::{self, Head, Tab, errors, icon, keep},
     maintenance, notified,
     paging::Part,
 };
 use crate::{
     label::Matchers,
-    limits::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, PAGE_SILENCES_MAX},
     on_call::MaintenanceWindow,
     silence::{Silence, State, States},
     view::View,
     wire::json::Json,
 };
+
+/// Maximum silences on one page.
+pub const PAGE_SILENCES_MAX: usize = 50;
 
 /// The query parameters of the silence list.
 #[derive(Clone, Debug)]

@@ -30,9 +30,11 @@ use crate::{
         parse::{self, ParseError},
         split_labels,
     },
-    limits::DIAGRAM_ROUTES_MAX,
     view::{ClusterView, Scratch},
 };
+
+/// Maximum routes in the diagram of the routing tree; more would be unreadable.
+pub const DIAGRAM_ROUTES_MAX: usize = 500;
 
 /// Renders the page. `test_labels` is the label set to test, as typed.
 pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {

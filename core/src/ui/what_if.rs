@@ -10,12 +10,13 @@ use maud::{Markup, html};
 
 use super::{
     context::Context,
-    formatting::{all_equal, grouped, long, plural, severity_of, short},
+    formatting::{
+        CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, grouped, long, plural, severity_of, short,
+    },
     layout::{self, Head, Tab, icon, severity_icon},
 };
-use crate::{
-    limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, WHAT_IF_ITEMS_MAX},
-    view::compared::{Changed, Comparison, Counts, Difference, WhatIfJob},
+use crate::view::compared::{
+    Changed, Comparison, Counts, Difference, WHAT_IF_ITEMS_MAX, WhatIfJob,
 };
 
 /// The query parameters of the what-if page.

@@ -11,6 +11,9 @@ use crate::{
     wire::text::export::for_terminal,
 };
 
+/// Maximum differences listed in a what-if result.
+pub const WHAT_IF_ITEMS_MAX: usize = 1000;
+
 /// The number of notifications that a receiver got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {

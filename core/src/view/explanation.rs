@@ -15,10 +15,12 @@ use crate::{
     decision_log::{IntegrationId, Record},
     group::Group,
     id::RouteId,
-    limits::EXPLAINED_RECORDS_MAX,
     nflog,
     time::Timestamp,
 };
+
+/// Maximum decisions shown for one alert.
+pub const EXPLAINED_RECORDS_MAX: usize = 200;
 
 /// The data that explains an alert's notifications.
 #[derive(Debug)]

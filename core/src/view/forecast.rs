@@ -1,9 +1,16 @@
 //! Forecasts of notifications. A higher layer computes them by simulating the node.
 
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use super::View;
 use crate::{health::State, time::Timestamp};
+
+/// How far the forecast of an alert looks ahead.
+pub const FORECAST_HORIZON: Duration = Duration::from_secs(86_400);
+
+/// The maximum number of notifications in each list of a forecast.
+pub const FORECAST_ITEMS_MAX: usize = 100;
 
 /// The reason of a forecast notification that delivers a step of an escalation.
 pub(crate) const STEP_REASON: &str = "escalation step";

@@ -13,10 +13,11 @@ use super::protobuf::{
     ProtobufError, Reader, Value, write_bytes, write_delimited, write_message, write_number,
     write_packed, write_set_bytes, write_set_double, write_set_number,
 };
-use crate::{
-    limits::{MESH_ITEMS_MAX, MESH_RECORD_BYTES_MAX},
-    time::Timestamp,
-};
+use crate::{time::Timestamp, wire::gossip::MESH_RECORD_BYTES_MAX};
+
+/// Maximum matchers, annotations and similar items in one record: an empty one takes two bytes on
+/// the wire and many times that in memory.
+pub const MESH_ITEMS_MAX: usize = 50_000;
 
 /// A point in time: seconds and nanoseconds since 1970, either of any value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

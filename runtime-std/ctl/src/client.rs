@@ -17,11 +17,10 @@ use campana_core::{
     },
     config::{self, Origin},
     label::quote::quote,
-    limits::IDLE_SEND_AGE,
     template::escape_query,
 };
 use campana_host::{
-    client::{self, ConnectionSettings},
+    client::{self, ConnectionSettings, IDLE_SEND_AGE},
     files, trust,
 };
 use serde::Deserialize;

@@ -10,15 +10,12 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{
-    client::{
-        SendError, SendErrorKind,
-        connection_plan::{ConnectionPlan, Tunnel, TunnelStep},
-        egress::Egress,
-        http::TlsConfig,
-        proxy::Proxy,
-    },
-    limits::CONNECT_WAIT,
+use campana_core::client::{
+    SendError, SendErrorKind,
+    connection_plan::{ConnectionPlan, Tunnel, TunnelStep},
+    egress::Egress,
+    http::TlsConfig,
+    proxy::Proxy,
 };
 use rustls::{ClientConfig, ClientConnection, StreamOwned, pki_types::ServerName};
 use ureq::{
@@ -40,9 +37,13 @@ mod leases;
 mod socket;
 mod stream_protocol;
 
-pub use self::{exchange::Client, stream_protocol::Mailer};
+pub use self::{
+    exchange::{Client, IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
+    stream_protocol::Mailer,
+};
 use self::{leases::Leases, socket::Socket};
 use crate::{
+    dial::CONNECT_WAIT,
     send_error::{connection, deadline_exceeded, handshake, invalid, io_message},
     trust,
 };

@@ -6,14 +6,25 @@ use std::{
     io,
     net::{SocketAddr, TcpStream},
     os::fd::AsFd,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use campana_core::limits::{
-    CONNECT_ATTEMPT_DELAY, CONNECT_WAIT, KEEPALIVE_INTERVAL, KEEPALIVE_PROBES_MAX,
-};
 use rustix::io::Errno;
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
+
+/// Timeout for connecting to one address of a receiver, and for the TLS handshake.
+pub const CONNECT_WAIT: Duration = Duration::from_secs(10);
+
+/// How long a connection attempt runs alone before the next address of the host is tried too. The
+/// value that RFC 8305 recommends.
+const CONNECT_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
+
+/// Idle time before the first TCP keepalive probe of an outgoing connection, and between probes.
+/// Shorter than the idle timeouts of common firewalls and NAT gateways.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Unanswered TCP keepalive probes after which the kernel closes a connection.
+const KEEPALIVE_PROBES_MAX: u32 = 3;
 
 /// Starts to connect a non-blocking socket with `TCP_NODELAY` and keepalive. The socket becomes
 /// writable when the attempt has ended.

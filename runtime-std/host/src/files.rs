@@ -8,15 +8,24 @@ use std::{
     os::unix::fs::OpenOptionsExt as _,
     path::Path,
     sync::{Mutex, MutexGuard, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use campana_core::{
     config::{TemplateFile, glob},
-    limits::{FILE_BYTES_MAX, FILE_READ_TIMEOUT},
+    limits::CONFIG_BYTES_MAX,
     persist::TOKENS_FILE,
     wire::text,
 };
+
+/// Maximum bytes of a file that a receiver or the configuration references; a larger file is an
+/// error. Fits the largest configuration.
+const FILE_BYTES_MAX: usize = CONFIG_BYTES_MAX;
+
+/// How long a file read may block, as on an unreachable file server, before further reads of that
+/// file fail immediately. Each blocked read holds a thread, and one per flush would exhaust the
+/// pool.
+const FILE_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads a whole file of at most [`FILE_BYTES_MAX`] bytes. Fails immediately while an earlier read
 /// of the same file hangs.

@@ -6,6 +6,7 @@ use std::{
     net::{IpAddr, SocketAddr, TcpListener, UdpSocket},
     sync::{Arc, Mutex, PoisonError},
     thread,
+    time::Duration,
 };
 
 use campana_core::{
@@ -15,13 +16,20 @@ use campana_core::{
     config::{GossipTls, Origin, gossip_tls},
     event::Event,
     id::ResolveId,
-    limits::TLS_RELOAD_INTERVAL,
     node::{Input, gossip_start},
 };
 use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::{files, listen, log::Log, trust};
+use crate::{
+    files, listen,
+    log::Log,
+    trust::{self, system::TLS_RELOAD_INTERVAL},
+};
+
+/// How long a closed stream waits for the peer to close it too: an immediate reset could discard
+/// data that the peer has not read yet.
+pub const GOSSIP_LINGER: Duration = Duration::from_secs(1);
 
 /// The requested UDP receive buffer size; the kernel may grant less.
 const RECEIVE_BUFFER_BYTES: usize = 2 << 20;

@@ -2,6 +2,10 @@
 
 use std::collections::VecDeque;
 
+/// Maximum client inputs queued for the event loop; further clients wait for room. This is a few
+/// milliseconds of work, and memory for as many decoded requests.
+pub const MAILBOX_MAX: usize = 1024;
+
 /// Two queues that are served alternately: one for inputs that clients wait for, such as their
 /// requests and journal write completions, and one for everything else.
 ///

@@ -1,12 +1,47 @@
-//! Opening listeners.
+//! Opening listeners, and the limits that both servers apply to their connections.
 
 use std::{
     fs, io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs as _},
+    time::Duration,
 };
 
-use campana_core::{event::Event, limits::ACCEPT_BACKLOG};
+use campana_core::event::Event;
 use socket2::{Domain, Protocol, Socket, Type};
+
+/// Percentage of the open-file limit that client connections may use. The rest is reserved for
+/// receivers and files, so that a flood of clients cannot stop notifications.
+pub const CONNECTIONS_SHARE: usize = 70;
+
+/// The `listen` backlog: connections that wait in the kernel to be accepted. Further clients retry.
+const ACCEPT_BACKLOG: i32 = 1024;
+
+/// How long accepting pauses when the system is out of file descriptors or memory, to avoid
+/// flooding the log and spinning a CPU.
+pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Maximum bytes of a request head; a larger one gets status 431. Browsers and proxies stay below.
+pub const HEADER_BYTES_MAX: usize = 64 * 1024;
+
+/// How long a client may take to send a request's head before the connection is closed.
+pub const HEADER_WAIT: Duration = Duration::from_secs(10);
+
+/// Idle timeout between requests. Prometheus keeps idle connections for five minutes and does not
+/// retry a POST on a connection that was just closed, so the server's timeout must be longer.
+pub const IDLE_WAIT: Duration = Duration::from_secs(360);
+
+/// How long a client may take to send a request's body before the connection is closed.
+pub const BODY_WAIT: Duration = Duration::from_secs(30);
+
+/// How long a client may stop reading a response before the connection is closed.
+pub const WRITE_WAIT: Duration = Duration::from_secs(30);
+
+/// How long the rest of a rejected body is drained, so that the client sees the response instead of
+/// a broken connection.
+pub const REFUSED_BODY_WAIT: Duration = Duration::from_millis(500);
+
+/// Bodies above this many bytes count as large, and are decoded on a worker thread.
+pub const LARGE_BODY_BYTES: usize = 64 * 1024;
 
 /// Opens one listener for `host:port`. A wildcard host listens on both IPv4 and IPv6, as in
 /// Alertmanager. The port may be a service name; an empty one selects a free port.

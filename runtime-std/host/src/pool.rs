@@ -9,6 +9,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// Maximum threads per pool for blocking I/O: receivers and files in the threaded runtime, DNS in
+/// the async one. Each operation has its own thread, so that none waits for another. The core never
+/// has this many in flight: `SENDS_MAX` plus one per integration, plus abandoned ones that run
+/// until their deadline. Only a bug could reach the limit; further operations are then queued.
+pub const SENDERS_MAX: usize = 4096;
+
 /// How long a thread waits for its next job before it ends.
 const IDLE: Duration = Duration::from_secs(10);
 

@@ -4,13 +4,16 @@ use std::{borrow::Cow, path::Path, sync::Arc, thread};
 
 use campana_core::{
     api::{Head, Query, QueryContext, Response, ResponseStream, Site},
-    limits::RESPONSE_CHUNK_BYTES,
     metrics::{Process, Traffic},
     simulation::forecast,
     view::View,
 };
 
 use crate::{clock, compress, history, process};
+
+/// Chunk size of a streamed list response in bytes. Small enough to stay in the CPU cache between
+/// serialization and the socket, and large enough to make switching between the two cheap.
+pub const RESPONSE_CHUNK_BYTES: usize = 64 * 1024;
 
 /// Returns the response to a query (for a long list, its first chunk), gzipped if the client
 /// accepts that. `traffic` is only called for a metrics scrape.

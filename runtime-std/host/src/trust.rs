@@ -6,7 +6,7 @@ mod pem;
 mod provider;
 mod report;
 mod roots;
-mod system;
+pub(crate) mod system;
 mod verify;
 
 use std::{fs, sync::Arc};

@@ -4,14 +4,13 @@
 use std::{
     hint,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use campana_core::{
     api::{Checked, Guard, Head, Login, PasswordCheck, Response},
     config::{Origin, ServerTls, Web, web},
     event::Event,
-    limits::WEB_RELOAD_INTERVAL,
 };
 use rustls::{CommonState, ServerConfig};
 
@@ -21,6 +20,10 @@ use crate::{
     log::Log,
     trust,
 };
+
+/// Minimum interval between reloads of the web configuration and the files that it references. Only
+/// a request or a new connection triggers a reload.
+const WEB_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The active web configuration.
 pub struct WebConfig {

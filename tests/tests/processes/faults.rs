@@ -304,7 +304,7 @@ fn slow_history_reads_delay_no_post(executable: &Path) {
     thread::sleep(Duration::from_millis(500));
     let begun = Instant::now();
     let mut body = json!([{"labels": {"alertname": "Large"}}]).to_string();
-    body.insert_str(1, &" ".repeat(campana_core::limits::LARGE_BODY_BYTES));
+    body.insert_str(1, &" ".repeat(campana_host::listen::LARGE_BODY_BYTES));
     let response = test.program.request_once("POST", "/api/v2/alerts", body.as_bytes());
     assert_eq!(response.expect("a response").status, 503);
     test.wait("it is notified", |test| test.notification_count("Large") == 1);

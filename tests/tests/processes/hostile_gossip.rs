@@ -9,13 +9,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{
-    limits::GOSSIP_LINGER,
-    wire::memberlist::{
-        Alive, Dead, Message, NodeState, PushNode, PushPull, StreamMessage, VSN, encode_message,
-        encode_stream, packets,
-    },
+use campana_core::wire::memberlist::{
+    Alive, Dead, Message, NodeState, PushNode, PushPull, StreamMessage, VSN, encode_message,
+    encode_stream, packets,
 };
+use campana_host::gossip::GOSSIP_LINGER;
 use campana_tests::{
     cluster::{
         CONFIG, GOSSIP_TIMEOUT, Member, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready,

@@ -17,7 +17,7 @@ use super::{
 /// silence and an inhibition select alerts, a checkpoint (`persist`) holds what the others keep, a
 /// delivery carries out notifications that a route asked for, the API serves the web UI.
 const LAYERS: [&[&str]; 11] = [
-    &["time", "id", "rng", "hash", "map", "cow", "timer", "word", "limits"],
+    &["time", "id", "rng", "hash", "map", "cow", "timer", "word"],
     &["wire", "event", "instrument"],
     &["label"],
     &[
@@ -42,7 +42,7 @@ const LAYERS: [&[&str]; 11] = [
     &["view"],
     &["call", "cli", "node", "drive"],
     &["ui", "api"],
-    &["simulation", "work", "compat"],
+    &["simulation", "work", "compat", "limits"],
 ];
 
 /// What breaks the order and may, each with its reason: `(user, used, reason)`.
@@ -177,6 +177,16 @@ fn only_the_wiring_sees_the_node() {
         problems.extend(places.map(|at| format!("{}:{}", source.path, line_of(code, at))));
     }
     report("components never see the node, and `impl Node` is in three files", &problems);
+}
+
+#[test]
+fn limits_are_defined_beside_their_code() {
+    let mut problems = Vec::new();
+    for source in sources().iter().filter(|it| it.core_path().map(module) == Some("limits")) {
+        let places = words(&source.code, "const").map(|at| line_of(&source.code, at));
+        problems.extend(places.map(|line| format!("{}:{line}", source.path)));
+    }
+    report("`limits` only re-exports; define a limit in the module that enforces it", &problems);
 }
 
 #[test]

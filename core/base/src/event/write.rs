@@ -10,13 +10,16 @@ use super::{
     table::Event,
 };
 use crate::{
-    limits::LOG_VALUE_BYTES_MAX,
     time::{Stamp, Timestamp, duration::format_go_duration, rfc3339},
     wire::{
         json::{Escape, Json},
         literal::push_quoted,
     },
 };
+
+/// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which
+/// may list thousands of hosts.
+pub const LOG_VALUE_BYTES_MAX: usize = 4096;
 
 /// The format of log lines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

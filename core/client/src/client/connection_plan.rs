@@ -1,7 +1,7 @@
 //! The connection plan for one request: the host to connect to, the proxy handshake, and the
 //! request target. Runtimes only execute it.
 
-mod tunnel;
+pub(crate) mod tunnel;
 
 use alloc::{
     borrow::ToOwned as _,

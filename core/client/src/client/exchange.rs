@@ -110,7 +110,7 @@ pub struct HttpResponse {
     pub status: u16,
     /// The headers, with names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body, truncated to [`crate::limits::RESPONSE_BYTES_MAX`].
+    /// The body, truncated to `RESPONSE_BYTES_MAX`.
     pub body: Vec<u8>,
 }
 

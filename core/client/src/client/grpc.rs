@@ -13,21 +13,28 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::mem;
+use core::{mem, time::Duration};
 
 use super::{
     HttpResponse, Secret, SendError, SendErrorKind,
     http::TlsConfig,
-    redactor::shorten,
+    redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     stream_protocol::{IoRequest, StreamProtocol},
 };
-use crate::{
-    limits::{ERROR_DETAIL_BYTES_MAX, GRPC_HEADERS_MAX, GRPC_RESPONSE_MAX, GRPC_WAIT},
-    wire::{
-        http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
-        url,
-    },
+use crate::wire::{
+    http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
+    url,
 };
+
+/// Maximum bytes received during one gRPC call, whose response is empty on success; more aborts the
+/// call.
+pub const GRPC_RESPONSE_MAX: usize = 1 << 20;
+
+/// Maximum header bytes of a gRPC response; more aborts the call.
+pub const GRPC_HEADERS_MAX: usize = 32 << 10;
+
+/// Read timeout of a gRPC call. The call's own deadline is shorter.
+pub const GRPC_WAIT: Duration = Duration::from_secs(120);
 
 /// The HTTP/2 stream ID of the call.
 const STREAM: u32 = 1;

@@ -28,12 +28,19 @@ use super::{
     secret_cache::{Account, Exclusive, SecretCache},
     url,
 };
-use crate::{
-    hash::sha256_hex,
-    limits::{ACCOUNT_WAIT_MAX, REFRESH_TOKEN_RETENTION, REFRESH_WAIT_MAX},
-    template::escape_query,
-    time::Timestamp,
-};
+use crate::{hash::sha256_hex, template::escape_query, time::Timestamp};
+
+/// How long an attempt waits for another one that tests the login of the same mail account or
+/// fetches its access token. Then it proceeds, so that a hanging connection does not block it.
+pub const ACCOUNT_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// As [`ACCOUNT_WAIT_MAX`], for a request with a refresh token. It is longer, since a server may
+/// revoke a refresh token that is used twice.
+const REFRESH_WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// How long a rotated refresh token is kept without another rotation. It outlives its receiver, so
+/// that a configuration can be rolled back.
+const REFRESH_TOKEN_RETENTION: Duration = Duration::from_secs(5 * 365 * 24 * 3600);
 
 /// How long before its expiry a token stops being used.
 const EXPIRY_MARGIN: Duration = Duration::from_secs(10);

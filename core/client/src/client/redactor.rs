@@ -4,6 +4,10 @@ use alloc::{string::String, vec::Vec};
 
 use super::Secret;
 
+/// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
+/// Responses usually state the cause first, and the message is stored per delivery and logged.
+pub const ERROR_DETAIL_BYTES_MAX: usize = 1024;
+
 /// The minimum length of a redacted secret. Redacting shorter ones would garble harmless text.
 const SECRET_BYTES_MIN: usize = 4;
 /// The minimum length of a redacted URL path and query, which may be as harmless as `/alerts`.

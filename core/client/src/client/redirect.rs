@@ -13,10 +13,14 @@ use super::{
     Exchange, HttpResponse, Secret, SendError, SendErrorKind,
     url::{self, host},
 };
-use crate::{
-    limits::{REDIRECTS_MAX, SEE_OTHER_WAIT},
-    wire::url::resolve,
-};
+use crate::wire::url::resolve;
+
+/// Maximum redirects followed for one request; one more is an error.
+pub const REDIRECTS_MAX: usize = 10;
+
+/// How long the GET that follows a 303 may take. It only looks for a login page, so the request
+/// counts as delivered after this time.
+const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
 
 /// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
 const SEE_OTHER: &str = "campana-see-other";

@@ -14,13 +14,13 @@ use super::{
     http::{Auth, TextSource},
     outcome::fail,
     proxy::Proxies,
-    redactor::{Redactor, shorten},
+    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     url::Target,
 };
-use crate::{
-    limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
-    time::Timestamp,
-};
+use crate::time::Timestamp;
+
+/// The largest `Retry-After` that is read from a response. Deliveries wait for a minute at most.
+pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 
 /// An HTTP request before `http_config` is applied.
 #[derive(Clone, Debug, PartialEq, Eq)]

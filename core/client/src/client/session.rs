@@ -17,16 +17,16 @@ use super::{
     http::Auth,
     oauth2::{AuthStyle, Client, RequestContext, TokenResult},
     outcome::{fail, retry},
-    redactor::{Redactor, shorten},
+    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     request,
     secret::MASK,
     secret_cache::{Exclusive, SecretCache},
     smtp::is_login_refused,
 };
-use crate::{
-    limits::{ERROR_DETAIL_BYTES_MAX, LIGHT_RESPONSE_BYTES_MAX},
-    time::{Timestamp, duration::format_go_duration},
-};
+use crate::time::{Timestamp, duration::format_go_duration};
+
+/// Maximum bytes of a receiver's response that the event loop processes inline.
+pub const LIGHT_RESPONSE_BYTES_MAX: usize = 16 << 10;
 
 /// An input of a [`HttpSession`].
 #[derive(Clone)]

@@ -12,7 +12,7 @@
 //! before STARTTLS.
 
 mod auth;
-mod reply;
+pub(crate) mod reply;
 mod reuse;
 #[cfg(test)]
 mod tests;
@@ -34,10 +34,19 @@ pub use super::stream_protocol::IoRequest;
 use super::{
     HttpResponse, SendError, SendErrorKind,
     http::TlsConfig,
-    redactor::{Redactor, shorten},
+    redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
     stream_protocol::StreamProtocol,
 };
-use crate::limits::{ERROR_DETAIL_BYTES_MAX, SMTP_ACCEPT_WAIT, SMTP_QUIT_WAIT, SMTP_REPLY_WAIT};
+
+/// Timeout for the reply to an SMTP command: the minimum that RFC 5321 recommends. The
+/// notification's own deadline usually expires first.
+pub const SMTP_REPLY_WAIT: Duration = Duration::from_secs(300);
+
+/// Timeout for a mail server to accept a message: the minimum that RFC 5321 recommends.
+pub const SMTP_ACCEPT_WAIT: Duration = Duration::from_secs(600);
+
+/// Timeout for the reply to `QUIT` after a message was accepted; the result does not depend on it.
+pub const SMTP_QUIT_WAIT: Duration = Duration::from_secs(2);
 
 /// The settings of an SMTP session.
 #[derive(Clone, Debug, PartialEq)]

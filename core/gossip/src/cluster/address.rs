@@ -19,10 +19,13 @@ use super::{
     timer::Timer,
 };
 use crate::{
-    limits::GOSSIP_ADDRESS_CHECKS_MAX,
     time::Instant,
     wire::memberlist::{Alive, Message},
 };
+
+/// Names whose two addresses are probed at once. Further announcements are ignored; the member
+/// repeats its own with the next full exchange.
+pub(crate) const GOSSIP_ADDRESS_CHECKS_MAX: usize = 16;
 
 /// The address checks in progress.
 #[derive(Debug, Default)]

@@ -15,12 +15,18 @@ use super::{
 use crate::{
     event::Event,
     id::StreamId,
-    limits::{GOSSIP_LOG_TOPICS_MAX, MESH_RECORD_BYTES_MAX},
     rng::Rng,
     time::Instant,
     timer::Timers,
-    wire::memberlist::{Alive, Ping},
+    wire::{
+        gossip::MESH_RECORD_BYTES_MAX,
+        memberlist::{Alive, Ping},
+    },
 };
+
+/// Maximum gossip log topics that are remembered to suppress repeated lines for some minutes.
+/// Further topics are only counted.
+pub const GOSSIP_LOG_TOPICS_MAX: usize = 256;
 
 /// The progress of leaving the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -24,11 +24,16 @@ use super::{
 };
 use crate::{
     event::Event,
-    instrument::Counter,
-    limits::{GOSSIP_MEMBERS_MAX, METRIC_LABEL_VALUES_MAX},
+    instrument::{Counter, METRIC_LABEL_VALUES_MAX},
     time::Instant,
-    wire::memberlist::{Alive, Dead, Message, NodeState, PushNode, Suspect, Vsn},
+    wire::memberlist::{
+        Alive, Dead, Message, NodeState, PushNode, Suspect, Vsn, stream::GOSSIP_NODES_MAX,
+    },
 };
+
+/// Maximum members of the gossip cluster, including dead ones that are not yet removed: as many as
+/// fit in one full exchange. Further unknown members are ignored.
+pub const GOSSIP_MEMBERS_MAX: usize = GOSSIP_NODES_MAX;
 
 /// The member table, borrowed with the components that a change of a member affects.
 pub(super) struct Membership<'a> {

@@ -17,10 +17,14 @@ use super::{
 use crate::{
     event::Event,
     id::StreamId,
-    limits::GOSSIP_RELAYS_MAX,
     time::Instant,
     wire::memberlist::{Ack, IndirectPing, Message, Nack, NodeState, Suspect},
 };
+
+/// Maximum concurrent indirect pings relayed for other members. Further requests are dropped, and
+/// the requester counts the missing nack against its own health. Healthy members request at most
+/// three per second each.
+pub const GOSSIP_RELAYS_MAX: usize = 4096;
 
 /// The minimum protocol version with TCP pings.
 const TCP_PING_PROTOCOL: u8 = 3;

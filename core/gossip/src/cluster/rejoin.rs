@@ -7,10 +7,12 @@
 use alloc::{collections::BTreeSet, string::ToString as _, vec::Vec};
 use core::net::SocketAddr;
 
-use super::{dial::Dialer, local::Local, purpose::SyncReason, streams::Streams, types::Status};
+use super::{
+    dial::Dialer, local::Local, merge::GOSSIP_MEMBERS_MAX, purpose::SyncReason, streams::Streams,
+    types::Status,
+};
 use crate::{
     event::Event,
-    limits::GOSSIP_MEMBERS_MAX,
     time::Instant,
     wire::memberlist::{NodeState, PushNode},
 };

@@ -14,18 +14,27 @@ use super::{
     member::Name,
     purpose::Kind,
     timer::Timer,
-    tls::Pipes,
+    tls::{GOSSIP_PIPES_MAX, Pipes},
     types::{Effect, StreamCommand},
 };
 use crate::{
     id::{Counter, StreamId, WorkId},
-    limits::{GOSSIP_HELD_BYTES_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
     time::Instant,
     wire::{
         gossip::{Frame, FrameCursor},
-        memberlist::{StreamError, StreamMessage, StreamReader, encode_stream},
+        memberlist::{
+            StreamError, StreamMessage, StreamReader, encode_stream,
+            stream::GOSSIP_PACKED_BYTES_MAX,
+        },
     },
 };
+
+/// Maximum total bytes buffered for incomplete streams from peers: two of the largest. A stream
+/// that would exceed the limit is closed.
+pub const GOSSIP_HELD_BYTES_MAX: usize = 2 * GOSSIP_PACKED_BYTES_MAX;
+
+/// Maximum concurrent inbound gossip streams; further ones are closed immediately.
+pub const GOSSIP_STREAMS_MAX: usize = 512;
 
 /// A response larger than this shows that a peer was sending its state, rather than an unrelated
 /// server sending an error.

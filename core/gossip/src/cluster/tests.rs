@@ -14,10 +14,9 @@ use alloc::{
 use core::net::SocketAddr;
 
 use self::net::{KEY, Net, ms, s};
-use super::{Cluster, Settings, Status, Timer, purpose::SyncReason};
+use super::{Cluster, Settings, Status, Timer, dial::GOSSIP_DIALS_MAX, purpose::SyncReason};
 use crate::{
     event::Event,
-    limits::GOSSIP_DIALS_MAX,
     time::Instant,
     wire::memberlist::{Dead, Message, Suspect},
 };

@@ -15,12 +15,14 @@ use super::{
     local::Local,
     types::{Effect, StreamCommand},
 };
-use crate::{
-    id::StreamId,
-    limits::{GOSSIP_PIPE_PACKETS_MAX, GOSSIP_PIPES_MAX},
-    time::Instant,
-    wire::gossip::Frame,
-};
+use crate::{id::StreamId, time::Instant, wire::gossip::Frame};
+
+/// Maximum TLS connections for gossip packets in each direction, as in Alertmanager. With more
+/// peers, the least recently written connection is closed.
+pub const GOSSIP_PIPES_MAX: usize = 1024;
+
+/// Maximum packets queued while a TLS connection opens; further ones are dropped, as with UDP.
+pub const GOSSIP_PIPE_PACKETS_MAX: usize = 64;
 
 /// The idle timeout of a connection for packets. Members probe each other far more often.
 pub(super) const IDLE: Duration = Duration::from_secs(300);

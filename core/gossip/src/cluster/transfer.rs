@@ -27,10 +27,12 @@ use super::{
 use crate::{
     event::Event,
     id::{StreamId, WorkId},
-    limits::GOSSIP_FEEDS_MAX,
     time::Instant,
     wire::{gossip::FrameCursor, memberlist::NodeState},
 };
+
+/// Maximum members that receive a chunked state transfer concurrently; others are queued.
+pub const GOSSIP_FEEDS_MAX: usize = 4;
 
 /// The delay before retrying a failed chunk request or push.
 const RETRY: Duration = Duration::from_secs(1);

@@ -8,7 +8,13 @@ use thiserror::Error;
 use super::protobuf::{
     ProtobufError, Reader, Value, write_bytes, write_message, write_number, write_set_fixed,
 };
-use crate::limits::GOSSIP_FRAME_BYTES_MAX;
+
+/// Maximum bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
+pub const GOSSIP_FRAME_BYTES_MAX: usize = 128 << 10;
+
+/// Maximum bytes of one record in a peer's state or a state file, as in Alertmanager; a larger one
+/// is rejected.
+pub const MESH_RECORD_BYTES_MAX: usize = 4 << 20;
 
 /// The key of the notification log's part.
 pub const NFLOG_KEY: &str = "nfl";

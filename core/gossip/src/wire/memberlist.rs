@@ -3,13 +3,17 @@
 //! A packet (UDP, or one TLS frame) carries [`Message`]s; a stream (TCP) carries one
 //! [`StreamMessage`] each way. Both are plain values here; the submodules encode and decode them,
 //! and never panic on a peer's input.
+//!
+//! Anyone who can reach the cluster port can send arbitrary data. The limits in these modules keep
+//! one packet or stream from costing more memory than the largest legitimate one. A packet or
+//! stream that exceeds one is dropped.
 
-mod body;
+pub(crate) mod body;
 mod label;
 mod lzw;
 mod pack;
-mod packet;
-mod stream;
+pub(crate) mod packet;
+pub(crate) mod stream;
 
 #[cfg(test)]
 mod tests;

@@ -21,14 +21,17 @@ use crate::{
         files::Files,
         http::Auth,
         outcome::fail,
-        redactor::shorten,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
         secret_cache::{Exclusive, SecretCache},
         session::Next,
         smtp::{self, Session},
     },
-    limits::{ATTEMPT_REQUESTS_MAX, ERROR_DETAIL_BYTES_MAX},
     time::Timestamp,
 };
+
+/// Maximum requests per attempt. The longest sequence, SNS with instance credentials and two roles,
+/// has eight.
+pub const ATTEMPT_REQUESTS_MAX: usize = 12;
 
 /// The next action that an attempt needs.
 #[derive(Debug)]

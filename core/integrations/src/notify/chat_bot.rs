@@ -5,9 +5,9 @@ use alloc::{format, string::String};
 use serde_json::Value as Json;
 
 use super::service::AttemptContext;
-use crate::{
-    client::{Cause, HttpResponse, Outcome, redactor::shorten},
-    limits::ERROR_DETAIL_BYTES_MAX,
+use crate::client::{
+    Cause, HttpResponse, Outcome,
+    redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
 };
 
 /// What the body of a response says about a message.

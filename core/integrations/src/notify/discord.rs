@@ -18,8 +18,7 @@ use super::{
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Cause, HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::RETRY_AFTER_MAX,
+    client::{Cause, HttpConfig, Outcome, Request, request::RETRY_AFTER_MAX, secret::SecretUrl},
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };

@@ -3,14 +3,15 @@
 //! The whole message is rendered before connecting, so that a failing template cannot leave a
 //! partial message on the server.
 
-mod address;
+pub(crate) mod address;
 #[cfg(test)]
 mod deferral_tests;
-mod login;
+pub(crate) mod login;
 mod mime;
 #[cfg(test)]
 mod tests;
 
+pub use self::login::REFUSED_LOGIN_PAUSE_MAX;
 use alloc::{
     boxed::Box,
     collections::BTreeMap,
@@ -28,7 +29,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     render::Render,
     service::{AttemptContext, DEFERRED, NextAction, SavedState, Service},
@@ -44,7 +45,6 @@ use crate::{
         secret_cache::Account,
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
     },
-    limits::FALLBACK_BYTES_MAX,
     nflog::Value,
     schema::{Context, Smarthost, schema},
     time::civil::Civil,

@@ -9,13 +9,20 @@ use alloc::{
 };
 
 use super::{NotificationAlert, data::Data};
-use crate::{
-    limits::{
-        FALLBACK_ALERTS_MAX, FALLBACK_BYTES_MAX, FALLBACK_SECONDARY_BYTES_MAX,
-        FALLBACK_SUMMARY_BYTES_MAX,
-    },
-    template::{escape_query, truncate_bytes},
-};
+use crate::template::{escape_query, truncate_bytes};
+
+/// Maximum bytes of the fallback message that replaces a failed template. It is meant to be read at
+/// a glance; the rest is truncated.
+pub const FALLBACK_BYTES_MAX: usize = 4000;
+
+/// As [`FALLBACK_BYTES_MAX`], for the fallback of a secondary field such as a footer.
+pub const FALLBACK_SECONDARY_BYTES_MAX: usize = 200;
+
+/// Maximum alerts listed in a fallback message; an ellipsis replaces the others.
+pub const FALLBACK_ALERTS_MAX: usize = 10;
+
+/// Maximum bytes of one alert's summary in a fallback message; the rest is truncated.
+pub const FALLBACK_SUMMARY_BYTES_MAX: usize = 300;
 
 /// The format and size limit of a human-readable field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

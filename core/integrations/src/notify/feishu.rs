@@ -15,7 +15,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::{at_most_one, exactly_one},
     service::{AttemptContext, NextAction, Service},
@@ -23,7 +23,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret, secret::SecretUrl},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };

@@ -31,9 +31,13 @@ use super::{
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{HttpConfig, HttpResponse, Outcome, Request, outcome::fail, redactor::shorten, url},
+    client::{
+        HttpConfig, HttpResponse, Outcome, Request,
+        outcome::fail,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
+        url,
+    },
     label::quote::quote,
-    limits::ERROR_DETAIL_BYTES_MAX,
     schema::{Any, Context, PromDuration, Url, schema},
     yaml::{Abort, Cursor},
 };

@@ -9,11 +9,16 @@ use crate::{
     client::{Sender, http::Auth},
     hash::Fingerprint,
     label::Labels,
-    limits::{LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX},
     nflog::{self, Reason},
     template,
     time::{Stamp, Timestamp},
 };
+
+/// Maximum alerts in a notification that counts as light work, which the event loop runs inline.
+pub const LIGHT_ALERTS_MAX: usize = 16;
+
+/// Maximum bytes of labels and annotations in a light notification; see [`LIGHT_ALERTS_MAX`].
+pub const LIGHT_ALERT_BYTES_MAX: usize = 16 << 10;
 
 /// The notification of one flush of one group. Built once, and shared by all integrations.
 #[derive(Clone, Debug)]

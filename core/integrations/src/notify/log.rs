@@ -10,9 +10,15 @@ use super::{
 use crate::{
     client::{Outcome, redactor::shorten},
     event::Event,
-    limits::{LOG_ALERTS_MAX, LOG_LABELS_BYTES_MAX},
     schema::schema,
 };
+
+/// Maximum alerts in one line of the `log` integration; the line gives the number of omitted ones.
+pub const LOG_ALERTS_MAX: usize = 10;
+
+/// Maximum bytes of one alert's labels in a line of the `log` integration; the rest is replaced by
+/// an ellipsis.
+pub const LOG_LABELS_BYTES_MAX: usize = 512;
 
 schema! {
     /// The settings in `log_configs`, a campana extension.

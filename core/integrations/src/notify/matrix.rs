@@ -15,15 +15,16 @@ use super::{
     constraint::{Constraint::Required, Rule},
     data::Data,
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::exactly_one,
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Cause, HttpConfig, Outcome, Request, Secret, outcome::fail},
+    client::{
+        Cause, HttpConfig, Outcome, Request, Secret, outcome::fail, request::RETRY_AFTER_MAX,
+    },
     hash::hex,
-    limits::{FALLBACK_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, Url, schema},
     wire::url::{escape, is_unreserved},
     yaml::{Abort, Cursor},

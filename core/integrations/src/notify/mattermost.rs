@@ -12,7 +12,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::at_most_one,
@@ -21,7 +21,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };

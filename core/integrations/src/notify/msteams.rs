@@ -11,7 +11,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::Object,
     msteamsv2::{MESSAGE_BYTES_MAX, classify},
     pair::exactly_one,
@@ -19,7 +19,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, secret::SecretUrl},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };

@@ -11,7 +11,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::exactly_one,
@@ -19,7 +19,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, HttpResponse, Outcome, Request, secret::SecretUrl},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };

@@ -14,14 +14,13 @@ use super::{
     },
     data::Data,
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::{at_most_one, exactly_one},
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };

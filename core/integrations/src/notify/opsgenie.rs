@@ -14,7 +14,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair,
@@ -23,7 +23,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
     template::Set,
     yaml::{Abort, Cursor},

@@ -15,7 +15,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     pair::at_most_one,
@@ -24,10 +24,11 @@ use super::{
 };
 use crate::{
     client::{
-        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry,
-        redactor::shorten,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret,
+        outcome::retry,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
+        request::RETRY_AFTER_MAX,
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, FALLBACK_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, Url, schema},
     time::Timestamp,
     yaml::{Abort, Cursor},

@@ -11,11 +11,20 @@ use core::cell::RefCell;
 use super::{Notification, data::Data, render::template_data};
 use crate::{
     label::Labels,
-    limits::{ROUTE_LABEL_BYTES_MAX, ROUTE_LABEL_DEPTH_MAX, ROUTE_LABEL_STEPS_MAX},
     nflog::Reason,
     template::{Env, ExecError, Limits, Set, Text, Value},
     time::Timestamp,
 };
+
+/// Maximum steps for one route label, which is rendered on the event loop: a few milliseconds. A
+/// label that needs more is omitted.
+pub const ROUTE_LABEL_STEPS_MAX: u64 = 20_000;
+
+/// Maximum bytes of one route label. A longer label is omitted.
+pub const ROUTE_LABEL_BYTES_MAX: usize = 16 * 1024;
+
+/// Maximum depth of references between route labels. A deeper label is omitted.
+pub const ROUTE_LABEL_DEPTH_MAX: usize = 8;
 
 /// The templates of a route's labels by name.
 pub type Templates = BTreeMap<Arc<str>, Arc<str>>;

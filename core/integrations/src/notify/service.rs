@@ -26,12 +26,11 @@ use crate::{
     client::{
         Cause, Environment, HttpConfig, HttpResponse, Outcome, Secret, SendError,
         files::Files,
-        redactor::{Redactor, shorten},
+        redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
         request,
         secret_cache::SecretCache,
         smtp::Session,
     },
-    limits::ERROR_DETAIL_BYTES_MAX,
     nflog,
     schema::Field,
     time::Timestamp,

@@ -19,7 +19,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{self, FieldFormat, Markup},
+    fallback_message::{self, FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::{self, Object},
     render::Render,
@@ -27,10 +27,11 @@ use super::{
 };
 use crate::{
     client::{
-        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource, http::Auth,
-        redactor::shorten, secret::SecretUrl,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, SecretSource,
+        http::Auth,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
+        secret::SecretUrl,
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, FALLBACK_BYTES_MAX},
     nflog::Value,
 };
 

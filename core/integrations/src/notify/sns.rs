@@ -32,7 +32,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     render::Render,
     service::{AttemptContext, NextAction, SavedState, Service},
 };
@@ -43,7 +43,6 @@ use crate::{
         outcome::{fail, retry},
     },
     hash::hex,
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, schema, url},
     yaml::{Abort, Cursor},
 };

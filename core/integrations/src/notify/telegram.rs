@@ -24,10 +24,11 @@ use super::{
 };
 use crate::{
     client::{
-        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry,
-        redactor::shorten,
+        Cause, HttpConfig, HttpResponse, Outcome, Request, Secret,
+        outcome::retry,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
+        request::RETRY_AFTER_MAX,
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, GoDuration, Url, schema},
     time::Timestamp,
     yaml::{Abort, Cursor},

@@ -5,6 +5,7 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
+use core::time::Duration;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
@@ -17,12 +18,19 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry},
-    limits::{PHONE_NUMBERS_MAX, PHONE_REQUEST_TIMEOUT},
     nflog::Value,
     schema::{Context, Url, schema},
     template::escape_query,
     yaml::{Abort, Cursor},
 };
+
+/// Maximum phone numbers of one Twilio integration; more are an error when the configuration is
+/// loaded. Each takes one of the `ATTEMPT_REQUESTS_MAX` requests.
+const PHONE_NUMBERS_MAX: usize = 10;
+
+/// The timeout of the request for one phone number, after which the next number is tried. It is
+/// short enough to try all numbers within the default `group_interval`.
+const PHONE_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Twilio's limit for the body of an SMS. It counts a Chinese character once and an emoji twice.
 const SMS_UNITS_MAX: usize = 1600;

@@ -15,7 +15,7 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::Object,
     pair,
@@ -23,7 +23,6 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };

@@ -8,14 +8,13 @@ use super::{
         Rule,
     },
     destination::Identity,
-    fallback_message::{FieldFormat, Markup},
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     global::Global,
     json::Object,
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, http::Auth},
-    limits::FALLBACK_BYTES_MAX,
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };

@@ -26,9 +26,8 @@ use crate::{
     client::{
         HttpConfig, HttpResponse, Outcome, Request, Secret,
         outcome::{fail, retry},
-        redactor::shorten,
+        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     },
-    limits::ERROR_DETAIL_BYTES_MAX,
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };

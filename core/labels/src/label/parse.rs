@@ -4,7 +4,7 @@
 //! migrated and clients show the messages.
 
 mod classic;
-mod error;
+pub(crate) mod error;
 #[cfg(test)]
 mod tests;
 mod utf8;
@@ -16,9 +16,8 @@ use alloc::{
 use core::fmt;
 
 pub use self::error::ParseError;
-use self::error::syntax;
+use self::error::{MATCHERS_BYTES, syntax};
 use super::{Matcher, Mode};
-use crate::limits::MATCHERS_BYTES;
 
 /// The result of parsing a matcher list.
 #[derive(Clone, Debug, PartialEq, Eq)]

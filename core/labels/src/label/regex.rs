@@ -5,10 +5,10 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::{fmt, ops::Range};
 
 pub use self::error::{RegexError, RegexErrorKind};
-use self::{literal::Plan, names::Names, parse::Parsed};
-use crate::limits::{
-    REGEX_BYTES_MAX, REGEX_ENGINE_DEPTH_MAX, REGEX_LITERALS_MAX, REGEX_NAMES_BYTES_MAX,
-    REGEX_NFA_BYTES_MAX,
+use self::{
+    literal::Plan,
+    names::Names,
+    parse::{Parsed, REGEX_BYTES_MAX},
 };
 use regex_automata::{
     Input,
@@ -18,16 +18,33 @@ use regex_automata::{
 };
 
 mod class;
-mod error;
+pub(crate) mod error;
 mod escape;
-mod literal;
+pub(crate) mod literal;
 mod names;
-mod parse;
+pub(crate) mod parse;
 mod size;
-mod state;
+pub(crate) mod state;
 #[cfg(test)]
 mod tests;
 mod wildcard;
+
+/// Maximum bytes of a regular expression that is a list of names (`a|b|…`): about 40,000 host
+/// names. Such a list needs no regex engine, and about as much memory as its source.
+pub const REGEX_NAMES_BYTES_MAX: usize = 2 << 20;
+
+/// Maximum nesting depth of a regular expression that needs the regex engine. Its compiler recurses
+/// per level: this depth takes 0.2 MB of stack, 1.6 MB unoptimized, and threads have 2 MB. Deeper
+/// expressions are rejected, although Go accepts them up to `REGEX_DEPTH_MAX`.
+pub const REGEX_ENGINE_DEPTH_MAX: u32 = 128;
+
+/// Maximum bytes of the automaton of one regular expression, enough for a few hundred thousand
+/// states. An expression that needs more is rejected.
+pub const REGEX_NFA_BYTES_MAX: usize = 10 << 20;
+
+/// Maximum literals under which a regular expression is indexed. With more it is treated as a
+/// general pattern, since every literal costs an index entry.
+pub const REGEX_LITERALS_MAX: usize = 64;
 
 /// A compiled expression. Clones share it.
 #[derive(Clone)]

@@ -10,8 +10,8 @@ use super::{
 use crate::{
     api::json::{key_matches, lossy},
     label::{Mode, quote::quote},
-    limits::MATCHERS_PER_SILENCE_MAX,
     on_call::AcknowledgementDraft,
+    silence::MATCHERS_PER_SILENCE_MAX,
     time::duration::parse_prometheus,
 };
 

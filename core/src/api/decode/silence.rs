@@ -11,17 +11,22 @@ use alloc::{
 };
 
 use super::{
-    MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, malformed, required, text_or_keep, time,
+    MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, alerts::LABELS_PER_ALERT_MAX, malformed,
+    required, text_or_keep, time,
 };
 use crate::{
     api::json::{key_matches, lossy},
     label::{Matcher, Matchers, Op, quote::quote},
-    limits::{
-        LABELS_PER_ALERT_MAX, MATCHERS_PER_SILENCE_MAX, SILENCE_BODY_MAX, SILENCES_PER_POST_MAX,
-    },
-    silence::{Draft, SetError},
+    silence::{Draft, MATCHERS_PER_SILENCE_MAX, SetError},
     time::Stamp,
 };
+
+/// Maximum body size of `POST /api/v2/silences` in bytes. A larger body gets status 413.
+pub const SILENCE_BODY_MAX: usize = 1 << 20;
+
+/// Maximum silences per bulk request. The event loop ingests them in one step, at a few
+/// microseconds each. A larger request gets status 413.
+pub const SILENCES_PER_POST_MAX: usize = 10_000;
 
 pub(super) const TEXT: &str = "value of type string";
 

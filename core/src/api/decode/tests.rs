@@ -9,11 +9,14 @@ use alloc::{
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::*;
+use super::{
+    alerts::{ALERTS_PER_POST_MAX, LABELS_PER_ALERT_MAX},
+    silence::{SILENCE_BODY_MAX, SILENCES_PER_POST_MAX},
+    *,
+};
 use crate::{
     alert::AlertBatch,
     label::{Labels, Mode, Op},
-    limits::{ALERTS_PER_POST_MAX, LABELS_PER_ALERT_MAX, SILENCE_BODY_MAX, SILENCES_PER_POST_MAX},
     time::Timestamp,
 };
 

@@ -4,11 +4,11 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use crate::{
     access::{
-        Grant, Grants, Permission, Permissions, Proxy, Rules, Scope, fits_a_header, is_valid_name,
+        Grant, Grants, Permission, Permissions, Proxy, Rules, Scope, fits_a_header,
+        identity::ACCESS_NAME_BYTES_MAX, is_valid_name,
     },
     client::{egress::Range, header::is_token},
     label::quote::quote,
-    limits::ACCESS_NAME_BYTES_MAX,
     schema::Context,
     yaml::{Abort, Cursor},
 };

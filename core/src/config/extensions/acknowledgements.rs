@@ -3,8 +3,10 @@
 use alloc::format;
 
 use crate::{
-    limits::{ACKNOWLEDGEMENT_DURATION, ACKNOWLEDGEMENT_DURATION_MAX},
-    on_call::AcknowledgementSettings,
+    on_call::{
+        AcknowledgementSettings,
+        settings::{ACKNOWLEDGEMENT_DURATION, ACKNOWLEDGEMENT_DURATION_MAX},
+    },
     schema::read_duration,
     time::duration::format_prometheus,
     yaml::{Abort, Cursor},

@@ -6,7 +6,6 @@ use super::name;
 use crate::{
     config::raw::fields::{add_matchers, text_map},
     label::{Labels, Matcher, Matchers, Op},
-    limits::HEARTBEATS_MAX,
     on_call::{
         Heartbeat, Heartbeats,
         heartbeat::{ALERT_NAME, NAME_LABEL},
@@ -14,6 +13,10 @@ use crate::{
     schema::{Context, read_duration},
     yaml::{Abort, Cursor},
 };
+
+/// Maximum number of heartbeats, each label set of `expect` counted as one. Each has a record that
+/// all members store. A configuration with more is rejected.
+const HEARTBEATS_MAX: usize = 10_000;
 
 pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Heartbeats, Abort> {
     let (mut all, mut names) = (Vec::new(), BTreeSet::new());

@@ -6,13 +6,16 @@ use super::{name, text::location};
 use crate::{
     config::raw::{self, fields::add_matchers},
     label::Matchers,
-    limits::MAINTENANCE_WINDOWS_MAX,
     on_call::{MaintenanceWindow, MaintenanceWindows},
     schema::Context,
     silence,
     time::{Timestamp, rfc3339::parse_rfc3339},
     yaml::{Abort, Cursor, Problem, decode::SourceLocation},
 };
+
+/// Maximum number of maintenance windows. A page computes the next occurrence of each. A
+/// configuration with more is rejected.
+const MAINTENANCE_WINDOWS_MAX: usize = 1_000;
 
 /// The names of time intervals, with their locations.
 pub(super) type IntervalNames = Vec<(String, SourceLocation)>;

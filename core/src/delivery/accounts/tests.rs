@@ -6,17 +6,17 @@ use crate::{
     client::{
         HttpConfig, HttpResponse, Secret, SecretSource, SendError, SendErrorKind,
         http::{Auth, OAuth2},
+        oauth2::ACCOUNT_WAIT_MAX,
     },
     delivery::{
         Basis, Deliveries, DeliveryPurpose, Hashes, Plan,
         effect::{Effect, End, Ids},
     },
     id::{FlushId, SendId},
-    limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
     nflog::{self, Decision, Reason},
     notify::{
         Kind,
-        email::EmailConfig,
+        email::{EmailConfig, REFUSED_LOGIN_PAUSE_MAX},
         fixture::{firing, integration, notification, webhook},
         service::Service as _,
     },

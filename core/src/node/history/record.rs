@@ -20,7 +20,6 @@ use crate::{
         on_call::ESCALATION_REASON,
     },
     id::{AlertId, DeliveryId},
-    limits::HISTORY_STATE_MAX,
     metrics::FailureReason,
     nflog,
     node::{
@@ -33,6 +32,10 @@ use crate::{
     silence,
     time::{Deadline, Instant, Now, Stamp, Timestamp},
 };
+
+/// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
+/// larger snapshot is omitted: it would take more space than the events.
+pub const HISTORY_STATE_MAX: usize = 20_000;
 
 /// A notification that is delivered this long after it became due is recorded with its delay.
 const DELAY_MIN: Duration = Duration::from_secs(30);

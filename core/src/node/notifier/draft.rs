@@ -9,10 +9,9 @@ use crate::{
     alert::Restored,
     cluster::Cluster,
     delivery::Plan,
-    limits::CLOCK_SKEW_MAX,
     nflog::{
         Entry,
-        notified::{self, NotifiedAt},
+        notified::{self, CLOCK_SKEW_MAX, NotifiedAt},
     },
     node::{
         notification_log::{Resolutions, has},

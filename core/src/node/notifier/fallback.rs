@@ -4,7 +4,7 @@
 //! A digest is a notification like any other, under a group key of its own. So it is muted,
 //! deduplicated, retried and shared between cluster members in the same way.
 
-mod send;
+pub(crate) mod send;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},

@@ -27,11 +27,29 @@ use crate::{
     cluster::Cluster,
     delivery::{End, Finished},
     id::DeliveryId,
-    limits::{LEASE_DELAY, LEASE_DURATION_MAX, LEASE_HOLDERS_MAX, LEASE_PAUSE, LEASES_MAX},
     nflog::{self, Key, notified},
     time::{Instant, Timestamp},
     timer::Timers,
 };
+
+/// Maximum leases of peers that are stored. Further ones are ignored, which at worst causes a
+/// duplicate notification.
+pub const LEASES_MAX: usize = 100_000;
+
+/// Maximum peers whose leases on one delivery are stored; only the first few matter.
+pub const LEASE_HOLDERS_MAX: usize = 32;
+
+/// Delay before the first member in the cluster order announces a lease on an unfinished delivery.
+/// Most deliveries finish earlier and need no announcement.
+pub const LEASE_DELAY: Duration = Duration::from_millis(100);
+
+/// How long every other member waits between announcing a lease and its first attempt. Long enough
+/// to learn of a delivery that the first member started before it received the lease, which takes
+/// [`LEASE_DELAY`] plus two gossip ticks of 200 ms on a slow but working network.
+pub const LEASE_PAUSE: Duration = Duration::from_secs(1);
+
+/// Maximum duration of a peer's lease, regardless of the announced one.
+pub const LEASE_DURATION_MAX: Duration = Duration::from_secs(120);
 
 /// The gossip key of leases.
 pub(in crate::node) const LEASES: &str = "campana/claims";

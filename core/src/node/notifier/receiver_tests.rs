@@ -2,6 +2,7 @@
 //! not affect groups, the notification log or peers.
 
 use alloc::{collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use crate::{
     alert::Alert,
@@ -10,12 +11,17 @@ use crate::{
     delivery::{Basis, Deliveries, DeliveryPurpose, End, Finished, Hashes, Plan},
     id::{CallId, DeliveryId},
     label::Labels,
-    limits::{RECEIVER_TEST_TIMEOUT, RECEIVER_TESTS_MAX},
     nflog,
     node::{naming::integration_name, submission::NO_FLUSH},
     notify::{Attempt, Integration, Notification, NotificationAlert, render::TemplateFailure},
     time::{Now, Stamp, Timestamp},
 };
+
+/// Maximum concurrent receiver tests.
+pub const RECEIVER_TESTS_MAX: usize = 16;
+
+/// Timeout of each notification of a receiver test.
+pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The running receiver tests, by the call that waits for each.
 #[derive(Debug)]

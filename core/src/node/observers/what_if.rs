@@ -18,11 +18,17 @@ use crate::{
     config::{Config, keep_extensions},
     history::detail::mark_live,
     id::{CallId, ReadId, Requester, WorkId},
-    limits::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
     node::{Output, PartResult, WhatIf, Work, effects::Effects, history::History},
     time::{Instant, Now},
     view::compared::{Comparison, WhatIfJob},
 };
+
+/// Maximum bytes of history that a server reads for a what-if job. Decoded, they take many times as
+/// much memory. A larger request is rejected.
+pub const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
+
+/// Timeout of a what-if job.
+pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 
 /// The state of the latest what-if job.
 #[derive(Debug, Default)]

@@ -3,12 +3,14 @@
 use alloc::sync::Arc;
 
 use crate::{
-    limits::ACKNOWLEDGEMENTS_MAX,
     node::{
         notification_log::{Change, NotificationLog},
         state::State,
     },
-    on_call::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
+    on_call::{
+        Acknowledgement, AcknowledgementDraft, AcknowledgementError,
+        acknowledgement::ACKNOWLEDGEMENTS_MAX,
+    },
     silence::NotFound,
     time::Timestamp,
 };

@@ -7,13 +7,13 @@
 //! group for its next step.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use crate::{
     alert,
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     label::Labels,
-    limits::{ESCALATION_RECHECK, ON_CALL_RETENTION},
     nflog::{Entry, Key, notified},
     node::{
         dispatcher,
@@ -21,10 +21,16 @@ use crate::{
         pipeline::Flush,
         state::StateRef,
     },
-    on_call::escalation::{self, Count, Schedule},
+    on_call::{
+        escalation::{self, Count, Schedule},
+        record::ON_CALL_RETENTION,
+    },
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
+
+/// How long changes from peers are collected before all escalations are checked for moved steps.
+const ESCALATION_RECHECK: Duration = Duration::from_secs(1);
 
 /// The timers of the groups that have steps ahead.
 #[derive(Debug, Default)]

@@ -12,24 +12,37 @@ use crate::{
     alert::{self, Alert, AlertBatch, Store},
     history::detail::Detail,
     label::Labels,
-    limits::{
-        CLOCK_SKEW_MAX, HEARTBEAT_ALERT_VALIDITY, HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX,
-        HEARTBEAT_PAUSE_MIN, HEARTBEAT_SETTLE_RECHECK, HEARTBEAT_WRITE_DELAY_MAX,
-        HEARTBEAT_WRITES_PER_TIMEOUT, ON_CALL_RETENTION,
-    },
-    nflog::{Entry, Key},
+    nflog::{Entry, Key, notified::CLOCK_SKEW_MAX},
     node::{
         notification_log::{Change, NotificationLog},
         state::StateRef,
     },
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats,
-        heartbeat::{ALERT_NAME, NAME_LABEL, Sign},
-        record,
+        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX, NAME_LABEL, Sign},
+        record::{self, ON_CALL_RETENTION},
     },
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
     timer::Timers,
 };
+
+/// A heartbeat's timer that is this late means that the process was paused and missed beats. A
+/// long regrouping counts as a pause too, which delays the alert once, by the grace period.
+const HEARTBEAT_PAUSE_MIN: Duration = Duration::from_secs(2);
+
+/// Beats from alert posts are stored and gossiped at most this many times per timeout. It must
+/// exceed two, so that peers receive a delayed beat well before their own timeout.
+const HEARTBEAT_WRITES_PER_TIMEOUT: u32 = 4;
+
+/// The longest delay of such a write, and so the most by which a crash sets the last beat back.
+const HEARTBEAT_WRITE_DELAY_MAX: Duration = Duration::from_secs(5 * 60);
+
+/// How long `HeartbeatMissing` fires unless it is renewed, which happens after a third of that. It
+/// expires if a version without heartbeats takes over the data directory.
+const HEARTBEAT_ALERT_VALIDITY: Duration = Duration::from_secs(15 * 60);
+
+/// How often a missing heartbeat checks whether the cluster has settled.
+const HEARTBEAT_SETTLE_RECHECK: Duration = Duration::from_secs(1);
 
 /// The state of the configured heartbeats. Its indexes are those of [`Heartbeats::as_slice`].
 #[derive(Debug, Default)]

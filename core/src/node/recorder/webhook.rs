@@ -1,5 +1,7 @@
 //! Webhook outputs of the event recorder. Several requests can be in flight, so events are ordered
 //! only within a batch.
+//!
+//! Unless stated otherwise, the limits are Alertmanager's.
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -16,14 +18,37 @@ use crate::{
     delivery::Ids,
     event::Event,
     id::{ReadId, Requester, SendId},
-    limits::{
-        EVENT_BATCH_BYTES, EVENT_BATCH_MAX, EVENT_BATCH_WAIT, EVENT_POST_TIMEOUT, EVENT_POST_TRIES,
-        EVENT_POST_WAIT, EVENT_POST_WAIT_MAX, EVENT_WORKERS, EVENTS_PER_OUTPUT_MAX,
-    },
     node::Output,
     rng::Rng,
     time::{Instant, Now, earliest},
 };
+
+/// Maximum events queued for one URL; further ones are dropped and counted.
+pub const EVENTS_PER_OUTPUT_MAX: usize = 1024;
+
+/// Default number of concurrent POST requests per URL.
+pub const EVENT_WORKERS: usize = 4;
+
+/// Default timeout of a POST request.
+pub const EVENT_POST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Default number of attempts per POST request, after which its events are dropped.
+pub const EVENT_POST_TRIES: usize = 3;
+
+/// Default initial backoff between attempts. It doubles with each attempt.
+pub const EVENT_POST_WAIT: Duration = Duration::from_millis(500);
+
+/// Maximum backoff between attempts.
+pub const EVENT_POST_WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// Default maximum events per batch, if batching is enabled.
+pub const EVENT_BATCH_MAX: usize = 100;
+
+/// Default maximum bytes per batch. A larger event is sent alone.
+pub const EVENT_BATCH_BYTES: usize = 1 << 20;
+
+/// Default time that an event waits for its batch to fill, if batching is enabled.
+pub const EVENT_BATCH_WAIT: Duration = Duration::from_millis(100);
 
 /// The parts of the node that a webhook borrows.
 pub(super) struct Context<'a> {

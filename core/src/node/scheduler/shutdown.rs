@@ -5,9 +5,13 @@ use core::time::Duration;
 
 use super::Scheduler;
 use crate::{
-    limits::{EVENT_DRAIN, SHUTDOWN_GRACE, SPAN_DRAIN},
+    node::{recorder::EVENT_DRAIN, tracing::SPAN_DRAIN},
     time::{Deadline, Instant, Reason, earliest},
 };
+
+/// How long a shutdown waits for in-flight notifications before it abandons them. Alertmanager's
+/// value.
+pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 /// The progress of a graceful shutdown.
 #[derive(Debug, Default)]

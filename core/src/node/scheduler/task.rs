@@ -6,9 +6,11 @@
 use alloc::{boxed::Box, collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
-use crate::{
-    cluster::Source, id::WorkId, limits::TASK_BATCH_SIZE, nflog, node::Records, silence::Silence,
-};
+use crate::{cluster::Source, id::WorkId, nflog, node::Records, silence::Silence};
+
+/// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
+/// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
+pub const TASK_BATCH_SIZE: usize = 256;
 
 /// The cost of merging a record, removing a silence or grouping an alert, in visited items.
 const EXPENSIVE_ITEM_COST: usize = 16;

@@ -11,10 +11,18 @@ use core::{num::NonZeroU32, time::Duration};
 use crate::{
     alert::{Alert, Restored, Store},
     id::AlertId,
-    limits::{END_GRACE_MAX, RENEWABLE_EXPIRY_MAX},
     persist::{GroupMark, GroupState},
     time::{Deadline, Now, Reason, Timestamp},
 };
+
+/// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
+/// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
+/// ahead. A later `endsAt` is taken as deliberate.
+pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
+
+/// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
+/// while the process was down.
+pub const END_GRACE_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// The last time that the process was running is stored as the timer of this pseudo-group, which
 /// earlier releases ignore: `next_flush` is that time, `flushes` the last resumption in Unix

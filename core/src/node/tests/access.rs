@@ -233,7 +233,7 @@ fn a_refusal_names_the_missing_matchers_and_is_rate_limited() {
     for _ in 0..30 {
         assert_eq!(rig.post_silence_as("ann", &body("web")).status, 403);
     }
-    assert_eq!(rig.audited().len(), crate::limits::AUDIT_REFUSALS_PER_USER_MAX);
+    assert_eq!(rig.audited().len(), crate::access::refusal_limit::AUDIT_REFUSALS_PER_USER_MAX);
 }
 
 #[test]

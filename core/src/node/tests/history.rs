@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     history::{EventKind, HistoryFilter, RecordedHistory, file_name},
-    limits::HISTORY_FILE_BYTES,
+    node::history::HISTORY_FILE_BYTES,
     persist::HistoryFile,
 };
 

@@ -3,8 +3,7 @@
 use super::*;
 use crate::{
     event::Event,
-    limits::JOURNAL_REPETITIONS,
-    persist::{DataFile, Sync, recover},
+    persist::{DataFile, Sync, journal::JOURNAL_REPETITIONS, recover},
 };
 
 /// Ends the run abruptly, and starts another from the files on disk.

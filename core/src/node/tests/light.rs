@@ -1,8 +1,10 @@
 //! Which jobs run on the event loop and which on a worker.
 
 use super::*;
-use crate::limits::{
-    FLUSHES_PER_CALL_MAX, LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX, LIGHT_WORK_PER_TURN_MAX,
+use crate::{
+    drive::LIGHT_WORK_PER_TURN_MAX,
+    node::flow::FLUSHES_PER_CALL_MAX,
+    notify::job::{LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX},
 };
 
 /// Posts alerts with `label` and runs until they are notified. Returns the number of jobs that were

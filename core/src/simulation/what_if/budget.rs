@@ -6,9 +6,18 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use crate::{
     config::Config,
     history::script::Script,
-    limits::{WHAT_IF_OUTPUT_BYTES, WHAT_IF_OUTPUT_FACTOR, WHAT_IF_STATE_BYTES_MAX},
     simulation::{ReplayError, past::Replay},
 };
+
+/// Maximum estimated bytes of the groups under the what-if configuration. More fails the job.
+const WHAT_IF_STATE_BYTES_MAX: usize = 64 << 20;
+
+/// A replay may write this much history, plus [`WHAT_IF_OUTPUT_FACTOR`] times what was read. More
+/// fails the job: an interval is probably mistyped.
+const WHAT_IF_OUTPUT_BYTES: u64 = 2 << 20;
+
+/// Bytes of history that a replay may write per byte read, on top of [`WHAT_IF_OUTPUT_BYTES`].
+const WHAT_IF_OUTPUT_FACTOR: u64 = 8;
 
 /// Estimated bytes of a group, and of its log entry and delivery for each integration.
 const GROUP_BYTES: [usize; 2] = [512, 512];

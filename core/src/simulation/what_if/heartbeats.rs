@@ -20,9 +20,11 @@ use crate::{
         script::{Action, LONG, Script, Scripted},
     },
     label::Labels,
-    limits::{HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX},
     nflog::Key,
-    on_call::Heartbeat,
+    on_call::{
+        Heartbeat,
+        heartbeat::{HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX},
+    },
     simulation::{ReplayError, past::read_recorded_config},
     time::{Stamp, Timestamp, duration::format_prometheus},
 };

@@ -7,15 +7,17 @@ use maud::{Markup, PreEscaped, html};
 use super::lanes::Lane;
 use crate::{
     history::Gap,
-    limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, HISTORY_LANES_MAX},
     time::{Timestamp, civil::Civil},
     ui::{
         context::Context,
-        formatting::{all_equal, short},
+        formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, short},
         layout,
     },
     view::noise::NIGHT,
 };
+
+/// Maximum rows in the history timeline.
+pub const HISTORY_LANES_MAX: usize = 100;
 
 /// Returns the receivers of all lanes, those with the most notifications first.
 pub(super) fn receivers(lanes: &[Lane]) -> Vec<String> {

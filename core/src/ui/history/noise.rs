@@ -6,11 +6,10 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use crate::{
-    limits::CHIP_TEXT_MAX,
     time::rfc3339::utc_millis,
     ui::{
         context::Context,
-        formatting::{datetime_local, equals, grouped, short},
+        formatting::{CHIP_TEXT_MAX, datetime_local, equals, grouped, short},
         layout,
     },
     view::noise::{Report, Row},

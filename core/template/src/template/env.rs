@@ -1,12 +1,24 @@
 //! The environment and the resource limits of a rendering.
+//!
+//! Users write templates, and a mistake in one must not stop the process. Exceeding a limit fails
+//! the rendering with an error that names the limit.
 
 use alloc::string::String;
 
 use super::value::Text;
-use crate::{
-    limits::{TEMPLATE_DEPTH_MAX, TEMPLATE_OUTPUT_MAX, TEMPLATE_STEPS_MAX},
-    time::Timestamp,
-};
+use crate::time::Timestamp;
+
+/// Maximum nesting of templates, blocks and parentheses during execution, which is recursive. Go's
+/// limit of 100000 relies on growable stacks.
+pub const TEMPLATE_DEPTH_MAX: usize = 400;
+
+/// Maximum steps of one rendering. A notification of 10000 alerts with 50 labels each takes about
+/// two million.
+pub const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
+
+/// Maximum bytes of one rendering, and of any intermediate string. The largest payload of any
+/// integration is an email of a few megabytes.
+pub const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
 
 /// The resource limits of one rendering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::time::zone::LocalZone;
 
-mod eval;
+pub(crate) mod eval;
 
 pub(super) type Result<T> = core::result::Result<T, ExecError>;
 

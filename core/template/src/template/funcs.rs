@@ -7,6 +7,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE};
 use super::{
     call_error::CallError,
     clock::{Time, Zone},
+    env::TEMPLATE_OUTPUT_MAX,
     exec::Exec,
     json, layout, number, print,
     quote::lossy,
@@ -14,7 +15,6 @@ use super::{
 };
 use crate::{
     label::Regex,
-    limits::TEMPLATE_OUTPUT_MAX,
     time::duration::parse_go,
     wire::url::{self, InvalidEscape},
 };

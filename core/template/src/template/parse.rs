@@ -19,7 +19,10 @@ use super::{
     lex::{Kind, Lexer, Token},
     number, quote,
 };
-use crate::limits::TEMPLATE_NESTING_MAX;
+
+/// Maximum nesting of blocks and parentheses in a template source, `else if` counting as one level.
+/// The parser is recursive.
+pub const TEMPLATE_NESTING_MAX: usize = 200;
 
 type Result<T> = core::result::Result<T, ParseError>;
 

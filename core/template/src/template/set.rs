@@ -11,11 +11,18 @@ use super::{
     exec, func, html, parse,
     value::Value,
 };
-use crate::{
-    limits::{TEMPLATE_BYTES_MAX, TEMPLATES_PREPARED_HTML_MAX, TEMPLATES_PREPARED_TEXT_MAX},
-    map::Map,
-    time::zone::LocalZone,
-};
+use crate::{map::Map, time::zone::LocalZone};
+
+/// Maximum bytes of one template source. The default templates total 30 kilobytes.
+pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
+
+/// Maximum text template strings of a configuration that are compiled in advance; further ones are
+/// parsed for each notification. Receivers share most of their strings.
+const TEMPLATES_PREPARED_TEXT_MAX: usize = 2000;
+
+/// As [`TEMPLATES_PREPARED_TEXT_MAX`], for HTML. Each holds an escaped copy of the templates that
+/// it calls, which is tens of kilobytes for an email.
+const TEMPLATES_PREPARED_HTML_MAX: usize = 100;
 
 /// Named templates. A clone shares them.
 #[derive(Clone, Debug, Default)]

@@ -14,7 +14,9 @@ use super::{
     set::{Set, check_length},
     value::{Text, Value},
 };
-use crate::limits::TEMPLATE_ERRORS_MAX;
+
+/// Maximum static errors reported per template string; the next load reports the remaining ones.
+pub const TEMPLATE_ERRORS_MAX: usize = 10;
 
 /// A sample value that represents its type; `None` if the type is unknown.
 type Sample = Option<Value>;

@@ -10,17 +10,15 @@ use std::{
 use crate::{
     client::dialer,
     compress,
+    dial::CONNECT_WAIT,
     log::Log,
     send_error::{self, connection, deadline_exceeded, handshake, io_message},
     trust,
 };
-use campana_core::{
-    client::{
-        HttpResponse, SendError,
-        egress::Egress,
-        stream_protocol::{IoRequest, StreamProtocol},
-    },
-    limits::CONNECT_WAIT,
+use campana_core::client::{
+    HttpResponse, SendError,
+    egress::Egress,
+    stream_protocol::{IoRequest, StreamProtocol},
 };
 use rustls::{ClientConnection, StreamOwned, pki_types::ServerName};
 

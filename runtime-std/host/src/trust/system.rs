@@ -7,13 +7,16 @@ use std::{
     os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use campana_core::{event::Event, limits::TLS_RELOAD_INTERVAL};
+use campana_core::event::Event;
 use rustls::pki_types::CertificateDer;
 
 use super::{pem::Pem, report::Report, roots::Roots};
+
+/// How often the system trust store and the TLS files of gossip are checked for changes.
+pub(crate) const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Where distributions keep their bundle; the first that exists is used.
 const BUNDLES: [&str; 6] = [

@@ -8,9 +8,12 @@ use crate::{
         SendError, SendErrorKind,
         proxy::{Proxy, ProxyKind},
     },
-    limits::PROXY_HEAD_BYTES_MAX,
     wire::url::join_host_port,
 };
+
+/// Maximum bytes of a proxy's response to `CONNECT`, of which only the status line matters. A
+/// longer one counts as a refusal.
+pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
 
 /// A sans-IO state machine for a proxy handshake.
 #[derive(Clone, Debug)]

@@ -2,7 +2,9 @@
 
 use alloc::{string::String, vec::Vec};
 
-use crate::limits::SMTP_REPLY_BYTES_MAX;
+/// Maximum bytes of one SMTP reply, including all its lines; a longer one ends the session. The
+/// longest legitimate replies, lists of extensions, have a few hundred bytes.
+pub const SMTP_REPLY_BYTES_MAX: usize = 32 << 10;
 
 /// One reply from the server.
 #[derive(Clone, Debug, PartialEq, Eq)]

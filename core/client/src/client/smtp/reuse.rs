@@ -12,9 +12,18 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Mail, Session, Stage, dot_stuffed};
-use crate::limits::{
-    SMTP_MAILS_PER_CONNECTION_MAX, SMTP_PIPELINED_RECIPIENTS_MAX, SMTP_REUSE_WAIT,
-};
+
+/// Maximum emails on one SMTP connection; the next one opens a new connection. Changed
+/// certificates and DNS records therefore take effect in a long burst too.
+pub(crate) const SMTP_MAILS_PER_CONNECTION_MAX: usize = 100;
+
+/// Maximum recipients for which SMTP commands are pipelined. The commands and their replies then
+/// fit into the socket buffers, so that client and server cannot both block in a write.
+const SMTP_PIPELINED_RECIPIENTS_MAX: usize = 10;
+
+/// Timeout for the first reply on a reused SMTP connection, which may have been dropped silently.
+/// The email is then sent on a new connection.
+const SMTP_REUSE_WAIT: Duration = Duration::from_secs(2);
 
 /// A session's part in the reuse of its connection.
 #[derive(Default)]

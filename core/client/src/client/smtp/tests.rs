@@ -11,8 +11,8 @@ use alloc::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use proptest::prelude::*;
 
-use super::*;
-use crate::{client::Secret, limits::SMTP_REPLY_BYTES_MAX};
+use super::{reply::SMTP_REPLY_BYTES_MAX, *};
+use crate::client::Secret;
 
 const PASSWORD: &str = "s3cret-word";
 const SECRET: &str = "sh4red-secret";

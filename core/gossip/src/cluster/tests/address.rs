@@ -5,9 +5,8 @@ use core::net::SocketAddr;
 
 use super::net::{Net, ms, s};
 use crate::{
-    cluster::{Cluster, Settings},
+    cluster::{Cluster, Settings, address::GOSSIP_ADDRESS_CHECKS_MAX},
     event::Event,
-    limits::GOSSIP_ADDRESS_CHECKS_MAX,
     wire::memberlist::{Alive, Message, VSN},
 };
 

@@ -216,9 +216,9 @@ fn member_churn_leaves_bounded_state() {
         cluster.on_timeout(now);
         effects(&mut cluster);
     }
-    assert_eq!(cluster.failed_peers(), crate::limits::GOSSIP_FAILED_PEERS_MAX);
+    assert_eq!(cluster.failed_peers(), crate::cluster::dial::GOSSIP_FAILED_PEERS_MAX);
     assert!(cluster.local.members.len() < 700, "{}", cluster.local.members.len());
-    assert!(cluster.local.logged_topics.len() <= crate::limits::GOSSIP_LOG_TOPICS_MAX);
+    assert!(cluster.local.logged_topics.len() <= crate::cluster::local::GOSSIP_LOG_TOPICS_MAX);
     assert_eq!(cluster.member_count(), 1);
 }
 

@@ -6,10 +6,13 @@ use core::net::{IpAddr, SocketAddr};
 use super::{
     Ack, Alive, Dead, IndirectPing, Message, Nack, NodeState, Ping, PushNode, Suspect, Vsn,
 };
-use crate::{
-    limits::{GOSSIP_META_BYTES_MAX, GOSSIP_NAME_BYTES_MAX},
-    wire::msgpack::{MsgpackError, Reader, Writer, unexpected},
-};
+use crate::wire::msgpack::{MsgpackError, Reader, Writer, unexpected};
+
+/// Maximum bytes of a member's name. More than any host name.
+pub const GOSSIP_NAME_BYTES_MAX: usize = 1024;
+
+/// Maximum bytes of a member's metadata, as in memberlist.
+pub const GOSSIP_META_BYTES_MAX: usize = 512;
 
 /// The message type bytes.
 pub(super) mod kind {

@@ -15,10 +15,9 @@ use crate::{
         SendError, SendErrorKind, SessionInput,
         files::Files,
         http::{Auth, Header, TextSource},
-        redactor::{Redactor, shorten},
-        request::classify_response,
+        redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
+        request::{RETRY_AFTER_MAX, classify_response},
     },
-    limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
     notify::{
         Job, Kind, Step,
         fixture::{URL, attempt, firing, job, webhook},

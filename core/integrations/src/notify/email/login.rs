@@ -4,16 +4,21 @@
 //! unless a login has recently worked, one session tests it while the others wait.
 
 use alloc::string::String;
+use core::time::Duration;
 
 use crate::{
     client::{
         Secret,
+        oauth2::ACCOUNT_WAIT_MAX,
         secret_cache::{Account, Exclusive, SecretCache},
     },
     hash::sha256_hex,
-    limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
     time::Timestamp,
 };
+
+/// The pause after a mail server refused a login. Servers lock accounts after some wrong passwords,
+/// and a longer pause would delay mail once the account works again.
+pub const REFUSED_LOGIN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 const ACCEPTED: &str = "accepted";
 const REFUSED: &str = "refused";

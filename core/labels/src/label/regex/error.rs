@@ -3,7 +3,8 @@
 use alloc::boxed::Box;
 use core::fmt;
 
-use crate::limits::REGEX_SHOWN_BYTES_MAX;
+/// Maximum bytes of an invalid regular expression that its error message shows.
+pub const REGEX_SHOWN_BYTES_MAX: usize = 1024;
 
 /// A regular expression compile error, with Go's message.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,16 @@ use alloc::{string::String, vec, vec::Vec};
 
 use regex_syntax::hir::{Class, Dot, Hir, HirKind, Look, Repetition};
 
-use crate::limits::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX, REGEX_WORDS_MAX};
+/// Maximum number of literals that a regular expression is expanded to for direct comparison. With
+/// more it runs in the regex engine, whose cost does not grow with their number.
+pub const REGEX_WORDS_MAX: usize = 1024;
+
+/// Maximum total bytes of the literals of [`REGEX_WORDS_MAX`], for the same reason.
+pub const REGEX_WORD_BYTES_MAX: usize = 64 << 10;
+
+/// Maximum bytes of the literal prefix extracted from a regular expression. A longer prefix is
+/// truncated, which only makes an index slightly less selective.
+pub const REGEX_PREFIX_BYTES_MAX: usize = 256;
 
 /// Maximum nesting depth that is analysed. Simple expressions are shallower, and the analysis is
 /// recursive.

@@ -1,7 +1,10 @@
 //! The parser state that character classes depend on: the flags and the size budget.
 
 use super::error::{RegexError, RegexErrorKind as Kind};
-use crate::limits::REGEX_CLASS_RANGES_MAX;
+
+/// Budget for the character classes of one regular expression, counted in ranges: about 700 times
+/// `\pL`, 4 MB. An expression that needs more is rejected.
+pub const REGEX_CLASS_RANGES_MAX: usize = 500_000;
 
 /// The flags that `(?imsU)` sets.
 #[derive(Clone, Copy, Debug, Default)]

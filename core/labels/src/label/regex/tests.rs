@@ -9,9 +9,11 @@ use proptest::prelude::*;
 use regex_automata::nfa::thompson::{Compiler, Config, WhichCaptures};
 use serde::Deserialize;
 
-use super::{Engine, Matching, Regex, RegexErrorKind as Kind, build, parse, size};
-use crate::limits::{
-    REGEX_BYTES_MAX, REGEX_LITERALS_MAX, REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX,
+use super::{
+    Engine, Matching, REGEX_LITERALS_MAX, Regex, RegexErrorKind as Kind, build,
+    literal::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX},
+    parse::{self, REGEX_BYTES_MAX},
+    size,
 };
 
 /// Alertmanager's recorded result for an expression against the values in the first line.

@@ -5,8 +5,7 @@
 
 use alloc::{string::String, vec};
 
-use super::literal::{Analysis, Plan};
-use crate::limits::REGEX_PREFIX_BYTES_MAX;
+use super::literal::{Analysis, Plan, REGEX_PREFIX_BYTES_MAX};
 
 /// Returns what parsing and analysing the anchored pattern would: its analysis, and the minimum
 /// length of a match in bytes. Returns `None` for a pattern of another form.
@@ -54,7 +53,7 @@ mod tests {
         super::{literal, parse, size},
         *,
     };
-    use crate::limits::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX};
+    use crate::label::regex::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX};
 
     /// Returns whether the pattern has the form, after comparing the result with the parser's.
     fn agrees_with_the_parser(pattern: &str) -> bool {

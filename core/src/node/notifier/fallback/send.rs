@@ -12,7 +12,6 @@ use super::{CHECK_INTERVAL, Digest, STARTUP_GRACE, labels_of};
 use crate::{
     config::{Config, Receiver},
     label::Labels,
-    limits::FALLBACK_INTERVAL,
     nflog::{Key, notified},
     node::{
         digest::PREFIX,
@@ -24,6 +23,10 @@ use crate::{
     route::{GROUP_INTERVAL, REPEAT_INTERVAL},
     time::{Instant, earliest},
 };
+
+/// Interval between digests to a fallback receiver. Alerts that become undeliverable in between are
+/// batched into the next digest.
+pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Notifier {
     /// Applies the `on_failure` settings of a configuration.

@@ -16,7 +16,10 @@ use super::{
     },
     Exec, Result,
 };
-use crate::limits::TEMPLATE_VALUE_DEPTH_MAX;
+
+/// Maximum nesting of the lists and maps that a template builds. Printing and dropping them
+/// recurses.
+pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
 
 impl<'a> Exec<'a> {
     /// Evaluates an action and prints its value.

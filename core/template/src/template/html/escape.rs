@@ -153,7 +153,7 @@ impl Walk<'_> {
             return error(ExecErrorKind::UndefinedTemplate, why);
         };
         self.depth += 1;
-        if self.depth > crate::limits::TEMPLATE_NESTING_MAX {
+        if self.depth > crate::template::parse::TEMPLATE_NESTING_MAX {
             let why = format!("templates nested too deeply at {}", quote(name));
             return error(ExecErrorKind::Other, why);
         }

@@ -1,7 +1,7 @@
 //! Tests of several emails on one connection.
 
 use super::*;
-use crate::limits::SMTP_MAILS_PER_CONNECTION_MAX;
+use crate::client::smtp::reuse::SMTP_MAILS_PER_CONNECTION_MAX;
 
 const OK: &str = "250 ok\r\n";
 /// The replies to `MAIL`, two `RCPT`, `DATA` and the content.

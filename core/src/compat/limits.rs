@@ -1,4 +1,4 @@
-//! Released limits that nothing enforces any more.
+//! Released limits that the core does not enforce.
 
 use core::time::Duration;
 
@@ -69,3 +69,53 @@ pub const RATE_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// The shortest implicit timeout of an attempt in 0.2.
 #[deprecated(note = "the node does not use it")]
 pub const ATTEMPT_TIME_MIN: Duration = Duration::from_secs(30);
+
+/// The shortest pause of 0.2 after a refused login.
+#[deprecated(note = "the pause does not grow: `REFUSED_LOGIN_PAUSE_MAX`")]
+pub const REFUSED_LOGIN_PAUSE_MIN: Duration = Duration::from_secs(60);
+
+macro_rules! server_limits {
+    ($($name:ident: $type:ty = $value:expr;)*) => { $(
+        /// A limit of the servers in 0.2.
+        #[deprecated(note = "each server defines the limits that it enforces")]
+        pub const $name: $type = $value;
+    )* };
+}
+
+server_limits! {
+    ACCEPT_BACKLOG: i32 = 1024;
+    ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+    ANSWER_BYTES_MAX: usize = 64 * 1024;
+    ANSWER_DRAIN_MAX: usize = 256 * 1024;
+    ANSWER_PIECE_BYTES: usize = 64 * 1024;
+    ANSWER_TURN_PIECES: usize = 8;
+    BODIES_BYTES_MAX: usize = 64 << 20;
+    BODY_WAIT: Duration = Duration::from_secs(30);
+    CONNECTIONS_LEAVING_SHARE: usize = 5;
+    CONNECTIONS_MAX: usize = 8192;
+    CONNECTIONS_SHARE: usize = 70;
+    CONNECT_WAIT: Duration = Duration::from_secs(10);
+    FILE_BYTES_MAX: usize = 16 << 20;
+    FILE_PATIENCE: Duration = Duration::from_secs(10);
+    GOSSIP_LINGER: Duration = Duration::from_secs(1);
+    GOSSIP_MAILBOX_MAX: usize = 1024;
+    GOSSIP_SOCKETS_MAX: usize = 2 * 512 + 1024;
+    GOSSIP_WRITES_MAX: usize = 4 * 64;
+    HEADER_BYTES_MAX: usize = 64 * 1024;
+    HEADER_WAIT: Duration = Duration::from_secs(10);
+    HTTP2_STREAMS_MAX: u32 = 100;
+    HTTP2_WINDOW_BYTES: u32 = 256 << 10;
+    IDLE_SENDS_MAX: usize = 128;
+    IDLE_SEND_AGE: Duration = Duration::from_secs(300);
+    IDLE_WAIT: Duration = Duration::from_secs(360);
+    LARGE_BODIES_MAX: usize = 8;
+    LARGE_BODY_BYTES: usize = 64 * 1024;
+    LEAVE_NOTICE: Duration = Duration::from_secs(1);
+    MAILBOX_MAX: usize = 1024;
+    REFUSED_BODY_WAIT: Duration = Duration::from_millis(500);
+    SENDERS_MAX: usize = 4096;
+    THREADED_CONNECTIONS_MAX: usize = 256;
+    USUAL_BODY_BYTES: usize = 64 * 1024;
+    WEB_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+    WRITE_WAIT: Duration = Duration::from_secs(30);
+}
