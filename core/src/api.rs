@@ -521,12 +521,4 @@ fn not_json(head: &Head<'_>) -> Response {
     Response::error(415, 415, &text)
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    ConnectionState as Place, EvictionQueue as Places, ForecastFn as Foresee,
-    ForecastSubject as Ahead, IntegrationTestResult as Drilled, PasswordCheck as Proof,
-    QueryContext as Side, ReceiverTest as Drill, ReceiverTestError as NoDrill,
-    ResponseStream as Rest, TestNotificationResult as Tried, WhatIfRequest as WhatIfAsk,
-};
+released_names!(api);

@@ -80,9 +80,4 @@ pub const ENVIRONMENT: &[&str] = &[
     "no_proxy",
 ];
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    FlagValues as Given, activation_fds as handed_over, unused_config_message as unused,
-};
+released_names!(cli);

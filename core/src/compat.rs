@@ -1,6 +1,8 @@
-//! Released items that new code does not use: renamed methods, and the [`client`](crate::client)
-//! items that were in `notify`, which re-exports this module.
+//! Released items that new code does not use: names, limits, methods, and the
+//! [`client`](crate::client) items that were in `notify`, which re-exports this module.
 
+#[macro_use]
+mod names;
 pub(crate) mod limits;
 mod methods;
 

@@ -284,7 +284,4 @@ receivers:
 #[cfg(test)]
 mod tests;
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{LoadOptions as Rules, RequiredFiles as Needs, lint_warnings as advise};
+released_names!(config);

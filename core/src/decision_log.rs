@@ -210,7 +210,4 @@ impl DecisionLog {
 /// The name of the record for a notification that is due and has to wait.
 pub(crate) const WAITING: &str = "waiting";
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{DecisionKind as What, DecisionLog as Trail, IntegrationId as Who};
+released_names!(decision_log);

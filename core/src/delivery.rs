@@ -127,12 +127,6 @@ impl Deliveries {
         }
     }
 
-    /// Returns `now`: a delivery stays open until its first attempt, so no wait is carried over.
-    #[deprecated(note = "a delivery keeps its position in the queue until its first attempt")]
-    pub fn take_unheard(&mut self, now: Instant, _key: &nflog::Key) -> Instant {
-        now
-    }
-
     /// Begins a delivery. Poll afterwards.
     pub fn open(&mut self, now: Instant, plan: Plan) -> DeliveryId {
         let id = DeliveryId(self.next_id.next());
@@ -252,21 +246,9 @@ impl Deliveries {
         self.table.get(&id).is_some_and(|it| it.slot.is_some())
     }
 
-    /// Returns `false`: deliveries wait only if the caller postpones them.
-    #[deprecated(note = "use `postpone` to hold a delivery back")]
-    pub fn take_held(&mut self, _id: DeliveryId) -> bool {
-        false
-    }
-
     /// Returns `true` the first time it is called for a delivery.
     pub fn take_new(&mut self, id: DeliveryId) -> bool {
         self.table.get_mut(&id).is_some_and(|it| core::mem::take(&mut it.is_new))
-    }
-
-    /// Returns `false`: a delivery never waits because another one failed.
-    #[deprecated(note = "use `postpone` to hold a delivery back")]
-    pub fn hold_back(&mut self, _now: Instant, _id: DeliveryId) -> bool {
-        false
     }
 
     /// Returns how many attempts a delivery has made.
@@ -731,7 +713,4 @@ impl Deliveries {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::DeliveryPurpose as Errand;
+released_names!(delivery);

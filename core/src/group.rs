@@ -99,7 +99,4 @@ pub struct FlushResult {
     pub gone: Option<Group>,
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{FlushInProgress as Flight, FlushResult as Landed};
+released_names!(group);

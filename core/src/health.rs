@@ -384,10 +384,7 @@ pub fn kept(table: &Table) -> Vec<StoredHealth> {
         .collect()
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{HealthTracker as Healths, IntegrationKey as Slot, StoredHealth as Kept};
+released_names!(health);
 
 #[cfg(test)]
 mod tests {

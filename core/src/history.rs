@@ -72,12 +72,4 @@ pub fn identify_file(name: &str, bytes: u64, head: &[u8]) -> Option<HistoryFile>
     Some(HistoryFile { number: number_of(name)?, bytes, began })
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    Episode as Problem, EventKind as What, HistoryFilter as Asked, Lifecycle as Life,
-    NotificationFields as Words, NotificationRecord as Told, RecordedHistory as Past,
-    ReplayInput as Course, Resolution as End, TimedStep as Timed, episode_json as problem_json,
-    identify_file as look, replay_input as course,
-};
+released_names!(history);

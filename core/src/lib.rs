@@ -59,6 +59,10 @@
 
 extern crate alloc;
 
+// First, because other modules call its macro.
+#[macro_use]
+mod compat;
+
 // The documented API.
 
 pub mod drive;
@@ -160,12 +164,8 @@ pub mod notify {
 // Private.
 
 mod call;
-mod compat;
 mod work;
 
 use campana_base::{instrument, word};
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{decision_log as trail, simulation as foresee};
+released_names!(crate);

@@ -245,12 +245,6 @@ impl Metrics {
         self.detail
     }
 
-    /// Records one alert that came through the API.
-    #[deprecated(since = "0.2.0", note = "use `record_received_many`")]
-    pub fn record_received(&mut self, firing: bool) {
-        self.record_received_many(u64::from(firing), u64::from(!firing));
-    }
-
     /// Records a batch of alerts that came through the API.
     pub fn record_received_many(&mut self, firing: u64, resolved: u64) {
         self.received_firing.add(firing);
@@ -388,7 +382,4 @@ impl Metrics {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::ConcurrencyLimitReached as GateFull;
+released_names!(metrics);

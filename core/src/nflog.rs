@@ -19,7 +19,4 @@ pub use self::{
     log::{Entry, Key, Log, Value},
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::notified as belief;
+released_names!(nflog);

@@ -1007,7 +1007,4 @@ impl Node {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{PartResult as Parted, ReloadDryRun as Rehearsal, WorkResult as Done};
+released_names!(node);

@@ -288,7 +288,4 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     saved.map_err(|e| format!("cannot decode the checkpoint: {e}"))
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{AckCondition as Promise, DataFile as Found};
+released_names!(persist);

@@ -374,14 +374,7 @@ pub fn simulate(question: Simulation) -> Vec<ForecastNotification> {
     run.world.told
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    ForecastNotification as Told, RecordingReceivers as Ears, Simulation as Question,
-    replace_integrations as doing, simulate as foresee, simulation_options as undisturbed,
-    successful_result as smoothly, with_logging_integrations as printing,
-};
+released_names!(simulation);
 
 #[cfg(test)]
 mod tests {

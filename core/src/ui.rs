@@ -284,7 +284,4 @@ fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Record
         .then(|| RecordedHistory::read_about(files, &history_filter))
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::RenderInputs as Beside;
+released_names!(ui);

@@ -158,9 +158,4 @@ impl Muting {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    AlertSummaries as Glance, AlertSummary as Glimpse, explanation as why, forecast as ahead,
-};
+released_names!(view);

@@ -113,10 +113,7 @@ pub fn config_hash(text: &[u8]) -> u64 {
     u64::from_le_bytes(first)
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::fnv1a_continue as fnv1a_on;
+released_names!(hash);
 
 #[cfg(test)]
 mod tests {

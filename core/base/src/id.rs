@@ -131,7 +131,4 @@ impl Counter {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{FlushId as FlightId, Requester as Asker};
+released_names!(id);

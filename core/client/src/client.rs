@@ -38,11 +38,4 @@ pub use self::{
     session::{HttpSession, SessionInput},
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    HttpResponse as Answer, HttpSession as Conversation, SessionInput as Fed,
-    connection_plan as way, redactor as hidden, secret_cache as memory, session as conversation,
-    stream_protocol as dialogue,
-};
+released_names!(client);

@@ -7,8 +7,11 @@
 
 extern crate alloc;
 
-pub mod client;
+// First, because other modules call its macro.
+#[macro_use]
 mod compat;
+
+pub mod client;
 pub mod limits;
 pub mod schema;
 pub mod wire;

@@ -11,10 +11,4 @@ pub use crate::client::{
     smtp::{SMTP_ACCEPT_WAIT, SMTP_QUIT_WAIT, SMTP_REPLY_WAIT, reply::SMTP_REPLY_BYTES_MAX},
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    GRPC_RESPONSE_MAX as GRPC_ANSWER_MAX, LIGHT_RESPONSE_BYTES_MAX as LIGHT_ANSWER_BYTES_MAX,
-    SMTP_QUIT_WAIT as SMTP_FAREWELL_WAIT,
-};
+released_names!(limits);

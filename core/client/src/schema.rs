@@ -109,10 +109,4 @@ pub fn join(directory: &str, path: &str) -> String {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    GoDuration as GoSpan, GoDurationString as TextSpan, PromDuration as Span,
-    read_duration as read_span,
-};
+released_names!(schema);

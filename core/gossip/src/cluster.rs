@@ -815,9 +815,4 @@ fn ulid(now: Now, rng: &mut Rng) -> String {
     (0..26).rev().map(|i| char::from(DIGITS[(number >> (5 * i)) as usize & 31])).collect()
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    RecordInfo as Listed, StateChunk as Given, StateRequest as Wanted, TlsStats as Secured,
-};
+released_names!(cluster);

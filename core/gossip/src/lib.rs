@@ -7,6 +7,10 @@
 
 extern crate alloc;
 
+// First, because other modules call its macro.
+#[macro_use]
+mod compat;
+
 pub mod cluster;
 pub mod limits;
 pub mod wire;

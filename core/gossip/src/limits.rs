@@ -37,12 +37,4 @@ pub use crate::{
     },
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    GOSSIP_CHUNK_BYTES as GOSSIP_PIECE_BYTES, GOSSIP_CHUNK_BYTES_MAX as GOSSIP_PIECE_BYTES_MAX,
-    GOSSIP_CHUNK_BYTES_PER_RECORD as GOSSIP_PIECE_BYTES_PER_RECORD,
-    GOSSIP_DIGESTS_MAX as GOSSIP_SUMS_MAX, GOSSIP_FULL_FANOUT_MAX as GOSSIP_TELLS_ALL_MAX,
-    GOSSIP_INBOUND_SYNCS_MAX as GOSSIP_ANSWERS_MAX, GOSSIP_LOG_TOPICS_MAX as GOSSIP_NAMES_TOLD_MAX,
-};
+released_names!(limits);

@@ -1,4 +1,7 @@
-//! The released names of renamed methods. New code does not use them.
+//! The released names of renamed items and methods. New code does not use them.
+
+#[macro_use]
+mod names;
 
 use alloc::string::String;
 

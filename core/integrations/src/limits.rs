@@ -16,11 +16,4 @@ pub use crate::notify::{
     route_labels::{ROUTE_LABEL_BYTES_MAX, ROUTE_LABEL_DEPTH_MAX, ROUTE_LABEL_STEPS_MAX},
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    FALLBACK_ALERTS_MAX as FACTS_ALERTS_MAX, FALLBACK_BYTES_MAX as FACTS_BYTES_MAX,
-    FALLBACK_SECONDARY_BYTES_MAX as FACTS_ASIDE_BYTES_MAX,
-    FALLBACK_SUMMARY_BYTES_MAX as FACTS_SAYING_BYTES_MAX,
-};
+released_names!(limits);

@@ -118,7 +118,4 @@ pub use self::{
     webhook::WebhookConfig,
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{NotificationAlert as Told, fallback_message as facts, sample_render as trial};
+released_names!(notify);

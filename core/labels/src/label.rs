@@ -54,7 +54,4 @@ pub fn is_classic_name(name: &str) -> bool {
         && bytes.all(|b| b.is_ascii_alphanumeric() || b == b'_')
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{contains_ignore_case as holds_word, deserialize_shared_str as read_shared};
+released_names!(label);

@@ -7,6 +7,10 @@
 
 extern crate alloc;
 
+// First, because other modules call its macro.
+#[macro_use]
+mod compat;
+
 pub mod alert;
 pub mod label;
 pub mod limits;

@@ -93,13 +93,6 @@ impl Flag {
     pub const fn hidden(self) -> Self {
         Self { hidden: true, ..self }
     }
-
-    /// Sets the reason why the feature of the flag is not implemented.
-    #[deprecated(note = "it has no effect")]
-    #[allow(deprecated)]
-    pub const fn missing(self, why: &'static str) -> Self {
-        Self { missing: Some(why), ..self }
-    }
 }
 
 /// The positional arguments of a command.

@@ -87,10 +87,7 @@ pub fn script(shell: &str, program: &str) -> Option<String> {
     })
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::possible_values as words_of;
+released_names!(cli::shell);
 
 #[cfg(test)]
 mod tests {

@@ -1,17 +1,20 @@
-//! The released names of renamed methods. New code does not use them.
+//! Released methods that were renamed or are obsolete. New code does not use them.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 
 use crate::{
     api::{Query, QueryContext, Response, Site},
+    cli::Flag,
     config::Config,
     decision_log::IntegrationId,
+    delivery::Deliveries,
     event::Event,
     group::{FlushInProgress, Group, Groups},
     health::HealthTracker,
     history::{NotificationFields, NotificationRecord, RecordedHistory, Text, Writer},
-    id::{FlushId, GroupId},
+    id::{DeliveryId, FlushId, GroupId},
     label::Labels,
+    metrics::Metrics,
     nflog,
     persist::{AckCondition, Journal},
     simulation::{RecordingReceivers, past::Replay},
@@ -148,5 +151,42 @@ impl View {
         class: impl FnMut(&'a Labels) -> u8,
     ) -> AlertSummaries {
         self.summarize(filter, now, class)
+    }
+}
+
+impl Deliveries {
+    /// Returns `now`: a delivery stays open until its first attempt, so no wait is carried over.
+    #[deprecated(note = "a delivery keeps its position in the queue until its first attempt")]
+    pub fn take_unheard(&mut self, now: Instant, _key: &nflog::Key) -> Instant {
+        now
+    }
+
+    /// Returns `false`: deliveries wait only if the caller postpones them.
+    #[deprecated(note = "use `postpone` to hold a delivery back")]
+    pub fn take_held(&mut self, _id: DeliveryId) -> bool {
+        false
+    }
+
+    /// Returns `false`: a delivery never waits because another one failed.
+    #[deprecated(note = "use `postpone` to hold a delivery back")]
+    pub fn hold_back(&mut self, _now: Instant, _id: DeliveryId) -> bool {
+        false
+    }
+}
+
+impl Metrics {
+    /// Records one alert that came through the API.
+    #[deprecated(since = "0.2.0", note = "use `record_received_many`")]
+    pub fn record_received(&mut self, firing: bool) {
+        self.record_received_many(u64::from(firing), u64::from(!firing));
+    }
+}
+
+impl Flag {
+    /// Sets the reason why the feature of the flag is not implemented.
+    #[deprecated(note = "it has no effect")]
+    #[allow(deprecated)]
+    pub const fn missing(self, why: &'static str) -> Self {
+        Self { missing: Some(why), ..self }
     }
 }

@@ -392,15 +392,7 @@ pub(crate) fn without(list: &Arc<[u64]>, left_out: &[u64]) -> Arc<[u64]> {
     if list.iter().all(stays) { list.clone() } else { list.iter().copied().filter(stays).collect() }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{
-    NotifiedAt as ToldAt, decide_with_unconfirmed as decide_by_belief,
-    last_notified_at as last_told, may_show_firing as may_believe, set_carried_over as set_kept,
-    set_never_notified as set_told_nothing, set_unconfirmed as set_unsure,
-    unconfirmed_alerts as unsure, with_unconfirmed as doubted,
-};
+released_names!(nflog::notified);
 
 #[cfg(test)]
 mod tests {

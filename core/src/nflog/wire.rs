@@ -96,10 +96,7 @@ pub fn from_wire(record: NflogRecord<'_>) -> Result<(Key, Entry), InvalidRecord>
     Ok((key, entry))
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::remove_unknown_fields as remove_others;
+released_names!(nflog::wire);
 
 #[cfg(test)]
 mod tests {

@@ -293,7 +293,4 @@ impl<'a> Subject<'a> {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::make_forecast as look;
+released_names!(simulation::forecast);

@@ -133,7 +133,4 @@ fn list<T>(json: &mut Json, name: &str, items: &[T], mut write: impl FnMut(&mut 
     });
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::dry_run_report as answer;
+released_names!(simulation::reload);

@@ -284,7 +284,4 @@ pub struct WhatIfJob {
     pub answer: Option<Result<Arc<Comparison>, String>>,
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::WhatIfJob as Question;
+released_names!(view::compared);

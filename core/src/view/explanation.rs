@@ -158,7 +158,4 @@ pub fn last_notified_state(entry: Option<&nflog::Entry>, hash: u64) -> &'static 
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{Explanation as Why, last_notified_state as said};
+released_names!(view::explanation);

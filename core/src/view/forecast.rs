@@ -68,7 +68,4 @@ pub struct Forecast {
     pub second: Vec<ForecastNotification>,
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::ForecastNotification as Told;
+released_names!(view::forecast);

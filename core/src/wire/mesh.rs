@@ -563,7 +563,4 @@ fn push<T>(items: &mut Vec<T>, item: T) -> Result<(), Problem> {
 #[cfg(test)]
 mod tests;
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::from_hex as from_digits;
+released_names!(wire::mesh);

@@ -9,7 +9,4 @@ pub use crate::template::{
     static_check::TEMPLATE_ERRORS_MAX,
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::TEMPLATE_ERRORS_MAX as TEMPLATE_FLAWS_MAX;
+released_names!(limits);

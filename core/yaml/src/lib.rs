@@ -7,6 +7,9 @@
 
 extern crate alloc;
 
+// First, because other modules call its macro.
+#[macro_use]
 mod compat;
+
 pub mod limits;
 pub mod yaml;

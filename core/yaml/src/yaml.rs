@@ -17,7 +17,4 @@ pub use self::{
     node::{Form, Node, Scalar, Value},
 };
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::Cursor as At;
+released_names!(yaml);

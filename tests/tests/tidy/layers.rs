@@ -190,6 +190,23 @@ fn limits_are_defined_beside_their_code() {
 }
 
 #[test]
+fn deprecated_aliases_are_in_compat() {
+    let mut problems = Vec::new();
+    for source in &sources() {
+        if source.core_path().map(module).is_none_or(|module| module == "compat") {
+            continue;
+        }
+        for (at, _) in source.code.match_indices("#[deprecated") {
+            let item = source.code[at..].lines().find(|it| !it.trim_start().starts_with("#["));
+            if item.is_some_and(|it| it.starts_with("pub use") || it.starts_with("pub type")) {
+                problems.push(format!("{}:{}", source.path, line_of(&source.code, at)));
+            }
+        }
+    }
+    report("a released name is a row of `released_names!` in its crate's `compat`", &problems);
+}
+
+#[test]
 fn a_file_belongs_to_one_package() {
     let mut problems = Vec::new();
     for source in sources() {

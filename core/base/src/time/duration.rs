@@ -268,10 +268,7 @@ fn go_quote(text: &str) -> String {
     out
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::format_go_duration as format_go_span;
+released_names!(time::duration);
 
 #[cfg(test)]
 mod tests {

@@ -147,7 +147,4 @@ impl ConnectionPlan {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{ConnectionPlan as Way, PoolKey as Peer};
+released_names!(client::connection_plan);

@@ -160,7 +160,4 @@ impl fmt::Display for SendError {
 
 impl core::error::Error for SendError {}
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::HttpResponse as Answer;
+released_names!(client::exchange);

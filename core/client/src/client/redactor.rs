@@ -57,7 +57,4 @@ pub fn shorten(mut text: String, max: usize) -> String {
     text
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::Redactor as Hidden;
+released_names!(client::redactor);

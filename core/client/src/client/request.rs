@@ -276,7 +276,4 @@ fn add_configured(
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{classify_response as judge, go_method_name as title};
+released_names!(client::request);

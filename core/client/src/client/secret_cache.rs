@@ -125,7 +125,4 @@ impl SecretCache {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::SecretCache as Memory;
+released_names!(client::secret_cache);

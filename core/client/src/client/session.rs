@@ -306,7 +306,4 @@ impl HttpSession {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{HttpSession as Conversation, SessionInput as Fed};
+released_names!(client::session);

@@ -721,7 +721,4 @@ impl fmt::Debug for Mail {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::IoRequest as Want;
+released_names!(client::smtp);

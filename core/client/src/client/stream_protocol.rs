@@ -63,7 +63,4 @@ pub trait StreamProtocol: Send {
     fn result(&self) -> Result<HttpResponse, SendError>;
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{IoRequest as Want, StreamProtocol as Dialogue};
+released_names!(client::stream_protocol);

@@ -271,10 +271,7 @@ impl<'a> Frame<'a> {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::FrameCursor as Place;
+released_names!(wire::gossip);
 
 #[cfg(test)]
 mod tests {

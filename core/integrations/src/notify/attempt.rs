@@ -406,7 +406,4 @@ impl From<Next> for Step {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{AttemptWarnings as Remarks, FallbackReport as Replaced, SessionInput as Fed};
+released_names!(notify::attempt);

@@ -252,10 +252,7 @@ fn distinct(texts: impl Iterator<Item = String>) -> (Vec<String>, bool) {
     (found, false)
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::FieldFormat as Form;
+released_names!(notify::fallback_message);
 
 #[cfg(test)]
 mod tests {

@@ -119,7 +119,4 @@ impl Job {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::NotificationAlert as Told;
+released_names!(notify::job);

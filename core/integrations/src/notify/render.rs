@@ -537,10 +537,7 @@ pub fn template_data(data: &Data<'_>) -> template::Data {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::TemplateFailure as Broken;
+released_names!(notify::render);
 
 #[cfg(test)]
 mod tests {

@@ -247,10 +247,7 @@ fn job(
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{SampleRenderer as Trials, TemplateDefect as Flaw, TemplateFailure as Broken};
+released_names!(notify::sample_render);
 
 #[cfg(test)]
 mod tests {

@@ -309,7 +309,4 @@ impl<'a> AttemptContext<'a> {
     }
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{AttemptContext as Talk, NextAction as Turn, SavedState as Keep};
+released_names!(notify::service);

@@ -374,7 +374,4 @@ fn distance(a: &str, b: &str) -> usize {
     row[b.len()].min(9)
 }
 
-// Released names, which new code does not use.
-#[deprecated(note = "renamed")]
-#[doc(hidden)]
-pub use self::{Cursor as At, SourceLocation as Spot};
+released_names!(yaml::decode);
