@@ -6,6 +6,7 @@
 //! the entry that applies if a notification is interrupted.
 
 pub mod dedup;
+pub(crate) mod group_key;
 pub mod intent;
 pub mod log;
 pub mod notified;

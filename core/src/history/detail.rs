@@ -23,7 +23,7 @@ use super::{
 use crate::{
     alert::{Alert, Restored},
     label::{Labels, quote::quote},
-    nflog::{self, Value, notified},
+    nflog::{self, Value, group_key, notified},
     on_call::record,
     persist::{GroupMark, GroupState},
     time::Timestamp,
@@ -237,9 +237,8 @@ impl State {
             }
         }
         let is_later = |(key, entry): &&(nflog::Key, nflog::Entry)| {
-            let labels = key.group_key.rsplit_once(":{").and_then(|it| it.1.strip_suffix('}'));
-            labels.is_some_and(|labels| {
-                labels.split(", ").all(|pair| {
+            group_key::labels(&key.group_key).is_some_and(|labels| {
+                group_key::pairs(labels).all(|pair| {
                     let label = (&key.receiver, &key.integration, key.index, pair.into());
                     open_since.get(&label).is_some_and(|since| *since <= entry.timestamp)
                 })

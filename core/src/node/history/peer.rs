@@ -11,7 +11,7 @@ use crate::{
     hash::xxh64,
     history::{NotificationFields, Writer},
     nflog::{
-        Entry, Key,
+        Entry, Key, group_key,
         notified::{NotifiedAt, SAME_WITHIN},
     },
     time::Timestamp,
@@ -27,7 +27,7 @@ pub(super) struct PeerEntry {
 
 /// Returns a hash that is the same for an entry and its copies under other routes.
 pub(super) fn identity(key: &Key, entry: &Entry) -> u64 {
-    let labels = key.group_key.rsplit_once("}:{").map_or(&*key.group_key, |(_, labels)| labels);
+    let labels = group_key::labels(&key.group_key).unwrap_or(&key.group_key);
     let texts = [&*key.receiver, &*key.integration, labels].map(|text| xxh64(text.as_bytes()));
     let others = [u64::from(key.index), entry.timestamp.as_micros().cast_unsigned()];
     let alerts = entry.firing.iter().chain(&*entry.resolved).copied();

@@ -13,7 +13,7 @@ use crate::{
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     map::Map,
-    nflog::{Entry, Key, Log, notified},
+    nflog::{Entry, Key, Log, group_key, notified},
     node::{digest::is_digest, state::StateRef},
     notify::{Integration, NotificationAlert},
     route::Route,
@@ -100,11 +100,6 @@ fn alert_keys<'a>(config: &'a Config, entry: &'a alert::Entry) -> impl Iterator<
 pub(in crate::node) fn is_same_integration(one: &Key, other: &Key) -> bool {
     (&one.receiver, &one.integration, one.index)
         == (&other.receiver, &other.integration, other.index)
-}
-
-/// Returns the labels in a group key.
-fn labels_of(group_key: &str) -> Option<&str> {
-    Some(&group_key[group_key.rfind("}:{")? + 2..])
 }
 
 impl NotificationLog {
@@ -220,7 +215,7 @@ impl NotificationLog {
         let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Entry)>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             if !returning.contains_key(&(key.group_key.clone(), key.receiver.clone()))
-                && let Some(labels) = labels_of(&key.group_key)
+                && let Some(labels) = group_key::labels(&key.group_key)
             {
                 left.entry((&key.receiver, labels)).or_default().push((key, entry));
             }
@@ -231,7 +226,7 @@ impl NotificationLog {
         let mut copies = Vec::new();
         let mut copy = |group_key: &Arc<str>, receiver: &str, hashes: &dyn Fn() -> Vec<u64>| {
             for (from, entry) in left
-                .get(&(receiver, labels_of(group_key).unwrap_or_default()))
+                .get(&(receiver, group_key::labels(group_key).unwrap_or_default()))
                 .into_iter()
                 .flatten()
             {
