@@ -569,7 +569,7 @@ impl Node {
             // The handler has already dealt with the failure.
         } else if self.reloader.reply_to_dry_run(id, &Err(err), &mut self.effects) {
             // Only the callers of the dry run were waiting for the job.
-        } else if self.storage.is_saving() {
+        } else if self.storage.is_encoding(id) {
             self.on_encode_lost(now);
         }
     }
@@ -728,8 +728,8 @@ impl Node {
         let Some(journal) = self.storage.begin_checkpoint() else { return false };
         self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
 
-        let work = Work::EncodeCheckpoint(Box::new(self.state_to_save(self.now, journal)));
-        self.effects.work(work);
+        let state = self.state_to_save(self.now, journal);
+        self.storage.encode_checkpoint(state, &mut self.effects);
         true
     }
 
@@ -754,7 +754,7 @@ impl Node {
     }
 
     fn on_checkpoint(&mut self, work: WorkId, bytes: Vec<u8>) {
-        if !self.storage.is_saving() {
+        if !self.storage.is_encoding(work) {
             return self.ignore("checkpoint", work.0);
         }
         self.report(self.now, &Observation::CheckpointEncoded(bytes.len()));

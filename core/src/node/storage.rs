@@ -23,7 +23,7 @@ use super::{
     Output, Work,
     effects::Effects,
     notification_log::{self, NotificationLog},
-    resume,
+    resume::{self, Checkpoint},
 };
 use crate::{
     alert::{Change, Store},
@@ -64,6 +64,8 @@ pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
 pub(super) struct Storage {
     journal: Journal,
     schedule: Schedule,
+    /// The job that encodes the checkpoint in progress.
+    encoding: Option<WorkId>,
     /// Acknowledgements that wait for an append to be synced, ordered by append number.
     until_synced: VecDeque<(u64, Ack)>,
     /// Acknowledgements that wait for an append to be written.
@@ -170,6 +172,7 @@ impl Storage {
         Self {
             journal: Journal::new(options.storage_journal.then_some(options.storage_sync), saved),
             schedule,
+            encoding: None,
             until_synced: VecDeque::new(),
             until_written: VecDeque::new(),
             posts: VecDeque::new(),
@@ -405,8 +408,19 @@ impl Storage {
         self.schedule.is_saving()
     }
 
+    /// Starts the job that encodes the checkpoint in progress.
+    pub(super) fn encode_checkpoint(&mut self, state: Checkpoint, fx: &mut Effects) {
+        self.encoding = Some(fx.work(Work::EncodeCheckpoint(Box::new(state))));
+    }
+
+    /// Returns whether a job encodes the checkpoint in progress.
+    pub(super) fn is_encoding(&self, work: WorkId) -> bool {
+        self.encoding == Some(work)
+    }
+
     /// Writes the encoded checkpoint.
     pub(super) fn write_checkpoint(&mut self, bytes: Vec<u8>, fx: &mut Effects) {
+        self.encoding = None;
         let id = self.next_save_id();
         self.schedule.write(id);
         fx.push(Output::Save(id, CHECKPOINT_FILE, bytes));
@@ -424,6 +438,7 @@ impl Storage {
 
     /// Records that encoding a checkpoint failed.
     pub(super) fn on_encode_lost(&mut self, now: Instant) {
+        self.encoding = None;
         self.schedule.fail(now);
     }
 

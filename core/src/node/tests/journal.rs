@@ -557,3 +557,20 @@ fn many_refreshes_are_written_without_the_one_second_delay() {
     post(&mut rig, JOURNAL_REPETITIONS);
     assert_eq!(repeated(&rig), JOURNAL_REPETITIONS + 1);
 }
+
+#[test]
+fn only_the_panic_of_its_own_job_fails_a_checkpoint() {
+    let mut node = Rig::new(CONFIG).node;
+    assert!(node.checkpoint());
+    let Some(Output::Work(id, work)) = node.poll() else { panic!("the job comes first") };
+    let panicked = |id| Input::Worked(id, WorkResult::Panicked("broken".into()));
+    node.handle(at(0), panicked(WorkId(id.0 + 1)));
+    node.handle(at(0), Input::Worked(id, work.run()));
+    let mut outputs = core::iter::from_fn(|| node.poll());
+    assert!(outputs.any(|it| matches!(it, Output::Save(..))));
+
+    let mut node = Rig::new(CONFIG).node;
+    assert!(node.checkpoint());
+    node.handle(at(0), panicked(id));
+    assert!(!node.storage.is_saving());
+}
