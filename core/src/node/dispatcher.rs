@@ -62,13 +62,32 @@ pub(super) fn select<'a>(
     tick: Timestamp,
 ) -> Flush<'a> {
     let flush = preview(state, log, config, id, tick);
-    state.store_marks(&flush);
+    store_mutes(state, id, &flush);
+    flush
+}
+
+/// As [`preview`], for a retry between two flushes. Stores only the new mutes: the retry leaves
+/// those alerts out, so the end of their mute must bring the next flush forward.
+pub(super) fn select_for_retry(
+    state: &mut StateRef<'_>,
+    log: &NotificationLog,
+    id: GroupId,
+) -> Vec<AlertId> {
+    let mut flush = preview(state, log, state.config, id, state.now.wall);
+    flush.marks.retain(|(_, mark)| *mark == Mark::Suppressed);
+    flush.muted_by.take_if(|names| names.is_empty());
+    store_mutes(state, id, &flush);
+    flush.alerts
+}
+
+#[inline]
+fn store_mutes(state: &mut StateRef<'_>, id: GroupId, flush: &Flush<'_>) {
+    state.store_marks(flush);
     if let Some(names) = &flush.muted_by
         && state.groups.get(id).is_some_and(|group| *group.muted_by != **names)
     {
         state.groups.get_mut(id).expect("just seen").muted_by = Arc::from(names.as_slice());
     }
-    flush
 }
 
 /// Runs alerts, ascending, through the muting stages, for a group key and its receiver. With
@@ -115,7 +134,7 @@ impl Dispatcher {
         id: GroupId,
         flush: &Flush<'_>,
     ) -> FlushInProgress {
-        let (now, mut resolved) = (state.now.wall, resolved_members(state, id));
+        let (now, mut resolved) = (state.now.wall, resolved_members(state, id, state.now.wall));
         if flush.alerts.is_empty() {
             // These are sent after the time interval that mutes the group.
             resolved.retain(|(id, _)| flush.closing.binary_search(id).is_err());
@@ -337,10 +356,14 @@ impl Dispatcher {
     }
 }
 
-/// Returns the resolved alerts of a group, each with the time of its last post.
+/// Returns the alerts of a group that are resolved `at` a time, with their last post times.
 #[inline]
-pub(super) fn resolved_members(state: &StateRef<'_>, id: GroupId) -> Vec<(AlertId, Timestamp)> {
+pub(super) fn resolved_members(
+    state: &StateRef<'_>,
+    id: GroupId,
+    at: Timestamp,
+) -> Vec<(AlertId, Timestamp)> {
     let members = state.members(id).iter().map(|&id| (id, &state.alert(id).alert));
-    let resolved = members.filter(|(_, alert)| alert.is_resolved(state.now.wall));
+    let resolved = members.filter(|(_, alert)| alert.is_resolved(at));
     resolved.map(|(id, it)| (id, it.updated_at)).collect()
 }

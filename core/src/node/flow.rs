@@ -616,7 +616,7 @@ impl Node {
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
             let steps = on_call.overdue_steps(&mut cx.state, cx.log, &config, (id, &flush));
             // An alert that has expired gets no step, which a replay must know even after a crash.
-            let resolved = dispatcher::resolved_members(&cx.state, id);
+            let resolved = dispatcher::resolved_members(&cx.state, id, now.wall);
             self.record(now, |history, cx| history.record_resolutions(cx, &resolved));
             for (submission, receiver) in self.step_submissions(now, (id, &flush), steps) {
                 self.submit(now, &submission, &receiver.integrations);

@@ -420,14 +420,14 @@ impl Node {
             return;
         }
         // The alerts that had resolved by the tick leave the group when the flush succeeds.
-        let members = cx.state.members(id).iter().map(|&id| (id, &cx.state.alert(id).alert));
-        let resolved = members.filter(|(_, it)| it.is_resolved(tick) && it.updated_at <= tick);
+        let mut resolved = dispatcher::resolved_members(&cx.state, id, tick);
+        resolved.retain(|(_, posted_at)| *posted_at <= tick);
         let in_progress = FlushInProgress {
             group: id,
             pending: due.len() as u32,
             errors: Vec::new(),
             alerts: flush.alerts.len(),
-            resolved: resolved.map(|(id, it)| (id, it.updated_at)).collect(),
+            resolved,
             held: false,
             overdue: false,
         };

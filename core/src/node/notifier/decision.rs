@@ -250,9 +250,7 @@ impl Notifier {
                 let step = config.receiver(&plan.log_key.receiver);
                 let alerts = match step.filter(|it| route.is_some_and(|r| r.receiver != it.name)) {
                     Some(step) => on_call::select(&mut cx.state, cx.log, group, step, now.wall),
-                    None => {
-                        dispatcher::select(&mut cx.state, cx.log, config, group, now.wall).alerts
-                    }
+                    None => dispatcher::select_for_retry(&mut cx.state, cx.log, group),
                 };
                 cx.state.copy(&alerts)
             }

@@ -8,7 +8,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{at, drain, log, post, state};
+use super::{at, drain, log, post, silence, state};
 use crate::{
     cli::Options,
     client::{Exchange, HttpResponse},
@@ -30,7 +30,7 @@ use crate::{
     },
     persist::Saved,
     rng::{Rng, Seed, Stream},
-    time::Now,
+    time::{Instant, Now},
 };
 
 /// One alert in one group, whose ticks are at 2 seconds and then every 5, and one webhook.
@@ -324,4 +324,45 @@ fn observers_mark_a_receiver_as_failing_until_its_next_delivery() {
     assert_eq!(rig.health(), health::State::Works);
     let duration = Duration::from_secs(5);
     assert_eq!(rig.events(), [Event::ReceiverWorks { receiver, integration, duration }]);
+}
+
+#[test]
+fn a_retry_does_not_cancel_the_flush_at_the_end_of_a_silence() {
+    let mut rig = Rig::new();
+    post(&mut rig.state, "A", "a");
+    let id = silence(&mut rig.state);
+    assert!(rig.flush(2));
+    rig.respond(503);
+    assert_eq!(rig.state.expire_silence(rig.now.wall, &id), Ok(true));
+    retry(&mut rig);
+    assert_eq!(flush_after_silence(&mut rig, &id), Some(rig.now.instant));
+}
+
+#[test]
+fn an_alert_that_a_retry_left_out_is_flushed_at_the_end_of_its_silence() {
+    let mut rig = Rig::new();
+    post(&mut rig.state, "A", "a");
+    assert!(rig.flush(2));
+    rig.respond(503);
+    let id = silence(&mut rig.state);
+    retry(&mut rig);
+    assert_eq!(rig.state.expire_silence(rig.now.wall, &id), Ok(true));
+    assert_eq!(flush_after_silence(&mut rig, &id), Some(rig.now.instant));
+}
+
+/// Advances until the retry has started.
+fn retry(rig: &mut Rig) {
+    let has_started = (0..3).any(|_| {
+        rig.wait();
+        !rig.requests.is_empty()
+    });
+    assert!(has_started);
+}
+
+/// Processes the end of a silence before the group's next tick. Returns the time of the next flush.
+fn flush_after_silence(rig: &mut Rig, id: &silence::Id) -> Option<Instant> {
+    assert!(rig.state.groups().next_at() > Some(rig.now.instant));
+    let ended = [rig.state.silences().table().get(&id.0).expect("stored").clone()];
+    Dispatcher::flush_unmuted(&mut rig.state.lend(rig.now), &ended, 0..2, usize::MAX);
+    rig.state.groups().next_at()
 }
