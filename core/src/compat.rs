@@ -1,5 +1,7 @@
-//! Released items that new code does not use: names, limits, methods, and the
-//! [`client`](crate::client) items that were in `notify`, which re-exports this module.
+//! Released names, limits and methods that new code does not use.
+//!
+//! The public items of this file moved from `notify` to [`client`](crate::client). `lib.rs`
+//! re-exports them under `notify`.
 
 #[macro_use]
 mod names;

@@ -7,10 +7,7 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            RecordInfo as Listed,
-            StateChunk as Given,
-            StateRequest as Wanted,
-            TlsStats as Secured,
+            RecordInfo as Listed, StateChunk as Given, StateRequest as Wanted, TlsStats as Secured,
         };
     };
     (limits) => {
@@ -20,8 +17,7 @@ macro_rules! released_names {
             GOSSIP_CHUNK_BYTES as GOSSIP_PIECE_BYTES,
             GOSSIP_CHUNK_BYTES_MAX as GOSSIP_PIECE_BYTES_MAX,
             GOSSIP_CHUNK_BYTES_PER_RECORD as GOSSIP_PIECE_BYTES_PER_RECORD,
-            GOSSIP_DIGESTS_MAX as GOSSIP_SUMS_MAX,
-            GOSSIP_FULL_FANOUT_MAX as GOSSIP_TELLS_ALL_MAX,
+            GOSSIP_DIGESTS_MAX as GOSSIP_SUMS_MAX, GOSSIP_FULL_FANOUT_MAX as GOSSIP_TELLS_ALL_MAX,
             GOSSIP_INBOUND_SYNCS_MAX as GOSSIP_ANSWERS_MAX,
             GOSSIP_LOG_TOPICS_MAX as GOSSIP_NAMES_TOLD_MAX,
         };

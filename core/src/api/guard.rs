@@ -13,7 +13,8 @@ use sha2::{Digest as _, Sha256};
 use super::{Head, Response};
 use crate::{client::Secret, config::Web, time::Instant};
 
-/// Maximum verified basic auth passwords that are cached.
+/// Maximum verified basic auth passwords that are cached, because bcrypt is slow. The oldest one is
+/// evicted, and verified again at its next use.
 pub const WEB_PASSWORDS_CACHED_MAX: usize = 100;
 
 /// Maximum basic auth passwords queued for verification, which is sequential; further requests get

@@ -3,7 +3,8 @@
 use alloc::{format, string::String};
 use core::ops::Range;
 
-/// Maximum sockets that a service manager may pass by socket activation.
+/// Maximum sockets that a service manager may pass by socket activation. A larger `LISTEN_FDS` is
+/// probably a mistake, and fails the start.
 pub const ACTIVATED_SOCKETS_MAX: u32 = 64;
 
 /// The first file descriptor that the service manager passes.

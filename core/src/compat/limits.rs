@@ -76,7 +76,8 @@ pub const REFUSED_LOGIN_PAUSE_MIN: Duration = Duration::from_secs(60);
 
 macro_rules! server_limits {
     ($($name:ident: $type:ty = $value:expr;)*) => { $(
-        /// A limit of the servers in 0.2.
+        /// A limit of the servers in 0.2. Changing it has no effect: the servers and `campana-host`
+        /// have their own.
         #[deprecated(note = "each server defines the limits that it enforces")]
         pub const $name: $type = $value;
     )* };

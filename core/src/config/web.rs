@@ -21,7 +21,7 @@ use crate::{
 /// Maximum users in the web configuration, which is a hand-written file.
 pub const WEB_USERS_MAX: usize = 1000;
 
-/// The largest burst of a rate limit.
+/// Maximum `rate_limit.burst` in the web configuration. A larger value is an error.
 pub const WEB_RATE_BURST_MAX: u64 = 1_000_000;
 
 /// The access control and protocol settings of the web server.

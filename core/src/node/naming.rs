@@ -17,7 +17,7 @@ pub(super) fn integration_name(integration: &Integration) -> Arc<str> {
     integration_id(integration).to_string().into()
 }
 
-/// Returns the integration of a log key.
+/// Returns the integration of a notification log key. Only `log` is not among the metric names.
 pub(super) fn integration_id_of(key: &nflog::Key) -> IntegrationId {
     let name = METRIC_NAMES.into_iter().find(|name| **name == *key.integration);
     IntegrationId { name: name.unwrap_or("log"), index: key.index }

@@ -39,7 +39,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// Maximum alerts that have left a group and that its record keeps as unconfirmed (possibly
+/// Maximum alerts that have left a group but stay in the group's log entry as unconfirmed (possibly
 /// notified as firing), 17 bytes each. Beyond that, an alert that returns and resolves immediately
 /// may be treated as never notified.
 pub const UNCONFIRMED_DEPARTED_MAX: usize = 256;

@@ -34,7 +34,7 @@ use crate::{
     time::{Deadline, Instant, Now, Timestamp, earliest_of},
 };
 
-/// The timers of escalations and heartbeats, which follow the on-call records.
+/// The timers of escalations and heartbeats.
 #[derive(Debug, Default)]
 pub(super) struct OnCall {
     escalator: Escalator,
@@ -48,7 +48,7 @@ impl OnCall {
         self.heartbeats.start(state, log);
     }
 
-    /// Follows the active configuration.
+    /// Applies the active configuration after a reload.
     pub(super) fn configure(&mut self, state: &StateRef<'_>, log: &mut NotificationLog) {
         self.escalator.recheck(state.now.instant, state.config);
         self.heartbeats.configure(state, log);
@@ -76,7 +76,9 @@ impl OnCall {
             let wins = entry.expires_at >= now.wall && log.get(key) < Some(&entry);
             self.heartbeats.on_peer_record(now, key, &entry, wins);
         }
+        // Of two starts of an escalation, the earlier one can win even if its record is older.
         let is_wanted = !Count::owns(key) || self.escalator.on_peer_count(state, log, key, &entry);
+        // The change is not gossiped as one of this node; the caller relays it.
         let is_stored = is_wanted && log.put(now.wall, key, entry, Change::Local);
         if is_stored && Acknowledgements::owns(key) {
             self.escalator.recheck(now.instant, state.config);
@@ -112,8 +114,9 @@ impl OnCall {
         Ok(ended.inspect(|_| self.escalator.recheck(now.instant, config)))
     }
 
-    /// Ends the acknowledgements of an alert that fires again, and keeps its escalations. During a
-    /// regrouping, the routes of the alert may be those of another configuration.
+    /// Handles an alert that fires again before a flush has seen it resolve: its acknowledgements
+    /// end, and its escalations continue. The latter is skipped during a regrouping, when the
+    /// routes of the alert may be those of another configuration.
     pub(super) fn on_refired(
         &mut self,
         state: &mut StateRef<'_>,
@@ -132,8 +135,8 @@ impl OnCall {
 
 // Escalations.
 impl OnCall {
-    /// Follows the flush of a group, and ends the acknowledgements of its `resolved` alerts.
-    /// Returns the alerts for the receivers of all its steps.
+    /// Updates the escalations of a group at its flush, and ends the acknowledgements of its
+    /// `resolved` alerts. Returns the alerts for the receivers of all its steps.
     #[inline]
     pub(super) fn on_flush<'c>(
         &mut self,
@@ -193,7 +196,7 @@ impl OnCall {
 
 // Heartbeats.
 impl OnCall {
-    /// Takes the beats in a post of alerts. Returns the resolutions to post.
+    /// Records the beats in a post of alerts. Returns the resolutions to post.
     pub(super) fn on_posted(
         &mut self,
         state: &StateRef<'_>,
@@ -205,7 +208,7 @@ impl OnCall {
         self.on_beats(state, log, &beats, BeatSource::Alert)
     }
 
-    /// Takes beats, as indexes of the configured heartbeats. Returns the resolutions to post.
+    /// Records beats, as indexes of the configured heartbeats. Returns the resolutions to post.
     pub(super) fn on_beats(
         &mut self,
         state: &StateRef<'_>,

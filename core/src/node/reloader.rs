@@ -3,6 +3,9 @@
 //! Nothing changes until the new configuration is completely read and resolved. Alerts, silences,
 //! the notification log and every group that exists in both configurations are kept, with their
 //! timers and flushes in progress; see [`crate::group::Groups::compare`].
+//!
+//! A dry run loads the file but only reports what would change. Its released names are
+//! [`Work::Rehearse`] and [`Reply::Rehearsed`].
 
 mod job;
 mod regroup;
@@ -38,7 +41,7 @@ pub(super) struct Reloader {
     callers: Vec<CallId>,
     /// Requests that arrived during a reload. One more reload serves them all, since the file may
     /// have changed after it was read.
-    again: Option<Vec<CallId>>,
+    next_reload: Option<Vec<CallId>>,
     /// The same for dry runs, which have a lower priority.
     next_dry_run: Vec<CallId>,
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
@@ -55,7 +58,7 @@ enum Phase {
     Globbing(ReadId, Box<Config>),
     Parsing(WorkId),
     /// The configuration is loaded and is being applied.
-    Changing,
+    Applying,
     /// The configuration is being applied [in the background](regroup).
     Regrouping(Box<Regrouping>),
 }
@@ -85,7 +88,7 @@ impl Reloader {
         } else {
             let by = if caller.is_some() { "api" } else { "signal" };
             fx.log(Event::ReloadRequested { by: by.into() });
-            self.again.get_or_insert_default().extend(caller);
+            self.next_reload.get_or_insert_default().extend(caller);
         }
         self.begin_reload(options, fx);
     }
@@ -100,7 +103,7 @@ impl Reloader {
         if !matches!(self.phase, Phase::Idle) {
             return false;
         }
-        if let Some(callers) = self.again.take() {
+        if let Some(callers) = self.next_reload.take() {
             self.callers = callers;
             self.is_dry_run = false;
             return true;
@@ -150,8 +153,8 @@ impl Reloader {
 
     /// Cancels all reloads and dry runs, and returns their callers.
     pub(super) fn give_up(&mut self) -> Vec<CallId> {
-        let Self { callers, again, next_dry_run, dry_runs, .. } = core::mem::take(self);
-        let waiting = callers.into_iter().chain(again.unwrap_or_default());
+        let Self { callers, next_reload, next_dry_run, dry_runs, .. } = core::mem::take(self);
+        let waiting = callers.into_iter().chain(next_reload.unwrap_or_default());
         waiting.chain(next_dry_run).chain(dry_runs.into_values().flatten()).collect()
     }
 
@@ -241,7 +244,7 @@ impl Reloader {
                 Loading::Continues
             }
             Ok(config) => {
-                self.phase = Phase::Changing;
+                self.phase = Phase::Applying;
                 Loading::Loaded(Arc::new(config))
             }
             Err(error) => Loading::Failed(error.to_string()),
@@ -291,6 +294,7 @@ impl Reloader {
         let reply = match result {
             Err(err) if self.is_dry_run => Reply::Rehearsed(Err(err)),
             Err(err) => Reply::Reloaded(Err(err)),
+            // The configuration is valid, but prevents some notifications.
             Ok(()) if !config.untold.is_empty() => {
                 let file = options.config_file.as_deref().unwrap_or_default();
                 Reply::ReloadedWithWarnings(config.missed_notifications_text(file))

@@ -1,5 +1,5 @@
-//! The scheduler: names the work that is next, which the node then runs. That is the next batch of
-//! an incremental [task], or the next step of a [shutdown].
+//! The scheduler: tells the node what to run next, which is a batch of an incremental [task] or a
+//! step of a [shutdown].
 
 pub(crate) mod shutdown;
 pub(crate) mod task;

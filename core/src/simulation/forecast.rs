@@ -26,7 +26,8 @@ use crate::{
     },
 };
 
-/// The maximum number of timer events that a forecast simulates per group.
+/// The maximum number of timer events that a forecast simulates per group. The forecast then ends
+/// early, and says until when it is valid.
 pub const FORECAST_STOPS: usize = 2000;
 
 /// The maximum number of alerts in the groups of a forecast. Beyond it, nothing is predicted.

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 /// same page size.
 pub const PAGE_ALERTS_MAX: usize = 40;
 
-/// Maximum alerts in a preview.
+/// Maximum alerts that the forms for silences and acknowledgements list as affected.
 pub const PREVIEW_ALERTS_MAX: usize = 20;
 
 /// One page of a list.

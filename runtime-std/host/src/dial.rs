@@ -45,7 +45,7 @@ pub fn open(address: SocketAddr) -> io::Result<TcpStream> {
 }
 
 /// Connection attempts to the addresses of one host. The next attempt starts when one fails or
-/// after [`CONNECT_ATTEMPT_DELAY`]; the first to connect wins. `S` is the runtime's socket type.
+/// after `CONNECT_ATTEMPT_DELAY`; the first to connect wins. `S` is the runtime's socket type.
 #[derive(Debug)]
 pub struct Race<S> {
     untried: VecDeque<SocketAddr>,

@@ -27,7 +27,7 @@ const FILE_BYTES_MAX: usize = CONFIG_BYTES_MAX;
 /// pool.
 const FILE_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reads a whole file of at most [`FILE_BYTES_MAX`] bytes. Fails immediately while an earlier read
+/// Reads a whole file of at most `FILE_BYTES_MAX` bytes. Fails immediately while an earlier read
 /// of the same file hangs.
 pub fn read(path: &str) -> Result<Vec<u8>, String> {
     let guard = ActiveRead::begin(path, Instant::now())?;

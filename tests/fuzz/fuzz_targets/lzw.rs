@@ -1,7 +1,13 @@
 //! Arbitrary compressed messages, including decompression bombs. The output must be bounded.
 #![no_main]
 
-use campana_core::{wire::{memberlist::{Message, StreamReader, decode_packet}, msgpack::Writer}, limits::GOSSIP_UNPACKED_BYTES_MAX};
+use campana_core::{
+    limits::GOSSIP_UNPACKED_BYTES_MAX,
+    wire::{
+        memberlist::{Message, StreamReader, decode_packet},
+        msgpack::Writer,
+    },
+};
 use libfuzzer_sys::fuzz_target;
 
 /// The message type of a compressed message.

@@ -196,7 +196,8 @@ impl Field for TemplateUrl {
                 template::Set::check_bare(text).map_err(|_| {
                     at.fail(
                         "invalid template syntax: the URL is not a valid template with Go's \
-                         built-in functions; check its {{ }} actions",
+                         built-in functions; check its {{ }} actions, and use url_file if it needs \
+                         other functions, such as toUpper",
                     )
                 })?;
                 self.0 = Secret::new(text);

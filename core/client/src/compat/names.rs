@@ -7,14 +7,9 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            HttpResponse as Answer,
-            HttpSession as Conversation,
-            SessionInput as Fed,
-            connection_plan as way,
-            redactor as hidden,
-            secret_cache as memory,
-            session as conversation,
-            stream_protocol as dialogue,
+            HttpResponse as Answer, HttpSession as Conversation, SessionInput as Fed,
+            connection_plan as way, redactor as hidden, secret_cache as memory,
+            session as conversation, stream_protocol as dialogue,
         };
     };
     (client::connection_plan) => {
@@ -70,9 +65,7 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            GoDuration as GoSpan,
-            GoDurationString as TextSpan,
-            PromDuration as Span,
+            GoDuration as GoSpan, GoDurationString as TextSpan, PromDuration as Span,
             read_duration as read_span,
         };
     };

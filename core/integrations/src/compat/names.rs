@@ -7,8 +7,7 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            FALLBACK_ALERTS_MAX as FACTS_ALERTS_MAX,
-            FALLBACK_BYTES_MAX as FACTS_BYTES_MAX,
+            FALLBACK_ALERTS_MAX as FACTS_ALERTS_MAX, FALLBACK_BYTES_MAX as FACTS_BYTES_MAX,
             FALLBACK_SECONDARY_BYTES_MAX as FACTS_ASIDE_BYTES_MAX,
             FALLBACK_SUMMARY_BYTES_MAX as FACTS_SAYING_BYTES_MAX,
         };
@@ -17,18 +16,14 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            NotificationAlert as Told,
-            fallback_message as facts,
-            sample_render as trial,
+            NotificationAlert as Told, fallback_message as facts, sample_render as trial,
         };
     };
     (notify::attempt) => {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            AttemptWarnings as Remarks,
-            FallbackReport as Replaced,
-            SessionInput as Fed,
+            AttemptWarnings as Remarks, FallbackReport as Replaced, SessionInput as Fed,
         };
     };
     (notify::fallback_message) => {
@@ -50,9 +45,7 @@ macro_rules! released_names {
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
-            SampleRenderer as Trials,
-            TemplateDefect as Flaw,
-            TemplateFailure as Broken,
+            SampleRenderer as Trials, TemplateDefect as Flaw, TemplateFailure as Broken,
         };
     };
     (notify::service) => {

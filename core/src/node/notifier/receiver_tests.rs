@@ -17,10 +17,12 @@ use crate::{
     time::{Now, Stamp, Timestamp},
 };
 
-/// Maximum concurrent receiver tests.
+/// Maximum concurrent receiver tests, which share the slots of real notifications. A further test
+/// gets status 429.
 pub const RECEIVER_TESTS_MAX: usize = 16;
 
-/// Timeout of each notification of a receiver test.
+/// How long each notification of a receiver test is retried before it fails. A user waits for the
+/// result.
 pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The running receiver tests, by the call that waits for each.

@@ -27,7 +27,8 @@ use crate::{
 /// much memory. A larger request is rejected.
 pub const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
 
-/// Timeout of a what-if job.
+/// How long a what-if job may run before it fails. Only one runs at a time, so it blocks all
+/// others.
 pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 
 /// The state of the latest what-if job.

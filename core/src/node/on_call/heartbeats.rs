@@ -34,7 +34,8 @@ const HEARTBEAT_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// exceed two, so that peers receive a delayed beat well before their own timeout.
 const HEARTBEAT_WRITES_PER_TIMEOUT: u32 = 4;
 
-/// The longest delay of such a write, and so the most by which a crash sets the last beat back.
+/// The longest delay before a beat from an alert post is written, and so the most by which a crash
+/// sets the last beat back.
 const HEARTBEAT_WRITE_DELAY_MAX: Duration = Duration::from_secs(5 * 60);
 
 /// How long `HeartbeatMissing` fires unless it is renewed, which happens after a third of that. It

@@ -281,7 +281,7 @@ impl Reloader {
     pub(in crate::node) fn end_regrouping(&mut self) -> (Option<RemainingWork>, Vec<Input>) {
         let Some(regrouping) = self.regrouping_mut() else { return Default::default() };
         let (stage, postponed) = (take(&mut regrouping.stage), take(&mut regrouping.postponed));
-        self.phase = Phase::Changing;
+        self.phase = Phase::Applying;
         (if let Stage::Applied(rest) = stage { Some(rest) } else { None }, postponed)
     }
 }

@@ -28,7 +28,7 @@ enum Stage {
     /// No shutdown was requested.
     #[default]
     Running,
-    /// Notifications and pending acknowledgements finish.
+    /// Notifications in flight, and responses that wait for the disk, finish.
     Finishing,
     /// The final checkpoint is in progress. One that started earlier does not count, because it may
     /// lack later changes.
@@ -107,7 +107,8 @@ impl Scheduler {
         }
     }
 
-    /// Returns the next step. `is_quiet` means that no notification or acknowledgement is pending.
+    /// Returns the next step. `is_quiet` means that no notification is in flight and no response
+    /// waits for the disk.
     pub(in crate::node) fn next_shutdown_step(&self, is_quiet: bool) -> Option<ShutdownStep> {
         match self.shutdown.stage {
             Stage::Finishing if is_quiet => Some(ShutdownStep::Save),
