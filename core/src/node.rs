@@ -98,13 +98,10 @@ pub struct Node {
     nflog: NotificationLog,
     dispatcher: Dispatcher,
     on_call: OnCall,
-
     notifier: Notifier,
-
     replication: Replication,
     storage: Storage,
     observers: Observers,
-
     auditor: Auditor,
     reloader: Reloader,
     scheduler: Scheduler,

@@ -341,7 +341,7 @@ impl Dispatcher {
         self.track_silences(now, state);
     }
 
-    /// Follows a reload. Silences were not tracked if nothing in the `old` configuration needed it.
+    /// Applies a reload. Silences were not tracked if nothing in the `old` configuration needed it.
     pub(super) fn configure(&mut self, now: Timestamp, state: &State, old: &Config) {
         self.window_ends.recheck(now, state.config());
         if old.extensions().escalations.is_empty() && !self.flushes_on_unmute {

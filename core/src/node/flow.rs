@@ -122,7 +122,6 @@ impl Node {
             if fires && !repeated.is_empty() && (refires || known.is_none()) {
                 core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
             }
-
             match self.state.upsert(now.wall, known, &posted, times) {
                 Ok(Upserted::Known(id, change)) => {
                     self.storage.note_alert(now.instant, id, change);

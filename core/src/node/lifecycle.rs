@@ -67,13 +67,10 @@ impl Node {
             nflog: NotificationLog::new(Log::new(options.data_retention), options.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
             on_call: OnCall::default(),
-
             notifier: Notifier::new(now, &options, deliveries, external_url),
-
             replication: Replication::new(now, gossip, seed),
             storage: Storage::new(now.instant, &options, &saved),
             observers: Observers::new(now, &options, &saved, recorder, seed),
-
             auditor: Default::default(),
             reloader: Reloader::default(),
             scheduler: Scheduler::default(),
@@ -86,11 +83,9 @@ impl Node {
         node.report(now, &Observation::Configured(&config));
         node.warn_of_access_rules();
         node.notifier.configure_fallbacks(now.instant, &config);
-
         node.observers.configure(now, &config, &node.options, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
-
         node.on_call.start(&node.state.lend(now), &mut node.nflog);
         node.publish_log(now);
         if node.replication.is_enabled() {
@@ -255,7 +250,6 @@ impl Node {
         let keeps_memory = self.state.config().receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
-
         self.on_call.configure(&self.state.lend(now), &mut self.nflog);
         self.publish_log(now);
         self.dispatcher.configure(now.wall, &self.state, old);
