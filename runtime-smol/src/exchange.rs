@@ -19,8 +19,8 @@ use campana_core::client::{
     connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
 };
 use campana_host::{
-    client::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
     compress,
+    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
     send_error::{self, connection, invalid, io_message},
     trust,
 };

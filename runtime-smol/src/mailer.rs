@@ -10,7 +10,7 @@ use campana_core::{
     client::{HttpResponse, SendError, smtp::Session},
     limits::SMTP_QUIT_WAIT,
 };
-use campana_host::client::IDLE_SENDS_MAX;
+use campana_host::dial::IDLE_SENDS_MAX;
 use smol::Executor;
 
 use crate::{dialer::Stream, stream_protocol::Driver};

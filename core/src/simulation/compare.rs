@@ -23,6 +23,7 @@ use crate::{
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
 
 /// Tolerance for times when two runs are compared, which allows for request latency.
+#[doc(hidden)]
 pub const REPLAY_TOLERANCE: Duration = Duration::from_secs(5);
 
 /// Returns whether a notification was delivered.

@@ -28,9 +28,11 @@ use crate::{
 
 /// The maximum number of timer events that a forecast simulates per group. The forecast then ends
 /// early, and says until when it is valid.
+#[doc(hidden)]
 pub const FORECAST_STOPS: usize = 2000;
 
 /// The maximum number of alerts in the groups of a forecast. Beyond it, nothing is predicted.
+#[doc(hidden)]
 pub const FORECAST_ALERTS_MAX: usize = 20_000;
 
 /// A time that no forecast reaches.

@@ -35,6 +35,7 @@ use crate::{
 
 /// Replay steps per batch: a few tenths of a second, so that notifications that wait for the same
 /// CPU core can run in between.
+#[doc(hidden)]
 pub const REPLAY_STOPS: usize = 4096;
 
 /// The monotonic time at which a replay starts: late enough for all earlier times in its state.

@@ -21,6 +21,7 @@ use crate::{
 };
 
 /// Maximum entries in each list of groups or notifications in the response to a reload dry run.
+#[doc(hidden)]
 pub const DRY_RUN_ITEMS_MAX: usize = 1000;
 
 /// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of

@@ -20,7 +20,8 @@ use campana_core::{
     template::escape_query,
 };
 use campana_host::{
-    client::{self, ConnectionSettings, IDLE_SEND_AGE},
+    client::{self, ConnectionSettings},
+    dial::IDLE_SEND_AGE,
     files, trust,
 };
 use serde::Deserialize;

@@ -37,10 +37,7 @@ mod leases;
 mod socket;
 mod stream_protocol;
 
-pub use self::{
-    exchange::{Client, IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
-    stream_protocol::Mailer,
-};
+pub use self::{exchange::Client, stream_protocol::Mailer};
 use self::{leases::Leases, socket::Socket};
 use crate::{
     dial::CONNECT_WAIT,

@@ -1,5 +1,6 @@
-//! Outgoing TCP connections: socket options, and the race between the addresses of a host
-//! (RFC 8305). Nothing here blocks; each runtime waits for the sockets in its own way.
+//! Outgoing TCP connections: socket options, the race between the addresses of a host (RFC 8305),
+//! and the limits that both servers apply. Nothing here blocks; each runtime waits for the sockets
+//! in its own way.
 
 use std::{
     collections::VecDeque,
@@ -25,6 +26,19 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Unanswered TCP keepalive probes after which the kernel closes a connection.
 const KEEPALIVE_PROBES_MAX: u32 = 3;
+
+/// Maximum bytes of a receiver's response that are kept for error messages and classification. The
+/// rest is read and discarded, so that the connection can be reused.
+pub const RESPONSE_BYTES_MAX: usize = 64 * 1024;
+
+/// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
+pub const RESPONSE_DRAIN_MAX: usize = 256 * 1024;
+
+/// Maximum idle connections to receivers that are kept for reuse; the oldest are closed.
+pub const IDLE_SENDS_MAX: usize = 128;
+
+/// How long an idle connection to a receiver is kept.
+pub const IDLE_SEND_AGE: Duration = Duration::from_secs(300);
 
 /// Starts to connect a non-blocking socket with `TCP_NODELAY` and keepalive. The socket becomes
 /// writable when the attempt has ended.

@@ -31,19 +31,23 @@ mod wildcard;
 
 /// Maximum bytes of a regular expression that is a list of names (`a|b|…`): about 40,000 host
 /// names. Such a list needs no regex engine, and about as much memory as its source.
+#[doc(hidden)]
 pub const REGEX_NAMES_BYTES_MAX: usize = 2 << 20;
 
 /// Maximum nesting depth of a regular expression that needs the regex engine. Its compiler recurses
 /// per level: this depth takes 0.2 MB of stack, 1.6 MB unoptimized, and threads have 2 MB. Deeper
 /// expressions are rejected, although Go accepts them up to `REGEX_DEPTH_MAX`.
+#[doc(hidden)]
 pub const REGEX_ENGINE_DEPTH_MAX: u32 = 128;
 
 /// Maximum bytes of the automaton of one regular expression, enough for a few hundred thousand
 /// states. An expression that needs more is rejected.
+#[doc(hidden)]
 pub const REGEX_NFA_BYTES_MAX: usize = 10 << 20;
 
 /// Maximum literals under which a regular expression is indexed. With more it is treated as a
 /// general pattern, since every literal costs an index entry.
+#[doc(hidden)]
 pub const REGEX_LITERALS_MAX: usize = 64;
 
 /// A compiled expression. Clones share it.

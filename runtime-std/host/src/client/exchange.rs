@@ -9,6 +9,7 @@ use std::{
 use crate::{
     client::{ConnectionSettings, Connections, leases::Leases, to_send_error},
     compress,
+    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
     log::Log,
     send_error::{self, connection, deadline_exceeded, invalid},
     trust,
@@ -22,19 +23,6 @@ use ureq::{
     config::Config,
     http::{Request, Response, header::HeaderName},
 };
-
-/// Maximum bytes of a receiver's response that are kept for error messages and classification. The
-/// rest is read and discarded, so that the connection can be reused.
-pub const RESPONSE_BYTES_MAX: usize = 64 * 1024;
-
-/// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
-pub const RESPONSE_DRAIN_MAX: usize = 256 * 1024;
-
-/// Maximum idle connections to receivers that are kept for reuse; the oldest are closed.
-pub const IDLE_SENDS_MAX: usize = 128;
-
-/// How long an idle connection to a receiver is kept.
-pub const IDLE_SEND_AGE: Duration = Duration::from_secs(300);
 
 /// Maximum agents, each with a connection pool: more than a configuration needs in practice. The
 /// least recently used one is evicted.
