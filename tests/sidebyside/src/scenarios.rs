@@ -118,7 +118,8 @@ const ALL: [Scenario; 17] = [
                 to check for duplicates. Then 100 more silences and 100 more notifications are \
                 followed by `kill -9` a second later. That is the worst case for Alertmanager, \
                 which saves every 15 minutes and at shutdown, and in a cluster would get the \
-                data back from its peers.",
+                data back from its peers. By `perf record`, the kernel takes 30 to 40% of \
+                campana's startup, mostly for page faults, and no function of campana over 6%.",
         play: restart::restart,
     },
     Scenario {
