@@ -306,14 +306,19 @@ mod tests {
     use crate::{
         client::{SendError, SendErrorKind, SessionInput},
         notify::{
-            Kind, Step,
+            Attempt, Job, Kind, Step,
             fixture::{attempt, firing, job},
         },
         time::rfc3339::parse_api,
     };
 
-    #[test]
-    fn a_token_outlives_a_broken_connection() {
+    fn ok(body: &str) -> SessionInput {
+        let body = body.as_bytes().to_vec();
+        SessionInput::Sent(Ok(HttpResponse { status: 200, headers: Vec::new(), body }))
+    }
+
+    /// Returns an attempt that has its token and waits for the response to its message.
+    fn sending() -> (Job, Attempt) {
         let config = WechatConfig {
             api_secret: Secret::new("s"),
             corp_id: "c".into(),
@@ -324,12 +329,25 @@ mod tests {
         let job = job(vec![firing("A")], kind, HttpConfig::default());
         let mut attempt = attempt();
         assert!(matches!(attempt.step(&job, SessionInput::Start), Step::Send(_)));
-        let body = br#"{"access_token":"tok"}"#.to_vec();
-        let response = HttpResponse { status: 200, headers: Vec::new(), body };
-        let Step::Send(exchange) = attempt.step(&job, SessionInput::Sent(Ok(response))) else {
+        let Step::Send(exchange) = attempt.step(&job, ok(r#"{"access_token":"tok"}"#)) else {
             panic!("the message follows the token")
         };
         assert!(exchange.url.expose().ends_with("access_token=tok"));
+        (job, attempt)
+    }
+
+    #[test]
+    fn rejected_recipients_are_reported_although_the_message_was_sent() {
+        let (job, mut attempt) = sending();
+        let step = attempt.step(&job, ok(r#"{"errcode":0,"invaliduser":"bob","invalidtag":""}"#));
+        assert!(matches!(step, Step::Done(Outcome::Delivered)), "{step:?}");
+        let expected = "WeChat did not notify some recipients: invaliduser: bob";
+        assert_eq!(attempt.unreached(), [expected]);
+    }
+
+    #[test]
+    fn a_token_outlives_a_broken_connection() {
+        let (job, mut attempt) = sending();
         let broken = SendError { kind: SendErrorKind::Connection, message: "EOF".into() };
         let step = attempt.step(&job, SessionInput::Sent(Err(broken)));
         assert!(matches!(step, Step::Done(Outcome::Retry { .. })), "{step:?}");
