@@ -176,8 +176,7 @@ pub fn last_notified_at(entry: &Entry) -> Option<Timestamp> {
     if is_never_notified(entry) {
         return None;
     }
-    let own = numbers(&entry.receiver_data, LINEAGE).first().copied().filter(|own| *own != NOTHING);
-    Some(own.map_or(entry.timestamp, |own| Timestamp::from_nanos(own.cast_signed())))
+    Some(lineage(entry).map_or(entry.timestamp, |times| times[0]))
 }
 
 /// Returns whether an entry only describes an interrupted first notification. The lists must be
@@ -541,7 +540,7 @@ mod tests {
         // Marking alerts unconfirmed leaves it the same entry, and is not a notification.
         let shortly = with_unconfirmed(&follows, at(10) + Duration::from_nanos(1), &[1]);
         assert!(!ignores(&shortly, &follows) && ignores(&shortly, &other(6)));
-        assert_eq!(last_notified_at(&with_unconfirmed(&follows, at(20), &[1])), Some(at(10)));
+        assert_eq!(last_notified_at(&shortly), Some(at(10)));
         // An interrupted first notification does not undo another member's notification.
         let mut interrupted = entry(&[], &[]);
         set_never_notified(&mut interrupted.receiver_data);
@@ -567,6 +566,7 @@ mod tests {
         let copied = Entry { timestamp: at(20), ..follows };
         assert!(!ignores(&copied, &other(6)));
         assert_eq!(known_from(&copied), vec![at(20); 4]);
+        assert_eq!(last_notified_at(&copied), Some(at(20)));
     }
 
     #[test]
