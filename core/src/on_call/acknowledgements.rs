@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::{
     acknowledgement::{Acknowledgement, KIND},
-    record::{self, Fields, ON_CALL_RETENTION},
+    record::{self, Fields, ON_CALL_RETENTION, known_start},
 };
 use crate::{
     alert::Alert,
@@ -106,7 +106,7 @@ impl Acknowledgements {
     /// Returns when the last acknowledgement of an alert ends or has ended. A new firing ends one.
     pub(crate) fn last_end(&self, hash: u64, alert: &Alert, now: Timestamp) -> Option<Timestamp> {
         let end = |it: &Arc<Acknowledgement>| {
-            let new_firing = Some(alert.starts_at.at).filter(|at| *at > it.covers_until);
+            let new_firing = known_start(alert).filter(|at| *at > it.covers_until);
             let ended_at = earliest(self.resolved_at(it, hash), new_firing);
             // A faster clock of a peer or a sender must not prolong an acknowledgement.
             ended_at.map_or(it.ends_at, |at| at.min(now).min(it.ends_at))
@@ -136,8 +136,8 @@ impl Acknowledgements {
         hash: u64,
         alert: &Alert,
     ) -> impl Iterator<Item = &'a Arc<Acknowledgement>> + use<'a> {
-        let starts_at = alert.starts_at.at;
-        self.naming(hash).filter(move |it| starts_at <= it.covers_until)
+        let starts_at = known_start(alert);
+        self.naming(hash).filter(move |it| starts_at.is_none_or(|at| at <= it.covers_until))
     }
 
     fn resolved_at(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<Timestamp> {

@@ -7,7 +7,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::{
     acknowledgements::Acknowledgements,
-    record::{self, Fields, ON_CALL_RETENTION},
+    record::{self, Fields, ON_CALL_RETENTION, known_start},
     settings::{Escalation, EscalationStep},
 };
 use crate::{
@@ -44,8 +44,8 @@ impl Count {
 
     /// Reads a record, unless it was written before the alert's current firing.
     pub(crate) fn of_firing(entry: &Entry, alert: &Alert) -> Option<Self> {
-        let starts_at = alert.starts_at.at.min(alert.updated_at);
-        Self::from_entry(entry).filter(|_| starts_at <= entry.timestamp + CLOCK_SKEW_MAX)
+        let is_current = known_start(alert).is_none_or(|at| at <= entry.timestamp + CLOCK_SKEW_MAX);
+        Self::from_entry(entry).filter(|_| is_current)
     }
 
     pub(crate) fn to_entry(self, now: Timestamp, replaces: Option<Timestamp>) -> Entry {

@@ -7,6 +7,7 @@ use alloc::{collections::BTreeMap, format, string::String, sync::Arc};
 use core::time::Duration;
 
 use crate::{
+    alert::Alert,
     nflog::{Entry, Key, Log, Value},
     time::Timestamp,
 };
@@ -43,6 +44,13 @@ pub(crate) fn key(kind: &str, name: Arc<str>, alert: Option<u64>) -> Key {
 /// Returns the hash of the alert in a [`key`].
 pub(crate) fn alert_of(key: &Key) -> Option<u64> {
     u64::from_str_radix(&key.integration, 16).ok()
+}
+
+/// Returns the start of an alert's current firing, which shows whether a record is about an earlier
+/// one. A start in the future shows nothing: an alert that is posted without a start gets its end
+/// as the start, which moves with every renewal.
+pub(crate) fn known_start(alert: &Alert) -> Option<Timestamp> {
+    Some(alert.starts_at.at).filter(|at| *at <= alert.updated_at)
 }
 
 /// The fields of a record.

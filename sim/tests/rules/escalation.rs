@@ -1,5 +1,7 @@
 //! Escalations and acknowledgements (docs/ON-CALL.md).
 
+use std::ops::Range;
+
 use campana_core::config::join_extensions;
 use serde_json::{Value, json};
 
@@ -36,6 +38,21 @@ impl Test {
             self.fleet.world.request(self.fleet.host(member), method, path, body.as_bytes());
         let response = response.expect("it runs");
         (response.status, serde_json::from_slice(&response.body).unwrap_or_default())
+    }
+
+    /// Posts `A/a` with only an end, which becomes its start too.
+    fn post_without_start(&mut self, member: usize, ends: f64) {
+        let labels = json!({"alertname": "A", "instance": "a"});
+        let body = json!([{"labels": labels, "endsAt": self.fleet.stamp(self.began, ends)}]);
+        assert_eq!(self.send(member, "POST", "/api/v2/alerts", &body.to_string()).0, 200);
+    }
+
+    /// Renews `A/a` without a start every 30 seconds.
+    fn renew_without_start(&mut self, seconds: Range<u32>) {
+        for second in seconds.step_by(30).map(f64::from) {
+            self.until(second);
+            self.post_without_start(0, second + 240.0);
+        }
     }
 
     /// Acknowledges the alerts named `A`, and returns the ID.
@@ -335,6 +352,44 @@ fn a_member_that_gets_the_alert_late_adopts_the_earlier_start() {
     test.kill(1);
     test.until(400.0);
     assert_eq!(test.delivered("lead").iter().map(|(at, _)| *at).collect::<Vec<_>>(), [301]);
+}
+
+#[test]
+fn an_alert_that_is_renewed_without_a_start_escalates() {
+    let mut test = Test::new(1, &escalating("", "", STEPS), &[]);
+    test.renew_without_start(0..600);
+    test.assert_delivered("phone", &[(101, "+A/a")]);
+    test.assert_delivered("lead", &[(301, "+A/a")]);
+}
+
+#[test]
+fn an_alert_that_is_renewed_without_a_start_stays_acknowledged_until_it_resolves() {
+    let mut test = Test::new(1, &escalating("repeat_interval: 2m", "", STEPS), &[]);
+    test.renew_without_start(0..30);
+    test.until(10.0);
+    test.acknowledge(0, "8h");
+    test.renew_without_start(30..600);
+    test.assert_delivered("pager", &[(1, "+A/a")]);
+    test.assert_delivered("phone", &[]);
+
+    // It fires again before a flush has found it resolved.
+    test.until(605.0);
+    test.post_without_start(0, 605.0);
+    test.renew_without_start(610..760);
+    test.assert_delivered("phone", &[(710, "+A/a")]);
+}
+
+#[test]
+fn one_member_sends_the_step_of_an_alert_without_a_start() {
+    for order in [[0, 1], [1, 0]] {
+        let mut test = Test::new(2, &escalating("", "", STEPS), &[]);
+        test.post_without_start(order[0], HOUR);
+        // Both flush before they have heard of the other's count.
+        test.until(0.002);
+        test.post_without_start(order[1], HOUR);
+        test.until(290.0);
+        assert_eq!(test.alerts("phone"), ["+A/a"], "{order:?}");
+    }
 }
 
 #[test]

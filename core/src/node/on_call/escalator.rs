@@ -279,7 +279,7 @@ fn update_count(
         running.filter(|_| entry.is_some_and(|it| it.expires_at < now + ON_CALL_RETENTION / 2))
     } else {
         // Only a flush makes a notification due.
-        let fires_since = alert.alert.starts_at.at.min(flush.tick);
+        let fires_since = alert.alert.starts_at.at.min(alert.alert.updated_at).min(flush.tick);
         let not_before = old.map_or(fires_since, |it| it.not_before.max(fires_since));
         (occasion == Occasion::Flush).then_some(Count { not_before, since: Some(flush.tick) })
     };
