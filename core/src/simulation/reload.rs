@@ -41,13 +41,20 @@ pub fn dry_run_report(dry_run: ReloadDryRun) -> String {
 
 /// Returns the notifications that a node sends if every group flushes now, after applying `config`
 /// if one is given.
-fn flush_all(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<ForecastNotification> {
+fn flush_all(
+    mut node: Node,
+    view: &View,
+    config: Option<Arc<Config>>,
+) -> Vec<ForecastNotification> {
+    node.adopt_pending(view);
+    // Before the run starts: it flushes the groups that were being notified, which would deliver
+    // their pending alerts under the old configuration.
+    if let Some(config) = config {
+        node.apply(view.at, config);
+    }
     let mut run = Run::of(view.at, node, RecordingReceivers::default());
     // Growing a large list may make the allocator copy it while other threads wait for memory.
     run.world.told.reserve(view.groups.len());
-    if let Some(config) = config {
-        run.node.apply(view.at, config);
-    }
     run.node.flush_all(view.at);
     run.play_until(view.at.instant);
     run.world.told

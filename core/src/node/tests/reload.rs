@@ -215,3 +215,37 @@ fn a_dry_run_predicts_the_resolutions_of_muted_alerts() {
     rig.until(30_000);
     assert_eq!(rig.sent_at().len(), 2, "as the dry run predicted");
 }
+
+#[test]
+fn a_dry_run_predicts_where_pending_alerts_go() {
+    let mut rig = Rig::new(BY_TEAM);
+    rig.world.status = 503;
+    for name in ["Fires", "Resolves"] {
+        rig.post(&[("alertname", name), ("team", "web")], None);
+    }
+    rig.post(&[("alertname", "Stays"), ("team", "other")], None);
+    rig.until(3000);
+    rig.post(&[("alertname", "Resolves"), ("team", "web")], Some(3000));
+
+    assert_eq!(dry_run(&mut rig, BY_TEAM)["notificationsCount"], 0);
+    let moved = BY_TEAM.replace("[team=db]", "[team=web]");
+    let report = dry_run(&mut rig, &moved);
+    let describe = |it: &serde_json::Value, reason: &str| {
+        format!("{} {} {}", it["receiver"], it["groupKey"], it[reason])
+    };
+    let listed = report["notifications"].as_array().expect("a list").iter();
+    let mut predicted: Vec<String> = listed.map(|it| describe(it, "reason")).collect();
+
+    rig.world.status = 200;
+    rig.world.sent.clear();
+    reload(&mut rig, &moved);
+    rig.until(30_000);
+    let sent = rig.world.sent.iter().map(|(_, body)| serde_json::from_str(body).expect("JSON"));
+    let mut sent: Vec<String> = sent.map(|it| describe(&it, "notification_reason")).collect();
+    // Its retry does not depend on the reload.
+    sent.retain(|it| !it.contains("Stays"));
+    predicted.sort();
+    sent.sort();
+    assert_eq!(sent.len(), 3, "one alert fires, and the other fires and resolves: {sent:?}");
+    assert_eq!(predicted, sent);
+}
