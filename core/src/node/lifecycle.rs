@@ -258,15 +258,17 @@ impl Node {
     }
 
     /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
-    /// those whose integration was removed.
+    /// those that no integration can get any more.
     fn move_owed(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
         let Parts { cx, notifier, .. } = self.parts(now);
         let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
         let (owed, abandoned) = cx.log.move_owed(&cx.state, may_have_moved, has_digest);
         owed.into_iter().for_each(|id| self.place(now, id));
         self.publish_log(now);
-        let reason = "its integration was removed";
-        abandoned.into_iter().map(|(key, alerts)| Abandoned { key, alerts, reason }).collect()
+        abandoned
+            .into_iter()
+            .map(|(key, alerts, reason)| Abandoned { key, alerts, reason })
+            .collect()
     }
 
     /// Continues the notifications under the new configuration, and flushes the groups for which it

@@ -144,12 +144,19 @@ fn an_alert_stays_owed_to_an_integration_that_moves_up_in_its_receiver() {
 }
 
 #[test]
-fn removing_an_integration_abandons_its_alerts() {
-    let old = config("group_interval: 30s", "");
-    let mut test = owed(503, &old);
-    test.fleet.reload(&old.replace("[{url: 'http://pager/'}]", "[]")).expect("valid");
-    test.until(10.0);
-    assert!(test.get("/metrics").contains(&format!("{ABANDONED} 1")));
+fn a_reload_that_leaves_an_alert_no_integration_abandons_it_and_says_why() {
+    let old = config("group_interval: 30s", "- name: nobody\n");
+    for (from, to, reason) in [
+        ("[{url: 'http://pager/'}]", "[]", "its integration was removed"),
+        ("receiver: team", "receiver: nobody", "it is now routed to no integration"),
+    ] {
+        let mut test = owed(503, &old);
+        test.fleet.reload(&old.replace(from, to)).expect("valid");
+        test.until(10.0);
+        assert!(test.get("/metrics").contains(&format!("{ABANDONED} 1")));
+        let errors = test.fleet.world.errors();
+        assert!(errors.iter().any(|it| it.contains(reason)), "{errors:?}");
+    }
 }
 
 #[test]

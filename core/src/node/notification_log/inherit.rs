@@ -27,8 +27,8 @@ pub(in crate::node) struct EntryGroups {
     group_count: usize,
 }
 
-/// Owed alerts that no integration can get any more, by their keys.
-type Orphans = Vec<(Key, Arc<[NotificationAlert]>)>;
+/// Owed alerts that no integration can get any more, by their keys and with the reason.
+type Orphans = Vec<(Key, Arc<[NotificationAlert]>, &'static str)>;
 
 impl EntryGroups {
     pub(in crate::node) fn of(state: &StateRef<'_>, log: &NotificationLog) -> Self {
@@ -361,7 +361,8 @@ impl NotificationLog {
 
     /// Moves owed alerts to the keys that they have now: those of the same integration or, if they
     /// are routed elsewhere, of all their receivers. Returns the alerts that are still owed, and
-    /// those whose integration is gone. Unless they `may_have_moved`, only that is checked.
+    /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
+    /// integrations are checked.
     pub(in crate::node) fn move_owed(
         &mut self,
         state: &StateRef<'_>,
@@ -420,7 +421,15 @@ impl NotificationLog {
                 .collect();
             self.set_owed(state.now.wall, &key, super::data::union(&own, &hashes), None);
         }
-        (still_owed, orphans.into_iter().map(|(key, ids)| (key, state.copy(&ids))).collect())
+        let orphans = orphans.into_iter().map(|(key, ids)| {
+            let reason = if exists(&key) {
+                "it is now routed to no integration"
+            } else {
+                "its integration was removed"
+            };
+            (key, state.copy(&ids), reason)
+        });
+        (still_owed, orphans.collect())
     }
 }
 
