@@ -1,12 +1,13 @@
 //! Alerts as clients post them, and the store that merges the posts.
 
 mod batch;
+pub(crate) mod firing;
 mod limit;
 mod store;
 
 pub use campana_labels::alert::Alert;
 
-pub(crate) use self::store::{Restored, fingerprints};
+pub(crate) use self::store::{AtStop, Restored, fingerprints};
 pub use self::{
     batch::{AlertBatch, Posted, PostedRef},
     store::{Change, Entry, Mark, Rejected, RouteLists, Store, Upserted, times},

@@ -7,6 +7,7 @@
 mod names;
 pub(crate) mod limits;
 mod methods;
+pub(crate) mod notified;
 
 pub use crate::client::{
     Answer, Cause, Environment, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource,

@@ -196,6 +196,12 @@ impl Config {
         self.receivers.iter().find(|receiver| *receiver.name == *name)
     }
 
+    /// Returns whether the integration of a log key exists and has `send_resolved`.
+    pub(crate) fn sends_resolved(&self, key: &nflog::Key) -> bool {
+        let mut all = self.receiver(&key.receiver).into_iter().flat_map(|it| &it.integrations);
+        all.any(|it| *it.name == *key.integration && it.index == key.index && it.send_resolved)
+    }
+
     /// Formats [`untold`](Self::untold) like a [`ConfigError`]: one line per warning, with the file
     /// name. The result is empty if there is no such warning.
     pub fn missed_notifications_text(&self, file: &str) -> String {

@@ -6,7 +6,7 @@ use core::fmt;
 use crate::{
     cow::Sorted,
     nflog::{Key, Pending, SkipReason},
-    on_call::{Acknowledgements, HeartbeatStatus},
+    on_call::{HeartbeatStatus, OnCallStore},
     time::Timestamp,
 };
 
@@ -160,7 +160,7 @@ pub(crate) struct Outlook {
     pub(crate) flushes_on_unmute: bool,
     /// Whether history is being written.
     pub(crate) is_recording: bool,
-    pub(crate) acknowledgements: Acknowledgements,
+    pub(crate) records: OnCallStore,
     pub(crate) heartbeats: Arc<Vec<HeartbeatStatus>>,
 }
 

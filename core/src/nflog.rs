@@ -2,22 +2,27 @@
 //!
 //! [`log`] keeps one entry per group and integration, merges the entries of peers and removes
 //! expired ones. [`dedup`] compares an entry with a group and decides whether, and why, to notify.
-//! [`notified`] tracks the alerts whose state at the receiver is unconfirmed, and [`intent`] holds
-//! the entry that applies if a notification is interrupted.
+//! [`notified`] has the typed form of an entry, and `codec` converts it for the disk and for peers.
 
+pub(crate) mod codec;
 pub mod dedup;
 pub(crate) mod group_key;
+pub(crate) mod hashes;
 pub mod intent;
 pub mod log;
 pub mod notified;
 mod pending;
+pub(crate) mod reconcile;
 pub mod wire;
 
-pub(crate) use self::pending::{FollowUp, Pending};
 pub use self::{
     dedup::{Decision, Reason, SkipReason, decide},
     intent::Intent,
     log::{Entry, Key, Log, Value},
+};
+pub(crate) use self::{
+    notified::Notified,
+    pending::{FollowUp, Pending},
 };
 
 released_names!(nflog);

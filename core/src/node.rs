@@ -8,6 +8,7 @@
 
 mod access;
 mod boot;
+mod context;
 mod digest;
 mod dispatcher;
 mod effects;
@@ -73,6 +74,7 @@ use crate::{
     history::{audit::AuditRecord, detail::Detail},
     id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId},
     nflog::{self, Log},
+    on_call::{OnCallStore, record},
     persist::{Image, Round},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
     view::{self, ClusterView, View},
@@ -96,6 +98,7 @@ pub use self::{
 pub struct Node {
     state: State,
     nflog: NotificationLog,
+    records: OnCallStore,
     dispatcher: Dispatcher,
     on_call: OnCall,
     notifier: Notifier,
@@ -128,6 +131,7 @@ impl Node {
         {
             self.record_detail(now, pause);
         }
+        self.replication.cluster_mut().into_iter().for_each(|it| it.detect_pause(now.instant));
         let before = core::mem::replace(&mut self.now, now).wall;
         match self.state.wake_up(now.wall).filter(|_| !self.scheduler.is_shutting_down()) {
             Some(true) => {
@@ -142,6 +146,7 @@ impl Node {
         }
         if !self.scheduler.is_shutting_down() {
             self.unmute(now);
+            self.check_sync(now);
         }
         self.write_observations(now, self.scheduler.is_draining());
         if self.observers.has_spans() {
@@ -186,7 +191,7 @@ impl Node {
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
         earliest_of([
             group,
-            self.on_call.deadline(),
+            self.on_call.deadline(self.now),
             self.dispatcher.deadline(self.now),
             self.state.downtime().deadline(self.now),
             self.storage.next_round(),
@@ -199,7 +204,7 @@ impl Node {
     pub fn view(&self) -> Arc<View> {
         let mut decision_log = self.observers.decisions().clone();
         decision_log.outlook.pending = self.nflog.share_pending();
-        decision_log.outlook.acknowledgements = self.nflog.acknowledgements().clone();
+        decision_log.outlook.records = self.records.clone();
         decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
         decision_log.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
         decision_log.outlook.is_recording =
@@ -230,6 +235,12 @@ impl Node {
     /// Returns the notification log, for example to compare nodes.
     pub fn nflog(&self) -> &Log {
         self.nflog.entries()
+    }
+
+    /// Returns the on-call records as they are gossiped, for example to compare nodes.
+    #[doc(hidden)]
+    pub fn on_call_records(&self) -> Vec<(nflog::Key, nflog::Entry)> {
+        self.records.encode().collect()
     }
 
     /// Declares that the runtime applies the [access rules](Self::access_rules) to the requests of
@@ -427,6 +438,7 @@ impl Node {
         self.with_cluster(now, Cluster::on_timeout);
         let mut are_deliveries_due = false;
         if !self.reloader.is_regrouping() {
+            self.follow_acknowledgements(now);
             are_deliveries_due =
                 self.notifier.on_timeout(now.instant, self.scheduler.batch_size().timers());
             self.pump(now);
@@ -576,7 +588,7 @@ impl Node {
 impl Node {
     /// Handles the call of a user within the user's scopes, and audits it.
     fn handle_call_as(&mut self, now: Now, id: CallId, actor: &Arc<Actor>, mut call: Call) {
-        match self.auditor.begin(now.instant, actor, &mut call, &self.state, &self.nflog) {
+        match self.auditor.begin(now.instant, actor, &mut call, &self.state, &self.records) {
             Ok(()) => self.handle_call(now, id, call),
             Err(reason) => {
                 self.effects.push(Output::Reply(id, Reply::forbidden(&reason.to_string())))
@@ -614,6 +626,7 @@ impl Node {
             deliveries: self.notifier.deliveries(),
             cluster: self.replication.cluster(),
             log: &self.nflog,
+            records: &self.records,
             notifier: &self.notifier,
             downtime: self.state.downtime(),
             storage: &self.storage,
@@ -734,7 +747,7 @@ impl Node {
     fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
         let image = Image {
             journal,
-            groups: self.state.downtime().marks(now.wall, self.scheduler.is_shutting_down()),
+            groups: [self.state.downtime().mark(now.wall)].into(),
             alerts: self.state.alerts().snapshot(),
             silences: self.state.silences().table(),
             nflog: self.nflog().clone(),
@@ -744,6 +757,7 @@ impl Node {
         Checkpoint {
             image,
             log: self.nflog.clone(),
+            records: self.records.clone(),
             groups: self.state.groups().snapshot(),
             config: self.state.config().clone(),
             now,
@@ -861,6 +875,9 @@ impl Node {
             }
             Task::SweepAlerts { next } => self.sweep_alerts(now, next),
             Task::SweepSilences { next, removed } => self.sweep_silences(now, next, removed),
+            Task::SweepRecords { after, removed } => {
+                self.sweep_records(now, after.as_ref(), removed)
+            }
             Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
             Task::Unmute { ended, next } => {
                 let (indexes, budget) =
@@ -896,7 +913,7 @@ impl Node {
     }
 
     /// Removes one batch of silences that are past their retention, and returns the remaining task.
-    /// The notification log is swept next.
+    /// The on-call records are swept next.
     fn sweep_silences(&mut self, now: Now, next: u32, removed: usize) -> Option<Task> {
         let slots = self.scheduler.batch_size().next_expensive(next, self.state.silences().slots());
         let next = slots.end;
@@ -905,6 +922,22 @@ impl Node {
             return Some(Task::SweepSilences { next, removed });
         }
         self.observers.record_silence_sweep();
+        self.sweep_records(now, None, removed)
+    }
+
+    /// Removes one batch of expired on-call records, and returns the remaining task.
+    fn sweep_records(
+        &mut self,
+        now: Now,
+        after: Option<&record::Id>,
+        removed: usize,
+    ) -> Option<Task> {
+        let before = self.records.len();
+        let after = self.records.sweep(now.wall, after, self.scheduler.batch_size().items());
+        let removed = removed + before - self.records.len();
+        if after.is_some() {
+            return Some(Task::SweepRecords { after, removed });
+        }
         self.sweep_log(now, None, removed)
     }
 
@@ -941,7 +974,8 @@ impl Node {
             return;
         }
         self.abort_regrouping(now);
-        self.on_call.stop(now, &mut self.nflog);
+        self.follow_acknowledgements(now);
+        self.on_call.stop(now, &mut self.records);
         self.publish_log(now);
         self.record_detail(now, Detail::Stopping);
         self.notifier.stop();

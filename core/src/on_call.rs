@@ -1,7 +1,5 @@
 //! Acknowledgements, escalations, heartbeats and maintenance windows: their records, and the rules
 //! that the node and its readers share.
-//!
-//! The records are entries of the notification log under reserved keys; see `record`.
 
 pub(crate) mod acknowledgement;
 mod acknowledgements;
@@ -10,9 +8,11 @@ pub(crate) mod heartbeat;
 mod maintenance;
 pub(crate) mod record;
 pub(crate) mod settings;
+pub(crate) mod store;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use self::store::OnCallStore;
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,

@@ -28,10 +28,11 @@ mod stream;
 #[cfg(test)]
 mod tests;
 
-use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::record::LastRun;
 pub use self::{
     directory::{DataFile, Recovery, Step},
     import::{Exported, export},
@@ -131,11 +132,11 @@ impl Image {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
         let Self { alerts, silences, nflog, intents, groups, health, journal } = self;
-        let begun: Vec<(&nflog::Key, Cow<'_, nflog::Entry>)> =
-            intents.iter().map(|(key, intent)| (key, intent.entry())).collect();
+        let begun: Vec<_> = intents.iter().map(|(key, it)| (key, it.entry())).collect();
         let mut records = Vec::with_capacity(nflog.len() + begun.len());
-        records.extend(nflog.iter().filter(|(key, _)| intents.get(key).is_none()));
-        records.extend(begun.iter().map(|(key, entry)| (*key, &**entry)));
+        let entries = nflog.all().filter(|(key, _)| intents.get(key).is_none());
+        records.extend(entries.map(|(key, entry)| (key, EntryRef::Typed(entry))));
+        records.extend(begun.iter().map(|(key, entry)| (*key, EntryRef::Encoded(entry))));
         if !begun.is_empty() {
             records.sort_unstable_by_key(|(key, _)| *key);
         }
@@ -162,7 +163,7 @@ impl Checkpoint {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
         let Self { alerts, silences, nflog, groups, journal } = self;
-        let records = nflog.iter().map(|(key, entry)| (key, entry)).collect();
+        let records = nflog.iter().map(|(key, entry)| (key, EntryRef::Encoded(entry))).collect();
         SavedRef::new(&alerts, &silences, records, &groups, journal).encode(&[])
     }
 }
@@ -199,12 +200,20 @@ fn header(length: usize, checksum: u32) -> [u8; HEADER] {
     header
 }
 
+/// A log entry in either form. Both serialize alike.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum EntryRef<'a> {
+    Typed(&'a nflog::Notified),
+    Encoded(&'a nflog::Entry),
+}
+
 /// A borrowed form of the state that a checkpoint holds.
 #[derive(Serialize)]
 struct SavedRef<'a> {
     alerts: Vec<&'a Alert>,
     silences: Vec<&'a silence::Silence>,
-    nflog: Vec<(&'a nflog::Key, &'a nflog::Entry)>,
+    nflog: Vec<(&'a nflog::Key, EntryRef<'a>)>,
     groups: &'a [(GroupMark, GroupState)],
     journal: u64,
 }
@@ -213,7 +222,7 @@ impl<'a> SavedRef<'a> {
     fn new(
         alerts: &'a Snapshot<Entry>,
         silences: &'a silence::Table,
-        nflog: Vec<(&'a nflog::Key, &'a nflog::Entry)>,
+        nflog: Vec<(&'a nflog::Key, EntryRef<'a>)>,
         groups: &'a [(GroupMark, GroupState)],
         journal: u64,
     ) -> Self {

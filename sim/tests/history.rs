@@ -283,5 +283,11 @@ fn a_stored_sample_is_read_and_replayed() {
     assert!(causes.contains("crashed") && causes.contains("paused"), "{causes:?}");
     let replayed = repeat(&history, period, |_| {}).expect("valid");
     let verdict = verify(&history, &replayed.past, replayed.span, REPLAY_TOLERANCE);
-    assert!(verdict.same > 10 && verdict.differences.is_empty(), "{verdict:?}");
+    // Its server notified a restored alert that had been muted, ten seconds before its next post.
+    // The replay waits for that post, which also moves the group's next repeat.
+    assert_eq!(
+        verdict.differences,
+        Vec::from_iter(include_str!("history-sample.replay.txt").lines())
+    );
+    assert_eq!(verdict.same, 76);
 }

@@ -46,6 +46,7 @@ pub const GOSSIP_INBOUND_SYNCS_MAX: usize = 128;
 mod address;
 mod advertise;
 pub(crate) mod bulk;
+mod continuity;
 pub(crate) mod dial;
 pub(crate) mod digest;
 mod error;
@@ -82,6 +83,7 @@ use core::{
 
 use self::{
     address::AddressChecks,
+    continuity::{Continuity, PAUSE_MIN},
     dial::Dialer,
     error::ExchangeError,
     exchange::{
@@ -128,6 +130,9 @@ use crate::{
 const PRUNE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// How often peers that failed long ago are removed, and log deduplication is reset.
 const FORGET_INTERVAL: Duration = Duration::from_secs(5 * 60);
+
+/// How often a node that was paused asks another peer for its state.
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(500);
 
 /// One node's gossip state machine.
 #[derive(Debug)]
@@ -406,8 +411,58 @@ impl Cluster {
                 self.settle.settle_poll(local, streams, dialer, transfers, rejoin, now)
             }
             Timer::SettleEnd => self.settle.settle_end(local, transfers, rejoin, now),
+            Timer::CatchUp => self.catch_up(now),
             Timer::LeaveEnd => self.depart(false),
         }
+    }
+
+    /// Notices a pause of the process, and then fetches the state of the peers. Call it before
+    /// each input.
+    #[doc(hidden)]
+    pub fn detect_pause(&mut self, now: Instant) {
+        let Some(due) = self.local.timers.next_at() else { return };
+        if now.since(due.max(self.local.continuity.resumed_at)) <= PAUSE_MIN {
+            return;
+        }
+        // Further pauses do not prolong the wait.
+        let until = self.local.continuity.behind_until;
+        let until = until.unwrap_or(now + self.local.settings.settle_timeout);
+        self.local.continuity = Continuity::new(now);
+        self.local.continuity.behind_until = Some(until);
+        self.local.timers.set(Timer::CatchUp, now);
+    }
+
+    /// Asks the peers for their state until one has sent it, none is left or the time is up.
+    fn catch_up(&mut self, now: Instant) {
+        let Self { local, streams, dialer, transfers, .. } = self;
+        let Continuity { behind_until, has_response, .. } = local.continuity;
+        let is_done = has_response && transfers.has_state() || !local.has_others();
+        if is_done || behind_until.is_none_or(|until| until <= now) {
+            local.continuity.behind_until = None;
+            return;
+        }
+        if !has_response {
+            push_pull(local, streams, dialer, transfers, now);
+        }
+        local.timers.set(Timer::CatchUp, now + CATCH_UP_INTERVAL);
+    }
+
+    /// Returns whether this node lacks what its peers learned while it was paused.
+    #[doc(hidden)]
+    pub const fn is_behind(&self) -> bool {
+        self.local.continuity.behind_until.is_some()
+    }
+
+    /// Returns for how long this node, or a peer that it has met, has been running without a gap.
+    #[doc(hidden)]
+    pub fn uptime(&self, now: Instant) -> Duration {
+        self.local.continuity.uptime(now)
+    }
+
+    /// Returns whether a live member is known to be an Alertmanager.
+    #[doc(hidden)]
+    pub fn is_mixed(&self) -> bool {
+        self.local.members.iter().any(|(_, it)| it.is_foreign && it.is_live())
     }
 
     /// Takes the next effect; call until it returns `None` after each of the methods above.
@@ -783,6 +838,8 @@ impl Cluster {
                     self.transfers.fail_transfer(&mut self.local, now, peer, reason, error);
                 }
                 let dial = Dial { to: peer, reason };
+                self.local.continuity.has_response |=
+                    result.is_ok() && exchange.began >= self.local.continuity.resumed_at;
                 self.peers.end_sync(&mut self.local, &mut self.rejoin, dial, result);
                 self.check_joined(now);
                 self.dialer.start_dials(&mut self.local, &mut self.streams, now);

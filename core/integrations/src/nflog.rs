@@ -7,6 +7,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::label::deserialize_shared_str;
 
+/// The receiver data key of the recipients that still need a notification which others have
+/// received: their mail addresses or phone numbers, one per line. An attempt that finds it sends
+/// only to them.
+#[doc(hidden)]
+pub const DEFERRED: &str = "campana/deferred";
+
+/// Like [`DEFERRED`], for the recipients that an attempt leaves out. It is never stored.
+#[doc(hidden)]
+pub const SKIPPED: &str = "campana/skipped";
+
 /// Identifies an entry: one integration of one receiver, for one aggregation group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Key {

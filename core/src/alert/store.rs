@@ -5,7 +5,12 @@ use core::{num::NonZeroU32, ops::Range, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alert, AlertBatch, PostedRef, batch::HASH_LANES, limit::NameLimit};
+use super::{
+    Alert, AlertBatch, PostedRef,
+    batch::HASH_LANES,
+    firing::{LastPost, Transition, Update},
+    limit::NameLimit,
+};
 use crate::{
     cow,
     hash::{Fingerprint, fnv1a_each, xxh64},
@@ -38,7 +43,7 @@ pub struct Entry {
 }
 
 /// The state of an alert whose updates may have been missed while the process did not run. The next
-/// post resets it. History stores it, so its fields must not change.
+/// post resets it. History stores it, so its serialized fields must not change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Restored {
     /// Whether the alert was firing at a restart or pause and has not been posted since.
@@ -47,6 +52,23 @@ pub(crate) struct Restored {
     pub(crate) has_expired: bool,
     /// If its end was extended: the time from which it fires only because of that, in Unix seconds.
     pub(crate) stale_at: Option<NonZeroU32>,
+    /// The end of the warm-up in Unix seconds. Until then it inhibits even if it is stale, because
+    /// its sender needs time to post it.
+    #[serde(skip)]
+    pub(crate) inhibits_until: u32,
+    #[serde(skip)]
+    pub(crate) at_stop: AtStop,
+}
+
+/// The state of a restored alert when the process stopped running.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum AtStop {
+    /// It was unmuted, and the receiver of one of its routes had not got it.
+    #[default]
+    Undelivered,
+    Delivered,
+    /// It was muted, or has been since.
+    Muted,
 }
 
 impl Entry {
@@ -58,12 +80,14 @@ impl Entry {
 
     /// Returns whether the alert fires only so that no false resolution is sent.
     pub(crate) fn is_stale(&self, now: Timestamp) -> bool {
-        self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0)
+        self.restored.has_expired
+            || self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0)
     }
 
     /// Returns whether the alert can inhibit others.
     pub(crate) fn can_inhibit(&self, now: Timestamp) -> bool {
-        !self.alert.is_resolved(now) && !self.is_stale(now)
+        !self.alert.is_resolved(now)
+            && (!self.is_stale(now) || now.parts().0 < i64::from(self.restored.inhibits_until))
     }
 }
 
@@ -175,12 +199,26 @@ impl Store {
         &mut self,
         known: Option<AlertId>,
         posted: &PostedRef<'_>,
-        (starts_at, ends_at, timeout): (Stamp, Stamp, bool),
+        times: (Stamp, Stamp, bool),
         now: Timestamp,
     ) -> Result<Upserted, Rejected> {
+        Ok(match self.post(known, posted, times, now)? {
+            Update { id, transition: Transition::New, .. } => Upserted::New(id),
+            Update { id, change, .. } => Upserted::Known(id, change),
+        })
+    }
+
+    /// As [`upsert_found`](Self::upsert_found), with the effect on the alert's firing.
+    #[inline]
+    pub(crate) fn post(
+        &mut self,
+        known: Option<AlertId>,
+        posted: &PostedRef<'_>,
+        (starts_at, ends_at, timeout): (Stamp, Stamp, bool),
+        now: Timestamp,
+    ) -> Result<Update, Rejected> {
         if let Some(id) = known.or_else(|| self.find(posted.fingerprint, posted.labels)) {
-            let change = self.merge(id, posted, (starts_at, ends_at, timeout), now)?;
-            return Ok(Upserted::Known(id, change));
+            return self.merge(id, posted, (starts_at, ends_at, timeout), now);
         }
         let alert = Alert {
             labels: Labels::from_packed(posted.labels),
@@ -194,7 +232,8 @@ impl Store {
         if !self.limit.admit(&alert.labels, posted.fingerprint, None, ends_at.at, now) {
             return Err(Rejected::NameLimit { max: self.limit.max() });
         }
-        Ok(Upserted::New(self.insert(alert, posted.fingerprint)))
+        let (id, before) = (self.insert(alert, posted.fingerprint), LastPost::default());
+        Ok(Update { id, transition: Transition::New, change: Change::Life, before })
     }
 
     /// Restores the alerts of a checkpoint and returns their ids. Of two alerts with the same
@@ -284,6 +323,13 @@ impl Store {
         self.find_from(self.by_fingerprint.get(&fingerprint).copied(), labels)
     }
 
+    /// Returns the alert with this fingerprint and this hash in the notification log.
+    pub(crate) fn find_hashed(&self, fingerprint: Fingerprint, hash: u64) -> Option<AlertId> {
+        let first = self.by_fingerprint.get(&fingerprint).copied();
+        core::iter::successors(first, |id| self.get(*id)?.next_same)
+            .find(|id| self.get(*id).is_some_and(|it| it.nflog_hash == hash))
+    }
+
     /// Finds the alerts of a batch. Empties `out` first.
     ///
     /// In a large store each lookup is a cache miss. Two short loops let the CPU overlap several
@@ -359,8 +405,10 @@ impl Store {
         posted: &PostedRef<'_>,
         (starts_at, ends_at, timeout): (Stamp, Stamp, bool),
         now: Timestamp,
-    ) -> Result<Change, Rejected> {
+    ) -> Result<Update, Rejected> {
         let entry = self.entries.get_mut(id.0).expect("find returned it");
+        let before = LastPost::of(entry);
+        let transition = Transition::of(&entry.alert, ends_at.at > now, now);
         let old = &mut entry.alert;
         let (starts_at, ends_at) = merged_times(old, starts_at, ends_at, now);
         if self.limit.max() > 0 {
@@ -371,6 +419,9 @@ impl Store {
             }
         }
         entry.restored = Restored::default();
+        if entry.groups == 0 && matches!(transition, Transition::Refired(_)) {
+            entry.mark = Mark::Unprocessed;
+        }
         let mut change = change_of(old, (starts_at, ends_at, timeout), now);
         old.starts_at = starts_at;
         old.ends_at = ends_at;
@@ -385,7 +436,7 @@ impl Store {
             old.generator_url = shared(posted.generator_url, &mut self.last_url);
             change = Change::Life;
         }
-        Ok(change)
+        Ok(Update { id, transition, change, before })
     }
 
     fn take(&mut self, id: AlertId) -> Entry {

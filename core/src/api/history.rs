@@ -8,7 +8,7 @@ use crate::{
     history::{
         self, Episode, FileSpan, HistoryFilter, KINDS, RecordedHistory, bundle, episode_json,
         gaps_json,
-        on_call::{ACKNOWLEDGEMENT_KIND, AnyEvent},
+        on_call::{ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND},
     },
     label::{Regex, quote::quote},
     time::{Timestamp, duration, rfc3339::parse_api, zone::LocalZone},
@@ -178,7 +178,7 @@ impl HistoryQuery {
             })
         });
         let kinds: Vec<String> = params.all("kind").map(String::from).collect();
-        let known = [&KINDS[..], &[ACKNOWLEDGEMENT_KIND]].concat();
+        let known = [&KINDS[..], &[ACKNOWLEDGEMENT_KIND, COVERAGE_KIND]].concat();
         if let Some(kind) = kinds.iter().find(|kind| !known.contains(&kind.as_str())) {
             let known = known.join(", ");
             let text = format!("kind in query must be one of {known}: {}", quote(kind));

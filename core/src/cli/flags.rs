@@ -243,11 +243,11 @@ pub(super) const TABLE: &[Row] = &[
     flag(
         "dispatch.warm-up",
         Duration,
-        "15s",
+        "1m15s",
         set!(dispatch_warm_up, Value::duration),
         Recorded(|it| format_go_duration(it.dispatch_warm_up)),
         "How long after startup an older alert that an inhibit rule could mute waits for the \
-         inhibiting alert.",
+         inhibiting alert, and a restored alert that was muted waits to be posted again.",
     ),
     flag(
         "notify.deny-egress",

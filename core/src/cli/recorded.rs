@@ -1,6 +1,7 @@
 //! The flags that history records, so that a replay makes the same decisions.
 
 use alloc::{format, string::String, vec::Vec};
+use core::time::Duration;
 
 use super::{
     command::Kind,
@@ -11,9 +12,14 @@ use super::{
 use crate::history::local_zone;
 
 impl Options {
-    /// Returns the local time zone and the recorded flags, unless they have their defaults.
+    /// Returns the values of the flags that a history file omits: the defaults of its first version.
+    fn unrecorded() -> Self {
+        Self { dispatch_warm_up: Duration::from_secs(15), ..Self::default() }
+    }
+
+    /// Returns the local time zone and the recorded flags, unless they can be omitted.
     pub(crate) fn recorded_flags(&self) -> String {
-        let defaults = Self::default();
+        let defaults = Self::unrecorded();
         let mut words = Vec::from_iter(self.local_zone().text().map(|zone| format!("TZ={zone}")));
         for row in TABLE {
             let InHistory::Recorded(value_of) = row.in_history else { continue };
@@ -42,6 +48,9 @@ impl Options {
         let is_known = |word: &&str| word.starts_with("--") && read(&[word]).is_some();
         let known: Vec<&str> = flags.split_whitespace().filter(is_known).collect();
         let mut options = read(&known).unwrap_or_default();
+        if !known.iter().any(|word| word.starts_with("--dispatch.warm-up=")) {
+            options.dispatch_warm_up = Self::unrecorded().dispatch_warm_up;
+        }
         options.set_local_zone(&local_zone(flags));
         options
     }
@@ -67,6 +76,7 @@ mod tests {
             assert_ne!(options, Options::of_recorded("TZ=Asia/Tokyo"), "{word}");
             assert_eq!(options.recorded_flags(), format!("TZ=Asia/Tokyo {word}"));
         }
-        assert_eq!(Options::default().recorded_flags(), "");
+        assert_eq!(Options::default().recorded_flags(), "--dispatch.warm-up=1m15s");
+        assert_eq!(Options::of_recorded("").dispatch_warm_up, Duration::from_secs(15));
     }
 }

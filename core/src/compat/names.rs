@@ -97,6 +97,9 @@ macro_rules! released_names {
         pub use self::notified as belief;
     };
     (nflog::notified) => {
+        #[doc(hidden)]
+        pub use $crate::compat::notified::*;
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{

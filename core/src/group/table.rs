@@ -258,8 +258,19 @@ impl Groups {
         None
     }
 
-    /// Schedules a flush at `at`, in addition to the group's ticks.
+    /// Schedules a flush at `at`, in addition to the group's ticks, unless it is in its `group_wait`.
     pub fn schedule_flush(&mut self, id: GroupId, at: Instant) {
+        if self.has_flushed(id) {
+            self.force_flush(id, at);
+        }
+    }
+
+    fn has_flushed(&self, id: GroupId) -> bool {
+        self.get(id).is_some_and(|group| group.flushes > 0)
+    }
+
+    /// As [`schedule_flush`](Self::schedule_flush), for any group.
+    pub(crate) fn force_flush(&mut self, id: GroupId, at: Instant) {
         if self.table.get(id.0).is_some() && self.timers.get(id).is_none_or(|due| due > at) {
             self.timers.set(id, at);
         }
@@ -269,7 +280,7 @@ impl Groups {
     #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
     pub fn look_after_start(&mut self, id: GroupId, now: Instant) {
         let at = self.warm_until.max(now);
-        self.schedule_flush(id, at);
+        self.force_flush(id, at);
         if at > now {
             self.warming.push(id);
         }
@@ -294,9 +305,9 @@ impl Groups {
         }
     }
 
-    /// Moves the next tick of an alert's group under a route to now.
+    /// Moves the next tick of an alert's group under a route to now, unless it is the first.
     pub fn hasten(&mut self, now: Instant, route: &Route, labels: &Labels) {
-        if let Some(id) = self.find(route, labels) {
+        if let Some(id) = self.find(route, labels).filter(|id| self.has_flushed(*id)) {
             self.advance(id, now);
         }
     }
@@ -307,7 +318,7 @@ impl Groups {
             return false;
         }
         self.table.get_mut(id.0).expect("just seen").next_flush = at;
-        self.schedule_flush(id, at);
+        self.force_flush(id, at);
         true
     }
 

@@ -21,10 +21,10 @@ use super::{
     format::{HEADER, block, is_torn, next_block, put_bytes, tag},
 };
 use crate::{
-    alert::{Alert, Restored},
+    alert::{Alert, Restored, firing::Cause},
     label::{Labels, quote::quote},
-    nflog::{self, Value, group_key, notified},
-    on_call::record,
+    nflog::{self, Notified, Value, codec, group_key},
+    on_call::{Acknowledgement, record::Id},
     persist::{GroupMark, GroupState},
     time::Timestamp,
 };
@@ -73,6 +73,30 @@ pub(crate) enum Detail {
     /// A heartbeat, given by the key of its record, had no beat between these times. Only gaps of
     /// more than half its timeout are recorded.
     BeatGap(nflog::Key, Timestamp, Timestamp),
+    /// The expiry and the start that follow separate two firings around a time in which no member
+    /// ran. The server never had the alert as resolved.
+    NewStart,
+    /// An acknowledgement stopped covering some of its alerts, or covers them again.
+    Coverage(Coverage),
+}
+
+/// A change of the alerts that an acknowledgement covers.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Coverage {
+    pub(crate) id: Arc<str>,
+    pub(crate) created_by: Arc<str>,
+    pub(crate) alerts: Vec<u64>,
+    pub(crate) change: CoverageChange,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CoverageChange {
+    /// The firing ended.
+    Ended(Cause),
+    /// That end was revoked.
+    Resumed,
+    /// The duration of the acknowledgement ran out.
+    TimedOut,
 }
 
 /// Properties of a notification for which its record has no field.
@@ -124,7 +148,7 @@ pub(crate) enum Process {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Running {
     pub(crate) started_at: Timestamp,
-    /// Where the stored state of the process before it ends, if that one crashed.
+    /// Only earlier versions set this.
     pub(crate) crashed_after: Option<Timestamp>,
     pub(crate) timers: Vec<Timer>,
     /// When the next alert garbage collection and the next maintenance are due.
@@ -172,6 +196,7 @@ impl Detail {
                 | Self::Paused(_)
                 | Self::Outcome(_)
                 | Self::Acknowledgement(..)
+                | Self::Coverage(_)
         );
         records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
         put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));
@@ -188,10 +213,11 @@ impl AlertState {
 
 /// Returns the alerts that a receiver may consider firing, according to some log records.
 pub(crate) fn open_alerts(nflog: &[(nflog::Key, nflog::Entry)]) -> BTreeSet<u64> {
-    nflog
-        .iter()
-        .flat_map(|(_, it)| it.firing.iter().copied().chain(notified::unconfirmed_alerts(it)))
-        .collect()
+    nflog.iter().flat_map(|(_, it)| open(it)).collect()
+}
+
+fn open(entry: &nflog::Entry) -> Vec<u64> {
+    Notified::decode(entry.clone()).open().collect()
 }
 
 impl State {
@@ -200,20 +226,25 @@ impl State {
     pub(crate) fn reduce_log(&mut self, alerts: &BTreeMap<u64, &Labels>, keeps_open: bool) {
         let superseding = self.superseding_keys(alerts);
         self.nflog.retain_mut(|(key, entry)| {
-            if record::is_reserved(key) {
-                let named = notified::numbers(&entry.receiver_data, "alerts").into_iter();
+            if let Some(id) = Id::decode(key) {
                 return keeps_open
-                    || named.chain(record::alert_of(key)).any(|it| alerts.contains_key(&it));
+                    || match id {
+                        Id::AcknowledgedFiring(hash, _) | Id::Count(hash, _) => {
+                            alerts.contains_key(&hash)
+                        }
+                        _ => Acknowledgement::from_entry(key, entry).is_some_and(|it| {
+                            it.alerts.iter().any(|hash| alerts.contains_key(hash))
+                        }),
+                    };
             }
             let is_numbers = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
             entry.receiver_data.retain(|name, value| {
                 name.starts_with("campana/") && matches!(value, Value::Str(it) if is_numbers(it))
             });
             let data = &entry.receiver_data;
-            let others = data.keys().flat_map(|name| notified::numbers(data, name));
+            let others = data.keys().flat_map(|name| codec::numbers(data, name));
             let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);
-            keeps_open
-                && !(entry.firing.is_empty() && notified::unconfirmed_alerts(entry).is_empty())
+            keeps_open && !open(entry).is_empty()
                 || named.any(|hash| alerts.contains_key(&hash))
                 || superseding.contains(key)
         });
@@ -226,8 +257,7 @@ impl State {
         // Since when each integration has had an open alert with a label, as a group key prints it.
         let mut open_since = BTreeMap::new();
         for (key, entry) in &self.nflog {
-            let open = entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry));
-            for labels in open.filter_map(|hash| alerts.get(&hash)) {
+            for labels in open(entry).into_iter().filter_map(|hash| alerts.get(&hash)) {
                 let pairs = labels.iter().map(|(name, value)| format!("{name}={}", quote(value)));
                 for pair in pairs.chain([String::new()]) {
                     let label = (&key.receiver, &key.integration, key.index, pair);

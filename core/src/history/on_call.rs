@@ -3,13 +3,19 @@
 use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
-    Event, HistoryFilter, Record, RecordedHistory, detail::Detail, event_json, print,
-    search::contains_words, time_json,
+    Event, HistoryFilter, Record, RecordedHistory,
+    detail::{CoverageChange, Detail},
+    event_json, print,
+    search::contains_words,
+    time_json,
 };
-use crate::{on_call::Acknowledgement, time::Timestamp, wire::json::Json};
+use crate::{alert::firing::Cause, on_call::Acknowledgement, time::Timestamp, wire::json::Json};
 
 /// The kind of acknowledgement events in queries, in addition to [`KINDS`](super::KINDS).
 pub const ACKNOWLEDGEMENT_KIND: &str = "acknowledgement";
+
+/// The kind of [`CoverageEvent`]s in queries.
+pub const COVERAGE_KIND: &str = "acknowledgement-change";
 
 /// The recorded reason of a notification that delivers a step of an escalation.
 pub const ESCALATION_REASON: &str = "escalation step";
@@ -28,6 +34,53 @@ pub struct AcknowledgementEvent {
     pub alerts: Vec<u32>,
 }
 
+/// An acknowledgement ended for some of its alerts without anybody expiring it, or covers them again.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CoverageEvent {
+    /// When this server learned of it.
+    pub at: Timestamp,
+    /// The ID of the acknowledgement.
+    pub id: Arc<str>,
+    /// Its author.
+    pub created_by: Arc<str>,
+    /// The alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
+    pub alerts: Vec<u32>,
+    change: CoverageChange,
+}
+
+impl CoverageEvent {
+    pub(crate) fn is_timeout(&self) -> bool {
+        self.change == CoverageChange::TimedOut
+    }
+
+    /// Returns the reason as a keyword, and what happened to the acknowledgement in words.
+    pub const fn reason(&self) -> (&'static str, &'static str) {
+        match self.change {
+            CoverageChange::Ended(Cause::Resolved) => ("resolved", "ended: the alert was resolved"),
+            CoverageChange::Ended(Cause::Expired) => {
+                ("not-renewed", "ended: the alert expired without being posted again")
+            }
+            CoverageChange::Ended(Cause::Restarted) => {
+                ("new-firing", "ended: the alert has a new start after a downtime")
+            }
+            CoverageChange::TimedOut => ("timeout", "ended: its duration ran out"),
+            CoverageChange::Resumed => ("resumed", "resumed: the alert never stopped firing"),
+        }
+    }
+
+    fn write_json(&self, json: &mut Json, history: &RecordedHistory) {
+        json.object(|json| {
+            time_json(json, "at", self.at);
+            json.text("kind", COVERAGE_KIND);
+            json.text("id", &self.id);
+            json.text("createdBy", &self.created_by);
+            json.text("reason", self.reason().0);
+            acknowledged_json(json, history, &self.alerts);
+        });
+    }
+}
+
 /// An event of any kind.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -36,6 +89,8 @@ pub enum AnyEvent {
     Event(Event),
     /// An acknowledgement event.
     Acknowledgement(AcknowledgementEvent),
+    /// The end of an acknowledgement for some alerts, or its return.
+    Coverage(CoverageEvent),
 }
 
 impl AnyEvent {
@@ -44,6 +99,7 @@ impl AnyEvent {
         match self {
             Self::Event(event) => event.time(),
             Self::Acknowledgement(event) => event.at,
+            Self::Coverage(event) => event.at,
         }
     }
 
@@ -52,6 +108,7 @@ impl AnyEvent {
         let event = match self {
             Self::Event(event) => return event_json(json, history, event),
             Self::Acknowledgement(event) => event,
+            Self::Coverage(event) => return event.write_json(json, history),
         };
         let it = &event.acknowledgement;
         json.object(|json| {
@@ -65,16 +122,20 @@ impl AnyEvent {
             json.list(it.matcher_sets.iter().flatten(), |json, it| json.string(&it.to_string()));
             time_json(json, "startsAt", it.starts_at);
             time_json(json, "endsAt", it.ends_at);
-            json.key("alerts");
-            json.list(&event.alerts, |json, it| {
-                json.object(|json| {
-                    print::alert(json, history, *it);
-                    // Their state when they were acknowledged.
-                    json.text("status", "firing");
-                })
-            });
+            acknowledged_json(json, history, &event.alerts);
         });
     }
+}
+
+fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32]) {
+    json.key("alerts");
+    json.list(alerts, |json, it| {
+        json.object(|json| {
+            print::alert(json, history, *it);
+            // Their state when they were acknowledged.
+            json.text("status", "firing");
+        })
+    });
 }
 
 impl RecordedHistory {
@@ -88,24 +149,25 @@ impl RecordedHistory {
 
     /// Returns the acknowledgement events of a query, oldest first and without its limit.
     pub fn acknowledgement_events(&self, query: &HistoryFilter) -> Vec<AcknowledgementEvent> {
-        let is_wanted = query.receiver.is_none()
-            && (query.kinds.is_empty() || query.kinds.iter().any(|it| it == ACKNOWLEDGEMENT_KIND));
-        let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
-        let events = self.details().filter_map(|(at, detail)| match detail {
-            Detail::Acknowledgement(key, entry) if is_wanted && period.contains(&at) => {
-                let acknowledgement = Acknowledgement::from_entry(key, entry)?;
-                let is_expiry = entry.timestamp > acknowledgement.starts_at;
-                Some(AcknowledgementEvent { at, acknowledgement, is_expiry, alerts: Vec::new() })
-            }
-            _ => None,
-        });
+        let events =
+            self.details_of(query, ACKNOWLEDGEMENT_KIND).filter_map(|(at, detail)| match detail {
+                Detail::Acknowledgement(key, entry) => {
+                    let acknowledgement = Acknowledgement::from_entry(key, entry)?;
+                    let is_expiry = entry.timestamp > acknowledgement.starts_at;
+                    Some(AcknowledgementEvent {
+                        at,
+                        acknowledgement,
+                        is_expiry,
+                        alerts: Vec::new(),
+                    })
+                }
+                _ => None,
+            });
         let mut events: Vec<_> = events.collect();
         if events.is_empty() {
             return events;
         }
-        let selected = (0..).zip(&self.alerts).zip(self.selected(query)).filter(|(_, is)| *is);
-        let by_hash: BTreeMap<u64, u32> =
-            selected.map(|((index, (labels, _)), _)| (labels.nflog_hash(), index)).collect();
+        let by_hash = self.selected_by_hash(query);
         events.retain_mut(|AcknowledgementEvent { acknowledgement: it, alerts, .. }| {
             alerts.extend(it.alerts.iter().filter_map(|hash| by_hash.get(hash)));
             let has_words = |text: &Arc<str>| contains_words(text, &query.words);
@@ -115,17 +177,54 @@ impl RecordedHistory {
         events
     }
 
+    /// As [`acknowledgement_events`](Self::acknowledgement_events), for their ends.
+    pub fn coverage_events(&self, query: &HistoryFilter) -> Vec<CoverageEvent> {
+        let mut by_hash = None;
+        let events = self.details_of(query, COVERAGE_KIND).filter_map(|(at, detail)| {
+            let Detail::Coverage(it) = detail else { return None };
+            let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
+            let alerts: Vec<u32> =
+                it.alerts.iter().filter_map(|it| by_hash.get(it).copied()).collect();
+            let (id, created_by, change) = (it.id.clone(), it.created_by.clone(), it.change);
+            let is_selected = !alerts.is_empty()
+                || !query.is_about_some() && contains_words(&created_by, &query.words);
+            is_selected.then_some(CoverageEvent { at, id, created_by, alerts, change })
+        });
+        events.collect()
+    }
+
+    /// Returns the details in the period of a query, if it asks for events of this kind.
+    fn details_of(
+        &self,
+        query: &HistoryFilter,
+        kind: &str,
+    ) -> impl Iterator<Item = (Timestamp, &Detail)> {
+        let is_wanted = query.receiver.is_none()
+            && (query.kinds.is_empty() || query.kinds.iter().any(|it| it == kind));
+        let period = query.since..=query.until.unwrap_or(Timestamp::MAX);
+        self.details().take_while(move |_| is_wanted).filter(move |(at, _)| period.contains(at))
+    }
+
+    fn selected_by_hash(&self, query: &HistoryFilter) -> BTreeMap<u64, u32> {
+        let selected = (0..).zip(&self.alerts).zip(self.selected(query)).filter(|(_, is)| *is);
+        selected.map(|((index, (labels, _)), _)| (labels.nflog_hash(), index)).collect()
+    }
+
     /// As [`select`](Self::select), with the acknowledgement events.
     pub fn select_any(&self, query: &HistoryFilter) -> Vec<AnyEvent> {
         let limit = query.skip.saturating_add(query.limit);
-        let mut others = self.acknowledgement_events(query).into_iter().peekable();
+        let mut others: Vec<_> =
+            self.acknowledgement_events(query).into_iter().map(AnyEvent::Acknowledgement).collect();
+        others.extend(self.coverage_events(query).into_iter().map(AnyEvent::Coverage));
+        others.sort_by_key(AnyEvent::time);
+        let mut others = others.into_iter().peekable();
         let mut all = Vec::new();
         for event in self.select(&HistoryFilter { skip: 0, limit, ..query.clone() }) {
-            let earlier = core::iter::from_fn(|| others.next_if(|it| it.at < event.time()));
-            all.extend(earlier.map(AnyEvent::Acknowledgement));
+            let earlier = core::iter::from_fn(|| others.next_if(|it| it.time() < event.time()));
+            all.extend(earlier);
             all.push(AnyEvent::Event(*event));
         }
-        all.extend(others.map(AnyEvent::Acknowledgement));
+        all.extend(others);
         all.truncate(all.len().saturating_sub(query.skip));
         all.split_off(all.len().saturating_sub(query.limit))
     }

@@ -20,7 +20,7 @@ use super::{
 use crate::{
     alert::Alert,
     nflog,
-    on_call::{Acknowledgements, record},
+    on_call::record::Id,
     persist::Saved,
     time::{Stamp, Timestamp},
 };
@@ -70,6 +70,8 @@ pub(crate) enum Action {
     /// A firing alert has other annotations.
     Annotate(Alert),
     Repost(Box<(Alert, Post)>),
+    /// As [`Detail::NewStart`], with the time of the last post of the earlier firing.
+    NewStart(Alert, Timestamp),
     /// A resolved alert is posted again with other times.
     Repeat(Alert),
     /// As [`Detail::Extended`].
@@ -239,6 +241,8 @@ struct Builder<'a> {
     began: Option<Timestamp>,
     /// Whether the next resolved alert follows [`Detail::Repeated`].
     is_repeated: bool,
+    /// Between a [`Detail::NewStart`] and its alert: the time of the last post before it.
+    new_start: Option<Timestamp>,
     /// Whether the last reload left the masked text unchanged.
     is_same_config: bool,
     had_peers: bool,
@@ -260,6 +264,7 @@ impl<'a> Builder<'a> {
             not_before: Timestamp::ZERO,
             began: None,
             is_repeated: false,
+            new_start: None,
             is_same_config: false,
             had_peers: false,
         }
@@ -409,8 +414,7 @@ impl<'a> Builder<'a> {
         let wall = restart.wall;
         // A crash may have lost the record of an acknowledgement, which the disk has.
         let mut acknowledgements = restart.saved.nflog.clone();
-        acknowledgements
-            .retain(|(key, _)| Acknowledgements::owns(key) && record::alert_of(key).is_none());
+        acknowledgements.retain(|(key, _)| matches!(Id::decode(key), Some(Id::Acknowledgement(_))));
         self.push_now(wall, Action::Restart(Box::new(restart)));
         self.not_before = shifted(wall, self.clock_offset);
         new.into_iter().for_each(|alert| self.push_now(wall, Action::Annotate(alert)));
@@ -425,7 +429,9 @@ impl<'a> Builder<'a> {
             EventKind::Fires { alert: index, words, starts_at, .. } => {
                 let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
                 self.firing.insert(index, alert.clone());
-                if history.is_update(event) {
+                if let Some(posted_at) = self.new_start.take() {
+                    Action::NewStart(alert, posted_at)
+                } else if history.is_update(event) {
                     Action::Annotate(alert)
                 } else {
                     Action::Step(Step::Alert(alert))
@@ -433,6 +439,9 @@ impl<'a> Builder<'a> {
             }
             EventKind::Ends { alert: index, ended_at, how } => {
                 let end = Timestamp::from_micros(ended_at);
+                if let Some(posted_at) = &mut self.new_start {
+                    return *posted_at = end;
+                }
                 let began = self.began.take().unwrap_or(end);
                 let is_repeated = core::mem::take(&mut self.is_repeated);
                 match (self.firing.remove(&index), how) {
@@ -489,6 +498,7 @@ impl<'a> Builder<'a> {
                 return self.responses.retrying(target, now - Duration::from_micros(*ago_us));
             }
             Detail::Extended(alerts, has_changed) => Action::Extend(alerts.clone(), *has_changed),
+            Detail::NewStart => return self.new_start = Some(now),
             Detail::Repeated => return self.is_repeated = true,
             Detail::Posted(post) => {
                 let index = self.by_hash.get(&post.hash);
@@ -508,6 +518,7 @@ impl<'a> Builder<'a> {
             Detail::Stopping => Action::Stopping,
             Detail::Alive
             | Detail::Audit(_)
+            | Detail::Coverage(_)
             | Detail::Live(_)
             | Detail::AfterGap
             | Detail::Outcome(_)

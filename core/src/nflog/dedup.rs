@@ -6,7 +6,7 @@ use core::{fmt, time::Duration};
 pub use campana_integrations::nflog::Reason;
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, Value};
+use super::{Entry, Notified, Value, hashes::has};
 use crate::time::Timestamp;
 
 /// Why nothing is sent.
@@ -60,6 +60,60 @@ pub fn decide(
     tick: Timestamp,
     repeat_interval: Duration,
 ) -> Decision {
+    let last = entry.map(|it| Last {
+        timestamp: it.timestamp,
+        firing: &it.firing,
+        resolved: &it.resolved,
+    });
+    decide_after(last, firing, resolved, send_resolved, tick, repeat_interval)
+}
+
+/// Like [`decide`], but takes unconfirmed alerts into account. A resolution counts only if the
+/// receiver may consider the alert firing: alerts that only peers know are for them to resolve.
+pub(crate) fn compare(
+    entry: Option<&Notified>,
+    firing: &[u64],
+    resolved: &[u64],
+    send_resolved: bool,
+    tick: Timestamp,
+    repeat_interval: Duration,
+) -> Decision {
+    // Alertmanager passes on the unconfirmed alerts, even those that it has resolved.
+    let is_open =
+        |hash: &u64| entry.is_some_and(|it| it.is_open(*hash) && !has(&it.resolved, *hash));
+    let open = resolved.iter().copied().find(is_open);
+    match entry {
+        Some(_) if firing.is_empty() && open.is_some() => {
+            Decision::Notify(Reason::AllAlertsResolved)
+        }
+        Some(_) if firing.is_empty() => Decision::Skip(SkipReason::AlreadyResolved),
+        _ => {
+            let last = entry.map(|it| Last {
+                timestamp: it.timestamp,
+                firing: &it.firing,
+                resolved: &it.resolved,
+            });
+            decide_after(last, firing, open.as_slice(), send_resolved, tick, repeat_interval)
+        }
+    }
+}
+
+/// The last notification.
+struct Last<'a> {
+    timestamp: Timestamp,
+    firing: &'a [u64],
+    resolved: &'a [u64],
+}
+
+#[inline]
+fn decide_after(
+    entry: Option<Last<'_>>,
+    firing: &[u64],
+    resolved: &[u64],
+    send_resolved: bool,
+    tick: Timestamp,
+    repeat_interval: Duration,
+) -> Decision {
     debug_assert!(firing.is_sorted() && resolved.is_sorted(), "hash lists are ascending");
     let Some(entry) = entry else {
         return if firing.is_empty() {
@@ -68,7 +122,7 @@ pub fn decide(
             Decision::Notify(Reason::FirstNotification)
         };
     };
-    if !is_subset(firing, &entry.firing) {
+    if !is_subset(firing, entry.firing) {
         return Decision::Notify(if entry.firing.is_empty() {
             Reason::FirstNotification
         } else {
@@ -84,7 +138,7 @@ pub fn decide(
             Decision::Notify(Reason::AllAlertsResolved)
         };
     }
-    if send_resolved && !is_subset(resolved, &entry.resolved) {
+    if send_resolved && !is_subset(resolved, entry.resolved) {
         return Decision::Notify(Reason::SomeAlertsResolved);
     }
     let due_at = entry.timestamp + repeat_interval;

@@ -6,7 +6,7 @@
 
 use alloc::{borrow::Cow, boxed::Box, sync::Arc};
 
-use super::{Entry, notified};
+use super::{Entry, Notified};
 use crate::time::Timestamp;
 
 /// The log entry that applies if a notification is interrupted: its alerts may have been delivered.
@@ -32,12 +32,7 @@ impl Intent {
     pub fn entry(&self) -> Cow<'_, Entry> {
         match self {
             Self::First { at, expires_at, hashes, for_peers } => {
-                let mut first = Entry::of_nothing(*at, *expires_at);
-                if *for_peers {
-                    notified::set_never_notified(&mut first.receiver_data);
-                }
-                notified::set_unconfirmed(&mut first.receiver_data, hashes);
-                Cow::Owned(first)
+                Cow::Owned(Notified::interrupted(*at, *expires_at, hashes, *for_peers).encode())
             }
             Self::Doubted(entry) => Cow::Borrowed(entry),
         }

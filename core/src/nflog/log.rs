@@ -1,11 +1,13 @@
 //! Log entries, and the rules for writing, merging and expiring them.
 
-use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 pub use campana_integrations::nflog::{Key, Value};
+use once_cell::race::OnceBox;
 use serde::{Deserialize, Serialize};
 
+use super::Notified;
 use crate::{cow::Sorted, label::share, time::Timestamp};
 
 /// The last notification of a group to an integration.
@@ -65,8 +67,31 @@ impl Entry {
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     retention: Duration,
-    entries: Sorted<Key, Entry>,
+    entries: Sorted<Key, Slot>,
     names: Names,
+}
+
+/// An entry, and its encoded form once a library user has asked for it.
+#[derive(Debug)]
+struct Slot {
+    entry: Notified,
+    encoded: OnceBox<Entry>,
+}
+
+impl Slot {
+    const fn new(entry: Notified) -> Self {
+        Self { entry, encoded: OnceBox::new() }
+    }
+
+    fn encoded(&self) -> &Entry {
+        self.encoded.get_or_init(|| Box::new(self.entry.encode()))
+    }
+}
+
+impl Clone for Slot {
+    fn clone(&self) -> Self {
+        Self::new(self.entry.clone())
+    }
 }
 
 /// The names in the last key written. Most keys have the same names, and share their allocations.
@@ -90,7 +115,7 @@ impl Log {
     pub fn record(
         &mut self,
         now: Timestamp,
-        mut key: Key,
+        key: Key,
         firing: Arc<[u64]>,
         resolved: Arc<[u64]>,
         receiver_data: BTreeMap<String, Value>,
@@ -101,8 +126,7 @@ impl Log {
             if expiry_hint.is_zero() { self.retention } else { expiry_hint.min(self.retention) };
         let entry =
             Entry { timestamp: now, expires_at: now + ttl, firing, resolved, receiver_data };
-        self.names.share(&mut key);
-        self.entries.put(key, entry, |_, old| old.timestamp <= now)
+        self.put_if(key, Notified::decode(entry), |_, old| old.timestamp <= now)
     }
 
     /// Merges a peer's entry if it has not expired and wins over the stored one.
@@ -110,43 +134,65 @@ impl Log {
     /// Returns whether the log changed, that is, whether the entry should be relayed. Merging is
     /// commutative, associative and idempotent.
     pub fn merge(&mut self, now: Timestamp, key: Key, entry: Entry) -> bool {
-        entry.expires_at >= now && self.put(key, entry)
+        entry.expires_at >= now && self.put(key, Notified::decode(entry))
     }
 
     /// Loads saved entries, including expired ones: the next sweep drops those.
     pub fn restore(&mut self, saved: Vec<(Key, Entry)>) {
-        if self.entries.is_empty() && saved.is_sorted_by(|(a, _), (b, _)| a < b) {
-            // Saved entries are sorted, so the tree is built without a lookup for each.
-            let share = |(mut key, entry): (Key, Entry)| {
-                self.names.share(&mut key);
-                (key, entry)
-            };
-            self.entries = Sorted::from_ascending(saved.into_iter().map(share));
-            return;
+        self.load(saved, |_, entry| Some(Notified::decode(entry)));
+    }
+
+    /// As [`restore`](Self::restore), for the entries that `decode` returns.
+    pub(crate) fn load(
+        &mut self,
+        saved: Vec<(Key, Entry)>,
+        mut decode: impl FnMut(&Key, Entry) -> Option<Notified>,
+    ) {
+        let is_ascending = self.entries.is_empty() && saved.is_sorted_by(|(a, _), (b, _)| a < b);
+        let saved = saved.into_iter().filter_map(|(key, it)| decode(&key, it).map(|it| (key, it)));
+        if !is_ascending {
+            return saved.for_each(|(key, entry)| _ = self.put(key, entry));
         }
-        for (key, entry) in saved {
-            self.put(key, entry);
-        }
+        // The tree is built without a lookup for each entry.
+        self.entries = Sorted::from_ascending(saved.map(|(mut key, entry)| {
+            self.names.share(&mut key);
+            (key, Slot::new(entry))
+        }));
+    }
+
+    /// As [`get`](Self::get), without encoding the entry.
+    pub(crate) fn notified(&self, key: &Key) -> Option<&Notified> {
+        self.entries.get(key).map(|it| &it.entry)
+    }
+
+    /// As [`iter`](Self::iter), without encoding the entries.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&Key, &Notified)> {
+        self.entries.iter().map(|(key, it)| (key, &it.entry))
     }
 
     /// Returns a key's entry, expired or not.
     pub fn get(&self, key: &Key) -> Option<&Entry> {
-        self.entries.get(key)
+        self.entries.get(key).map(Slot::encoded)
     }
 
     /// Returns every entry, in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&Key, &Entry)> {
-        self.entries.iter()
+        self.entries.iter().map(|(key, it)| (key, it.encoded()))
     }
 
     /// Returns the entries that were added or changed since an earlier state of the log.
     pub fn news_since(&self, earlier: &Self) -> Vec<(Key, Entry)> {
-        let mut before = earlier.iter().peekable();
-        let is_changed = |(key, entry): &(&Key, &Entry)| {
+        self.changed_since(earlier).into_iter().map(|(key, it)| (key, it.encode())).collect()
+    }
+
+    /// As [`news_since`](Self::news_since), without encoding the entries.
+    pub(crate) fn changed_since(&self, earlier: &Self) -> Vec<(Key, Notified)> {
+        let mut before = earlier.all().peekable();
+        let is_changed = |(key, entry): &(&Key, &Notified)| {
             while before.next_if(|(known, _)| known < key).is_some() {}
             before.next_if(|(known, _)| known == key).is_none_or(|(_, known)| known != *entry)
         };
-        self.iter().filter(is_changed).map(|(key, entry)| (key.clone(), entry.clone())).collect()
+        self.all().filter(is_changed).map(|(key, entry)| (key.clone(), entry.clone())).collect()
     }
 
     /// Removes expired entries and returns their number.
@@ -165,8 +211,17 @@ impl Log {
         count: usize,
         is_kept: impl Fn(&Key, &Entry) -> bool,
     ) -> Option<Key> {
-        let stays = |key: &Key, entry: &Entry| entry.expires_at > now || is_kept(key, entry);
-        self.entries.retain_some(after, count, stays)
+        self.retain_some(after, count, |key, it| it.expires_at > now || is_kept(key, &it.encode()))
+    }
+
+    /// Keeps the entries that `stays` accepts, among about `count` after a key.
+    pub(crate) fn retain_some(
+        &mut self,
+        after: Option<&Key>,
+        count: usize,
+        stays: impl Fn(&Key, &Notified) -> bool,
+    ) -> Option<Key> {
+        self.entries.retain_some(after, count, |key, it| stays(key, &it.entry))
     }
 
     /// Returns the number of entries.
@@ -179,9 +234,19 @@ impl Log {
         self.entries.is_empty()
     }
 
-    fn put(&mut self, mut key: Key, entry: Entry) -> bool {
+    /// Stores an entry if it wins over the stored one, and returns whether it did.
+    pub(crate) fn put(&mut self, key: Key, entry: Notified) -> bool {
+        self.put_if(key, entry, Notified::wins_over)
+    }
+
+    fn put_if(
+        &mut self,
+        mut key: Key,
+        entry: Notified,
+        wins: impl FnOnce(&Notified, &Notified) -> bool,
+    ) -> bool {
         self.names.share(&mut key);
-        self.entries.put(key, entry, |new, old| new > old)
+        self.entries.put(key, Slot::new(entry), |new, old| wins(&new.entry, &old.entry))
     }
 }
 

@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{notification_log::NotificationLog, state::State};
+use super::state::State;
 use crate::{
     access::{Actor, Permission, RefusalLimit, ScopeError},
     call::{Call, Request},
@@ -15,6 +15,7 @@ use crate::{
     history::audit::AuditRecord,
     label::Matchers,
     on_call::Acknowledgement,
+    on_call::OnCallStore,
     silence::{Draft, Silence, Table, wire::OTHERS},
     time::Instant,
 };
@@ -53,7 +54,7 @@ impl Auditor {
         actor: &Arc<Actor>,
         call: &mut Call,
         state: &State,
-        log: &NotificationLog,
+        on_call: &OnCallStore,
     ) -> Result<(), ScopeError> {
         self.actor = Some(actor.clone());
         let silences = state.silences().table();
@@ -80,7 +81,7 @@ impl Auditor {
             Call::Reload { dry_run: false } => self.record("reload", String::new),
             Call::PostAlerts(batch) => {
                 if let Some(mut request) = Request::of(batch).cloned() {
-                    self.check_request(now, actor, &mut request, log)?;
+                    self.check_request(now, actor, &mut request, on_call)?;
                     *call = Call::from(request);
                 }
             }
@@ -139,14 +140,14 @@ impl Auditor {
         now: Instant,
         actor: &Actor,
         request: &mut Request,
-        log: &NotificationLog,
+        on_call: &OnCallStore,
     ) -> Result<(), ScopeError> {
         let (action, id, sets) = match request {
             Request::Acknowledge(draft) => {
                 actor.user().inspect(|user| draft.created_by = Arc::clone(user));
                 (ACKNOWLEDGE, "", &draft.matcher_sets)
             }
-            Request::ExpireAcknowledgement(id) => match log.acknowledgements().get(id) {
+            Request::ExpireAcknowledgement(id) => match on_call.acknowledgements().get(id) {
                 Some(stored) => (EXPIRE_ACKNOWLEDGEMENT, &*stored.id, &stored.matcher_sets),
                 None => return Ok(()),
             },

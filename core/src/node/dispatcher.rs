@@ -1,29 +1,31 @@
 //! The dispatcher: selects the alerts of a group's flush, and schedules the flushes between its
 //! ticks when a silence or a maintenance window ends, or the configuration changes.
 
+mod peer_expiries;
 mod window_ends;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
-use self::window_ends::WindowEnds;
+use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
 use super::{
-    notification_log::{NotificationLog, has},
+    notification_log::{NotificationLog, group_keys},
     pipeline::Flush,
     state::{State, StateRef},
     submission::Submission,
 };
 use crate::{
-    alert::Mark,
+    alert::{Mark, firing::End},
     config::{Config, Receiver},
     event::Event,
     group::{FlushInProgress, Group},
     id::{AlertId, GroupId},
     label::Labels,
+    nflog::hashes::has,
     notify::{Notification, route_labels},
     route::Route,
     silence::{self, Silence},
-    time::{Deadline, Now, Reason, Timestamp, earliest_of},
+    time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
 /// Builds the notifications of flushes, and tracks the ends of mutes, which trigger flushes.
@@ -35,6 +37,7 @@ pub(super) struct Dispatcher {
     /// times, which have no effect.
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
     window_ends: WindowEnds,
+    peer_expiries: PeerExpiries,
 }
 
 /// Runs the alerts of a group through the muting stages, and stores nothing. A check between two
@@ -123,6 +126,7 @@ impl Dispatcher {
             flushes_on_unmute,
             silence_ends: BTreeSet::new(),
             window_ends: WindowEnds::default(),
+            peer_expiries: PeerExpiries::default(),
         }
     }
 
@@ -248,9 +252,31 @@ impl Dispatcher {
         }
     }
 
+    /// As [`track_silence`](Self::track_silence), for a silence from a peer.
+    pub(super) fn track_peer_silence(&mut self, now: Instant, silence: &Silence, config: &Config) {
+        self.track_silence(silence, config);
+        if self.flushes_on_unmute {
+            self.peer_expiries.on_merged(now, silence);
+        }
+    }
+
+    /// Takes the silences that have just `ended`, and returns those that cause a flush now.
+    #[inline]
+    pub(super) fn flushing_silences(
+        &mut self,
+        now: Instant,
+        mut ended: Vec<Arc<Silence>>,
+    ) -> Option<Vec<Arc<Silence>>> {
+        if !ended.is_empty() || self.peer_expiries.next_at().is_some() {
+            self.peer_expiries.delay(now, &mut ended);
+        }
+        (self.flushes_on_unmute && !ended.is_empty()).then_some(ended)
+    }
+
     /// Returns when the next silence expires, or a maintenance window starts or ends.
     pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
-        earliest_of([self.window_ends.deadline(now), self.silence_deadline(now)])
+        let delayed = self.peer_expiries.next_at().map(|at| Deadline { at, reason: Reason::Group });
+        earliest_of([delayed, self.window_ends.deadline(now), self.silence_deadline(now)])
     }
 
     /// Returns when the next silence expires.
@@ -353,6 +379,22 @@ impl Dispatcher {
         let table = state.silences().table();
         let unexpired = table.iter().filter(|it| it.ends_at > now);
         unexpired.for_each(|it| self.track_silence(it, state.config()));
+    }
+}
+
+/// Closes the entries from before this process for a new group, if their alerts have expired: every
+/// member that knew those alerts may have lost them.
+pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, id: GroupId) {
+    let Some(group) = state.groups.get(id).filter(|it| it.flushes == 1) else { return };
+    let (now, since) = (state.now.wall, state.downtime.resumed_at());
+    let mut alerts = group.members.iter().map(|id| &state.alert(*id).alert);
+    if !alerts.all(|it| !it.is_resolved(now) && End::before(it, since).is_some()) {
+        return;
+    }
+    for key in group_keys(state.config, state.config.tree.route(group.route), group.key.clone()) {
+        let Some(entry) = log.get(&key) else { continue };
+        let old = entry.firing.iter().copied().filter(|it| entry.last_fired(*it) < Some(since));
+        log.mark_unconfirmed(now, &key, &old.collect::<Vec<_>>());
     }
 }
 

@@ -13,7 +13,8 @@ use super::notifier::{LEASES, LeaseMessage};
 use crate::{
     cluster::{Record, RecordInfo, StateChunk, StateRequest},
     hash::{xxh64, xxh64_seeded},
-    nflog,
+    nflog::{self, Notified},
+    on_call::OnCallStore,
     silence::{self, Silences},
     time::Timestamp,
     wire::{
@@ -44,6 +45,7 @@ pub struct FullState {
     pub(super) retention: Duration,
     pub(super) silences: Arc<silence::Table>,
     pub(super) nflog: nflog::Log,
+    pub(super) records: OnCallStore,
 }
 
 /// The encoded records that were selected from a [`FullState`].
@@ -54,7 +56,7 @@ pub struct EncodedState(pub(super) StateChunk);
 #[derive(Clone, Copy, Debug)]
 enum StateRecord<'a> {
     Silence(&'a silence::Silence, Timestamp),
-    Sent(&'a nflog::Key, &'a nflog::Entry),
+    Sent(&'a nflog::Key, &'a Notified),
 }
 
 /// The order in which the state is sent to peers. Without an active or pending silence a node sends
@@ -69,7 +71,7 @@ impl Record for StateRecord<'_> {
             Self::Silence(silence, expires_at) => {
                 silence::wire::to_wire(silence, *expires_at).encode(out);
             }
-            Self::Sent(key, entry) => nflog::wire::to_wire(key, entry).encode(out),
+            Self::Sent(key, entry) => nflog::wire::to_wire(key, &entry.encode()).encode(out),
         }
     }
 
@@ -84,8 +86,12 @@ impl Record for StateRecord<'_> {
 impl FullState {
     /// Selects and encodes the records for the peer.
     pub fn encode(self) -> EncodedState {
-        let mut records = Vec::with_capacity(self.silences.len() + self.nflog.len());
-        for (key, entry) in self.nflog.iter().filter(|(_, entry)| entry.expires_at >= self.now) {
+        let on_call: Vec<_> =
+            self.records.encode().map(|(key, it)| (key, Notified::decode(it))).collect();
+        let mut records =
+            Vec::with_capacity(self.silences.len() + self.nflog.len() + on_call.len());
+        let entries = on_call.iter().map(|(key, entry)| (key, entry)).chain(self.nflog.all());
+        for (key, entry) in entries.filter(|(_, entry)| entry.expires_at >= self.now) {
             records.push(list_entry(key, entry));
         }
         for silence in self.silences.iter() {
@@ -98,7 +104,7 @@ impl FullState {
     }
 }
 
-fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> RecordInfo<StateRecord<'a>> {
+fn list_entry<'a>(key: &'a nflog::Key, entry: &'a Notified) -> RecordInfo<StateRecord<'a>> {
     let texts = [&key.group_key, &key.receiver, &key.integration];
     let name =
         texts.iter().fold(key.index.into(), |seed, text| xxh64_seeded(text.as_bytes(), seed));
@@ -183,19 +189,17 @@ impl Records {
 }
 
 /// Encodes an entry of the log.
-pub(super) fn encode_entry(log: &nflog::Log, key: &nflog::Key) -> Option<Vec<u8>> {
-    Some(encoded(&StateRecord::Sent(key, log.get(key)?)))
+pub(super) fn encode_entry(key: &nflog::Key, entry: &nflog::Entry) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    nflog::wire::to_wire(key, entry).encode(&mut bytes);
+    bytes
 }
 
 /// Encodes a silence.
 pub(super) fn encode_silence(silences: &Silences, id: &silence::Id) -> Option<Vec<u8>> {
     let table = silences.table();
     let silence = table.get(&id.0)?;
-    Some(encoded(&StateRecord::Silence(silence, silences.expires_at(silence))))
-}
-
-fn encoded(record: &StateRecord<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    record.encode(&mut bytes);
-    bytes
+    StateRecord::Silence(silence, silences.expires_at(silence)).encode(&mut bytes);
+    Some(bytes)
 }

@@ -4,6 +4,7 @@
 
 use alloc::{
     boxed::Box,
+    collections::BTreeMap,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -12,22 +13,27 @@ use core::ops::Range;
 
 use super::{
     Node, Output, Records, Work, access,
+    context::Context,
     dispatcher::{self, Dispatcher},
     exchange::FullState,
-    notification_log::{self, is_outside},
-    notifier::{self, Context, LeaseMessage, Report},
+    notification_log::{self, group_keys, is_outside},
+    notifier::{self, LeaseMessage, Report},
     observation::Observation,
-    on_call::{BeatSource, Selection},
+    on_call::{BeatSource, Selection, acknowledge, evidence},
     parts::Parts,
     pipeline::Flush,
     recorder::Recorder,
     replication::Notice,
     scheduler::Task,
+    state::NewStart,
     storage::Ack,
     submission::{NO_FLUSH, Submission},
 };
 use crate::{
-    alert::{self, AlertBatch, Change, Rejected, Upserted},
+    alert::{
+        self, AlertBatch, Change, Rejected,
+        firing::{self, Evidence, Transition, Update},
+    },
     call::Reply,
     cluster::{Cluster, Source},
     config::Receiver,
@@ -37,9 +43,13 @@ use crate::{
     id::{AlertId, CallId, FlushId, GroupId},
     label::Labels,
     metrics::Suppressed,
-    nflog,
+    nflog::{self, Notified},
     notify::Integration,
-    on_call::{AcknowledgementDraft, Acknowledgements, BeatError, record},
+    on_call::{
+        AcknowledgementDraft, BeatError,
+        record::{self, Record},
+        store::Changed,
+    },
     silence::{self, Draft, Id, SetError, Silence},
     time::{Instant, Now, Timestamp},
 };
@@ -64,7 +74,7 @@ impl Node {
     pub(super) fn post_alerts(&mut self, now: Now, call: CallId, batch: &AlertBatch) {
         let Stored { errors, firing, waits } = self.store_alerts(now, batch);
         if self.state.config().extensions().heartbeats.has_matchers() {
-            let posts = self.on_call.on_posted(&self.state.lend(now), &mut self.nflog, batch);
+            let posts = self.on_call.on_posted(&self.state.lend(now), &mut self.records, batch);
             self.publish_heartbeats(now, &posts);
         }
         let ended = batch.len() as u64 - firing;
@@ -85,7 +95,7 @@ impl Node {
         let mut firing = 0;
         let mut waits = false;
         let known = self.state.find_posted(batch);
-        let mut repeated = Vec::new();
+        let (mut repeated, mut refired) = (Vec::new(), Vec::new());
         for (posted, &known) in batch.iter().zip(&known) {
             let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
             if ends_at.is_none_or(|end| end.at > now.wall) {
@@ -100,92 +110,96 @@ impl Node {
                 }
             };
             let fires = times.1.at > now.wall;
-            let old = known.and_then(|id| self.state.alerts().get(id));
-            let was_resolved = old.is_some_and(|it| it.alert.is_resolved(now.wall));
-            // Whether a known alert fires again, or is posted for the first time since the start.
-            let refires = fires && was_resolved;
-            let is_first = fires && old.is_some_and(|it| it.restored.is_unconfirmed);
-            // The start of an alert that was posted before in this run of the process.
-            let renewed =
-                old.filter(|it| it.alert.updated_at >= self.state.downtime().resumed_at());
-            let renewed_start = renewed.map(|it| it.alert.starts_at.at);
-            // It may also have resolved and fired again while the process did not run.
-            let is_new_firing = refires
-                || is_first
-                    && old
-                        .zip(posted.starts_at)
-                        .is_some_and(|(it, start)| start.at > it.alert.updated_at);
-            let may_have_left = old.is_none_or(alert::Entry::is_missing_from_a_group);
-            if was_resolved {
-                self.record(now, |history, cx| history.record_expiry(cx, known));
-            }
-            if fires && !repeated.is_empty() && (refires || known.is_none()) {
-                core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
-            }
-            match self.state.upsert(now.wall, known, &posted, times) {
-                Ok(Upserted::Known(id, change)) => {
-                    self.storage.note_alert(now.instant, id, change);
-                    waits |= self.storage.holds_up(id);
-                    if change == Change::Life {
-                        self.record(now, |history, cx| history.record_alert(cx, id));
-                    }
-                    if fires && !refires && (renewed_start.is_none() || change == Change::Life) {
-                        self.record(now, |history, cx| {
-                            history.record_post(cx, id, &posted, renewed_start)
-                        });
-                    }
-                    match posted.starts_at {
-                        Some(start) if refires => self.check_refired_episode(now, id, start.at),
-                        Some(start) if is_first => self.check_restored_episode(now, id, start.at),
-                        _ => {}
-                    }
-                    if is_new_firing {
-                        self.on_refired(now, id);
-                    }
-                    if self.reloader.is_regrouping() {
-                        self.reloader.complete_later(id, &mut self.state);
-                    } else {
-                        if may_have_left {
-                            self.complete(now, id);
-                        }
-                        // Alertmanager creates a group for a repeated resolution and flushes it at
-                        // once. That affects only a new alert later in the same post.
-                        if !fires && self.state.alerts().get(id).is_some_and(|it| it.groups == 0) {
-                            repeated.push(id);
-                        }
-                        if refires || is_first {
-                            self.state.align_groups(now, id, times.0.at, refires);
-                        }
-                    }
-                    if is_recorded {
-                        self.report(now, &Observation::Grouped(id));
-                    }
+            let update = match self.state.upsert(now.wall, known, &posted, times) {
+                Ok(update) => update,
+                Err(Rejected::NameLimit { max }) => {
+                    self.reject(now, &posted, max);
+                    continue;
                 }
-                Ok(Upserted::New(id)) => {
-                    self.storage.note_alert(now.instant, id, Change::Life);
-                    waits = true;
-                    if fires {
-                        self.record(now, |history, cx| history.record_alert(cx, id));
-                    } else {
-                        // The alert may be older than this process, and it makes its group wait.
-                        self.record(now, |history, cx| history.record_repeated_resolution(cx, id));
-                    }
-                    if is_recorded {
-                        self.report(now, &Observation::Created(id));
-                    }
-                    self.state.index_alert(id);
-                    if !self.reloader.place_later(id) {
-                        self.place(now, id);
-                    }
-                    if is_recorded {
-                        self.report(now, &Observation::Grouped(id));
-                    }
+            };
+            let Update { id, transition, change, before } = update;
+            let start = firing::posted_start(&posted).map(|it| it.at);
+            self.storage.note_alert(now.instant, id, change);
+            waits |= transition == Transition::New || self.storage.holds_up(id);
+            if fires && transition != Transition::Renewed {
+                repeated.drain(..).for_each(|id| self.rejoin(now, id));
+            }
+            let has_revoked = fires && !self.records.is_empty() && {
+                let entry = self.state.alerts().get(id).expect("it was just posted");
+                evidence::on_posted(
+                    &mut self.records,
+                    now.wall,
+                    (entry, transition),
+                    start,
+                    self.state.downtime(),
+                )
+            };
+            if change == Change::Life
+                || has_revoked
+                || before.at < self.state.downtime().resumed_at()
+            {
+                self.record(now, |history, cx| {
+                    history.record_update(cx, &update, &posted, has_revoked)
+                });
+            }
+            match transition {
+                Transition::New => self.add_new(now, id, is_recorded),
+                _ if self.reloader.is_regrouping() => {
+                    self.reloader.complete_later(id, &mut self.state)
                 }
-                Err(Rejected::NameLimit { max }) => self.reject(now, &posted, max),
+                Transition::Renewed if !before.is_restored => self.complete(now, id),
+                Transition::Renewed | Transition::Refired(_) => {
+                    self.add_returned(now, &update, times.0.at)
+                }
+                Transition::Resolved(_) => {
+                    self.complete(now, id);
+                    // Alertmanager creates a group for a repeated resolution and flushes it at
+                    // once. That affects only a new alert later in the same post.
+                    repeated.extend(
+                        self.state.alerts().get(id).filter(|it| it.groups == 0).map(|_| id),
+                    );
+                }
+            }
+            if matches!(transition, Transition::Refired(_)) && self.replication.has_peers() {
+                refired.extend(start.map(|at| (id, at)));
+            }
+            if is_recorded {
+                self.report(now, &Observation::Grouped(id));
             }
         }
         self.state.recycle(known);
+        self.check_refired(now, &refired);
+        self.publish_log(now);
         Stored { errors, firing, waits }
+    }
+
+    /// Adds an alert that was not known to its groups.
+    fn add_new(&mut self, now: Now, id: AlertId, is_recorded: bool) {
+        if is_recorded {
+            self.report(now, &Observation::Created(id));
+        }
+        self.state.index_alert(id);
+        if !self.reloader.place_later(id) {
+            self.place(now, id);
+            if !self.notifier.withheld().is_empty() {
+                self.notifier.withheld().on_new(&mut self.state.lend(now), id);
+            }
+        }
+    }
+
+    /// Adjusts the groups of an alert that fires again, or is posted for the first time since it
+    /// was restored.
+    fn add_returned(&mut self, now: Now, update: &Update, starts_at: Timestamp) {
+        let (id, refires) = (update.id, update.transition != Transition::Renewed);
+        self.complete(now, id);
+        self.state.align_groups(now, id, starts_at, refires);
+        let state = &mut self.state.lend(now);
+        if refires {
+            self.on_call.on_refired(state, id);
+            self.notifier.withheld().on_new(state, id);
+        } else if !self.notifier.withheld().is_empty() {
+            self.notifier.withheld().on_confirmed(state, id);
+        }
     }
 
     /// Adds an alert to each of its groups that does not contain it yet.
@@ -209,8 +223,14 @@ impl Node {
     }
 
     /// Returns a posted alert to the groups that it left, if that is necessary.
+    #[inline]
     pub(super) fn complete(&mut self, now: Now, id: AlertId) {
-        if self.state.must_rejoin(now, id, &self.nflog) {
+        // Alertmanager keeps a resolved alert in its groups for as long as it is posted, and
+        // notifies again after every entry that lacks it.
+        let is_mixed = || self.replication.cluster().is_some_and(Cluster::is_mixed);
+        if self.state.is_incomplete(id)
+            && (is_mixed() || self.state.must_rejoin(now, id, &self.nflog))
+        {
             self.rejoin(now, id);
         }
     }
@@ -221,39 +241,53 @@ impl Node {
         self.place(now, id);
     }
 
-    /// Forces a notification for a new episode of a restored alert that the log lists as firing, if
-    /// the last run may have sent its resolution without recording it. Peers would have that
-    /// record.
-    fn check_restored_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
-        if self.replication.is_alone() && self.state.downtime().may_have_lost_resolution(starts_at)
+    /// Forces a notification for alerts that fire again while the log lists them as firing, if an
+    /// unreachable peer may have sent their resolution.
+    fn check_refired(&mut self, now: Now, refired: &[(AlertId, Timestamp)]) {
+        let Some(cluster) = self.replication.cluster() else { return };
+        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
+        let alerts =
+            refired.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
+        self.nflog.mark_earlier_firings(now.wall, self.state.config(), alerts, has_gap);
+    }
+
+    /// Continues what waited for the state of the peers.
+    #[inline]
+    pub(super) fn check_sync(&mut self, now: Now) {
+        let is_synced = self.is_synced();
+        self.on_call.set_synced(now.instant, is_synced, self.state.config());
+        if is_synced
+            && !self.reloader.is_regrouping()
+            && let Some(mut starts) = self.state.take_new_starts()
         {
-            let entry = self.state.alerts().get(id).expect("it was just posted");
-            self.nflog.mark_earlier_episode_unconfirmed(
-                now.wall,
-                self.state.config(),
-                entry,
-                starts_at,
-                |_| true,
-            );
-            self.publish_log(now);
+            if let Some(cluster) = self.replication.cluster().filter(|it| it.has_company()) {
+                starts.retain(|_, it| cluster.uptime(now.instant) < now.wall.since(it.end.at));
+            }
+            self.begin_new_firings(now, starts);
         }
     }
 
-    /// Forces a notification for an alert that fires again while the log lists it as firing, if an
-    /// unreachable peer may have sent its resolution.
-    fn check_refired_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
-        let Some(cluster) = self.replication.cluster().filter(|it| it.has_company()) else {
-            return;
-        };
-        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
-        let entry = self.state.alerts().get(id).expect("it was just posted");
-        self.nflog.mark_earlier_episode_unconfirmed(
-            now.wall,
-            self.state.config(),
-            entry,
-            starts_at,
-            has_gap,
-        );
+    /// Returns whether this member has the state of its peers, or has stopped waiting for it.
+    #[inline]
+    fn is_synced(&self) -> bool {
+        self.notifier.is_settled() && !self.replication.cluster().is_some_and(Cluster::is_behind)
+    }
+
+    /// Begins new firings of alerts that started again after a time in which no member ran.
+    #[cold]
+    pub(super) fn begin_new_firings(&mut self, now: Now, mut starts: BTreeMap<AlertId, NewStart>) {
+        starts.retain(|id, new| self.state.apply_new_start(now.wall, *id, new));
+        for (&id, new) in &starts {
+            let hash = self.state.alerts().get(id).expect("just seen").nflog_hash;
+            evidence::apply(&mut self.records, now.wall, hash, Evidence::Ended(new.end));
+            self.storage.note_alert(now.instant, id, Change::Life);
+            self.record(now, |history, cx| history.record_new_start(cx, id, new.end));
+            self.state.flush_new_firing(now, id);
+        }
+        let alerts = starts
+            .iter()
+            .filter_map(|(id, it)| Some((self.state.alerts().get(*id)?, it.starts_at.at)));
+        self.nflog.mark_earlier_firings(now.wall, self.state.config(), alerts, |_| true);
         self.publish_log(now);
     }
 
@@ -268,10 +302,11 @@ impl Node {
 impl Node {
     #[inline]
     pub(super) fn parts(&mut self, now: Now) -> Parts<'_> {
+        let is_synced = self.is_synced();
         let state = self.state.lend(now);
         let (log, health, cluster) =
             (&mut self.nflog, self.observers.health(), self.replication.cluster());
-        let cx = Context { state, log, health, cluster };
+        let cx = Context { state, log, records: &mut self.records, health, cluster, is_synced };
         Parts {
             cx,
             dispatcher: &mut self.dispatcher,
@@ -300,14 +335,18 @@ impl Node {
         let Parts { mut cx, dispatcher, on_call, notifier, .. } = self.parts(now);
         // Handling a tick late does not change its nominal time.
         let tick = now.wall - now.instant.since(tick);
+        if cx.has_peers() {
+            dispatcher::close_forgotten(&cx.state, cx.log, id);
+        }
         let state = &mut cx.state;
+        notifier.withheld().on_flush(state, id);
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
         let mut in_progress = Dispatcher::flush_record(state, cx.log, id, &flush);
         // An alert that expired during the downtime stops inhibiting when the warm-up ends.
-        if now.instant < notifier.warm_up_ends()
+        if now.instant < state.downtime.awaits_posts_until()
             && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
         {
-            state.groups.schedule_flush(id, notifier.warm_up_ends());
+            state.groups.schedule_flush(id, state.downtime.awaits_posts_until());
         }
         let receiver = &flush.route.receiver;
         let integrations = config.receiver(receiver).map_or(&[][..], |it| &it.integrations);
@@ -315,8 +354,8 @@ impl Node {
         let is_empty = flush.alerts.is_empty() || integrations.is_empty();
         let submission =
             (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
-        let steps = on_call.on_flush(state, cx.log, &config, (id, &flush), &in_progress.resolved);
-        let group = state.groups.get(id).expect("it was due");
+        let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
+        let group = cx.state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
         let (group_key, alerts, is_busy) =
             (group.key.clone(), group.members.len(), group.flight.is_some());
@@ -427,7 +466,7 @@ impl Node {
         }
     }
 
-    /// Hands the changes of the notification log to the journal and to the peers.
+    /// Hands the changes of the log and of the on-call records to the journal and to the peers.
     pub(super) fn publish_log(&mut self, now: Now) {
         while let Some((key, change)) = self.nflog.poll() {
             if let Some((delivery, write)) =
@@ -435,22 +474,40 @@ impl Node {
             {
                 self.notifier.deliveries_mut().set_intent_write(delivery, write);
             }
-            if !self.nflog.acknowledgements().is_empty() && Acknowledgements::owns(&key) {
-                let is_by_peer = change == notification_log::Change::Local;
-                self.record(now, |history, cx| {
-                    history.record_acknowledgement(cx, &key, is_by_peer)
-                });
+            let is_shared =
+                change == notification_log::Change::Shared && self.replication.is_enabled();
+            let is_evidence =
+                !self.records.is_empty() && !matches!(change, notification_log::Change::Pending(_));
+            let Some(entry) = (is_shared || is_evidence).then(|| self.nflog.get(&key)).flatten()
+            else {
+                continue;
+            };
+            if is_evidence {
+                evidence::on_entry(&mut self.records, now.wall, self.state.config(), (&key, entry));
             }
-            if change == notification_log::Change::Shared && self.replication.is_enabled() {
-                self.replication.broadcast_entry(
-                    now.instant,
-                    self.nflog.entries(),
-                    &key,
-                    self.observers.metrics_mut(),
-                );
-                self.pump_cluster(now);
+            if is_shared {
+                self.broadcast_entry(now, &key, &entry.encode());
             }
         }
+        while let Some(changed) = self.records.poll() {
+            self.publish_record(now, &changed);
+        }
+    }
+
+    fn publish_record(&mut self, now: Now, changed: &Changed) {
+        let Some(record) = self.records.get(&changed.id) else { return };
+        let (key, entry) = (changed.id.encode(), record.encode());
+        self.on_call.on_changed(now, self.state.config(), changed, &record.content);
+        self.storage.note_record(now.instant, &key, &entry);
+        self.record(now, |history, cx| history.record_on_call(cx, changed, (&key, &entry)));
+        if changed.is_shared {
+            self.broadcast_entry(now, &key, &entry);
+        }
+    }
+
+    fn broadcast_entry(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
+        self.replication.broadcast_entry(now.instant, key, entry, self.observers.metrics_mut());
+        self.pump_cluster(now);
     }
 
     /// Announces a batch of the leases that are due.
@@ -544,16 +601,19 @@ impl Node {
     fn on_flush_ended(&mut self, now: Now, flush_id: Option<FlushId>, flush_result: &FlushResult) {
         self.report(now, &Observation::FlushEnded(flush_id, flush_result));
         self.state.release(&flush_result.left);
-        if flush_result.gone.is_none() {
-            self.note_group(now, flush_result.flight.group);
-        }
+        let Some(group) = &flush_result.gone else {
+            return self.note_group(now, flush_result.flight.group);
+        };
+        let config = self.state.config();
+        self.nflog
+            .close(now.wall, group_keys(config, config.tree.route(group.route), group.key.clone()));
     }
 }
 
 // Acknowledgements and escalations.
 impl Node {
     pub(super) fn acknowledge(&mut self, now: Now, call: CallId, draft: &AcknowledgementDraft) {
-        match self.on_call.acknowledge(now, draft, &mut self.state, &mut self.nflog) {
+        match acknowledge::create(now.wall, draft, &mut self.state, &mut self.records) {
             Ok(new) => {
                 self.auditor.on_acknowledgement_changed(access::ACKNOWLEDGE, &new);
                 self.publish_log(now);
@@ -572,8 +632,7 @@ impl Node {
     }
 
     pub(super) fn expire_acknowledgement(&mut self, now: Now, call: CallId, id: &str) {
-        let result =
-            self.on_call.expire_acknowledgement(now, id, self.state.config(), &mut self.nflog);
+        let result = acknowledge::expire(now.wall, id, &mut self.records);
         if let Ok(Some(ended)) = &result {
             self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);
             self.publish_log(now);
@@ -584,19 +643,19 @@ impl Node {
 
     /// Merges a recorded acknowledgement, as if a peer had sent it.
     pub(crate) fn replay_acknowledgement(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
-        let (key, entry) = record;
-        if self.nflog.get(key) != Some(entry) {
-            self.on_call.merge(&self.state.lend(now), &mut self.nflog, key, entry.clone());
-            self.publish_log(now);
-        }
+        self.merge_entry(now, record.0.clone(), record.1.clone(), Source::Stream);
     }
 
-    /// Ends the acknowledgements of an alert that fires again.
-    #[cold]
-    fn on_refired(&mut self, now: Now, id: AlertId) {
-        let is_regrouping = self.reloader.is_regrouping();
-        self.on_call.on_refired(&mut self.state.lend(now), &mut self.nflog, id, is_regrouping);
-        self.publish_log(now);
+    /// Withdraws the steps of alerts that were just acknowledged, and records the acknowledgements
+    /// that have run out.
+    pub(super) fn follow_acknowledgements(&mut self, now: Now) {
+        if let Some(hashes) = self.on_call.take_acknowledged() {
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            notifier.withdraw_steps(&mut cx, hashes);
+        }
+        while let Some(expired) = self.on_call.pop_expired(now.wall, &self.records) {
+            self.record(now, |history, cx| history.record_timeout(cx, &expired));
+        }
     }
 
     /// Submits a batch of the escalation steps that fall due between flushes.
@@ -613,7 +672,7 @@ impl Node {
                 continue;
             }
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
-            let steps = on_call.overdue_steps(&mut cx.state, cx.log, &config, (id, &flush));
+            let steps = on_call.overdue_steps(&mut cx, &config, (id, &flush));
             // An alert that has expired gets no step, which a replay must know even after a crash.
             let resolved = dispatcher::resolved_members(&cx.state, id, now.wall);
             self.record(now, |history, cx| history.record_resolutions(cx, &resolved));
@@ -652,8 +711,8 @@ impl Node {
     pub(super) fn beat(&mut self, now: Now, call: CallId, name: &str, labels: &Labels) {
         let reply = match self.state.config().extensions().heartbeats.select(name, labels) {
             Ok(beats) => {
-                let (state, log) = (self.state.lend(now), &mut self.nflog);
-                let posts = self.on_call.on_beats(&state, log, &beats, BeatSource::Request);
+                let (state, records) = (self.state.lend(now), &mut self.records);
+                let posts = self.on_call.on_beats(&state, records, &beats, BeatSource::Request);
                 self.publish_heartbeats(now, &posts);
                 let reply = Reply::SilenceExpired(Ok(()));
                 let ack = Ack::Reply(call, reply, "the beat was accepted");
@@ -667,10 +726,9 @@ impl Node {
 
     /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
     pub(super) fn check_heartbeats(&mut self, now: Now) {
-        let (is_settled, count) =
-            (self.notifier.is_settled(), self.scheduler.batch_size().timers());
-        let (state, log) = (self.state.lend(now), &mut self.nflog);
-        if let Some(posts) = self.on_call.check_heartbeats(&state, log, is_settled, count) {
+        let (is_settled, count) = (self.is_synced(), self.scheduler.batch_size().timers());
+        let (state, records) = (self.state.lend(now), &mut self.records);
+        if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_settled, count) {
             self.publish_heartbeats(now, &posts);
         }
     }
@@ -774,14 +832,14 @@ impl Node {
         let (count, is_regrouping) =
             (self.scheduler.batch_size().items(), self.reloader.is_regrouping());
         let ended = self.dispatcher.take_expired(now.wall, &self.state, count, is_regrouping);
-        if ended.is_empty() {
-            return;
-        }
-        if !self.state.config().extensions().escalations.is_empty() && !is_regrouping {
-            self.on_call.on_unmuted(&self.state.lend(now), &mut self.nflog, &ended);
+        if !ended.is_empty()
+            && !self.state.config().extensions().escalations.is_empty()
+            && !is_regrouping
+        {
+            self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
             self.publish_log(now);
         }
-        if self.options.dispatch_flush_on_unmute {
+        if let Some(ended) = self.dispatcher.flushing_silences(now.instant, ended) {
             self.begin_task(now, Task::Unmute { ended, next: 0 });
         }
     }
@@ -823,6 +881,7 @@ impl Node {
                         retention: self.options.data_retention,
                         silences: self.state.silences().table(),
                         nflog: self.nflog().clone(),
+                        records: self.records.clone(),
                     })));
                 }
                 Notice::MemberLeft => self.notifier.reconsider(now.instant),
@@ -861,22 +920,26 @@ impl Node {
     }
 
     fn merge_entry(&mut self, now: Now, key: nflog::Key, entry: nflog::Entry, source: Source) {
+        if let Some(id) = record::Id::decode(&key) {
+            return self.merge_record(now, &id, (&key, &entry), source);
+        }
+        let entry = Notified::decode(entry);
         if self.nflog.get(&key) == Some(&entry) {
             // A full exchange brings many known entries for each new one.
             return;
         }
-        if record::is_reserved(&key) {
-            return self.merge_record(now, &key, entry, source);
-        }
+
         let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
-        let copy = self.observers.history().is_some().then(|| entry.clone());
+
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
-            if let Some(copy) = copy {
-                self.record(now, |history, cx| history.record_peer(cx, &key, copy, replaced_at));
-            }
+            self.record(now, |history, cx| history.record_peer(cx, &key, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key);
-            self.replication.relay_entry(now.instant, self.nflog.entries(), &key, source);
+            let entry = self.nflog.get(&key).expect("it has won");
+            if !self.records.is_empty() {
+                evidence::on_peer_entry(&mut self.records, now.wall, entry);
+            }
+            self.replication.relay_entry(now.instant, &key, source, || entry.encode());
             self.pump_cluster(now);
         }
         if let Some(earlier) = overlooked {
@@ -891,11 +954,21 @@ impl Node {
     }
 
     /// Merges a peer's record of on-call state.
-    fn merge_record(&mut self, now: Now, key: &nflog::Key, entry: nflog::Entry, source: Source) {
-        let is_stored = self.on_call.merge(&self.state.lend(now), &mut self.nflog, key, entry);
+    fn merge_record(
+        &mut self,
+        now: Now,
+        id: &record::Id,
+        (key, entry): (&nflog::Key, &nflog::Entry),
+        source: Source,
+    ) {
+        let record = Record::decode(id, entry);
+        if self.records.get(id) == Some(&record) {
+            return;
+        }
+        let is_stored = self.on_call.merge(&self.state.lend(now), &mut self.records, id, record);
         self.record_beat_gaps(now);
         if is_stored {
-            self.replication.relay_entry(now.instant, self.nflog.entries(), key, source);
+            self.replication.relay_entry(now.instant, key, source, || entry.clone());
             self.pump_cluster(now);
         }
         self.publish_log(now);
@@ -904,7 +977,9 @@ impl Node {
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) {
         let id = silence.id.clone();
         if self.state.merge_silence(now.wall, silence) {
-            self.track_silence(&id);
+            if let Some(silence) = self.state.silences().table().get(&id.0) {
+                self.dispatcher.track_peer_silence(now.instant, silence, self.state.config());
+            }
             self.storage.note_silence(now.instant, self.state.silences(), &id);
             self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
             self.pump_cluster(now);

@@ -444,8 +444,10 @@ pub(super) fn running_state(cx: &ObserverContext<'_>) -> Option<State> {
 fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
     let now = cx.now;
     // A very large server records only the alerts that fire or resolve later.
-    let (has_alerts, has_log) =
-        (cx.alerts.len() <= HISTORY_STATE_MAX, cx.log.entries().len() <= HISTORY_STATE_MAX);
+    let (has_alerts, has_log) = (
+        cx.alerts.len() <= HISTORY_STATE_MAX,
+        cx.log.entries().len() + cx.records.len() <= HISTORY_STATE_MAX,
+    );
     let members = cx.cluster.iter().flat_map(|cluster| cluster.members());
     InitialState {
         now,
@@ -461,7 +463,7 @@ fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
         awaits_cluster: !cx.notifier.is_settled(),
         is_after_gap: false,
         started_at: cx.started_at,
-        crashed_after: cx.downtime.unrecorded_since(),
+        records: cx.records.clone(),
         next_rounds: cx.storage.schedule().next_rounds(),
     }
 }

@@ -21,11 +21,14 @@ use super::{
     reloader::{Loading, Progress, Reloader},
     replication::Replication,
     scheduler::{Scheduler, Task},
-    state::{RUNNING_MARK, SHUTDOWN_MARK, State},
+    state::{NewStart, State},
     storage::Storage,
 };
 use crate::{
-    alert::{Alert, AlertBatch},
+    alert::{
+        Alert, AlertBatch,
+        firing::{Cause, End},
+    },
     call::Call,
     cli::Options,
     config::{Config, Receiver},
@@ -38,9 +41,10 @@ use crate::{
     },
     id::{AlertId, CallId, GroupId},
     metrics,
-    nflog::{Entry, Log},
+    nflog::{Log, Notified},
     notify::Integration,
-    persist::{self, GroupMark, GroupState, Saved},
+    on_call::OnCallStore,
+    persist::{self, GroupMark, GroupState, LastRun, Saved},
     rng::{Rng, Seed, Stream},
     silence::{self, Silence},
     time::{Now, Stamp, Timestamp},
@@ -66,6 +70,7 @@ impl Node {
             state: State::new(now, &options, config.clone(), seed),
             nflog: NotificationLog::new(Log::new(options.data_retention), options.data_retention),
             dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
+            records: OnCallStore::default(),
             on_call: OnCall::default(),
             notifier: Notifier::new(now, &options, deliveries, external_url),
             replication: Replication::new(now, gossip, seed),
@@ -86,11 +91,12 @@ impl Node {
         node.observers.configure(now, &config, &node.options, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
-        node.on_call.start(&node.state.lend(now), &mut node.nflog);
+        node.on_call.start(&node.state.lend(now), &mut node.records);
         node.publish_log(now);
         if node.replication.is_enabled() {
             // No notification is sent until the cluster has settled.
             node.notifier.await_cluster();
+            node.check_sync(now);
             node.replication.join(now.instant, node.observers.metrics_mut());
             node.pump_cluster(now);
         }
@@ -101,7 +107,7 @@ impl Node {
     }
 
     /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
-    fn restore(&mut self, now: Now, saved: Saved) -> Vec<Abandoned> {
+    fn restore(&mut self, now: Now, mut saved: Saved) -> Vec<Abandoned> {
         self.observers.restore_health(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
@@ -121,18 +127,18 @@ impl Node {
             .map(|silence| silence.id.clone())
             .collect();
         ignored.iter().for_each(|id| self.warn_if_ignored(id));
+        let logged_at = saved.nflog.iter().map(|(_, it)| it.timestamp).max().unwrap_or_default();
+        self.records = OnCallStore::extract(&mut saved.nflog);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
-        let logged_at =
-            self.nflog().iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
+        let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
         let (restored, stopped_at) = self.state.restore_alerts(
             now.wall,
-            (saved.alerts, &saved.groups),
+            saved.alerts,
+            LastRun::find(&saved.groups),
             logged_at,
-            saved.is_replayed,
         );
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
-        // The inhibitor must have every source alert before the first group can flush.
-        restored.iter().for_each(|id| self.state.index_alert(*id));
+
         // The groups are journaled later, once their next flush times are known.
         let is_over = |id: &AlertId| {
             self.state.alerts().get(*id).is_some_and(|entry| entry.alert.is_resolved(now.wall))
@@ -167,7 +173,8 @@ impl Node {
         log_known_until: Timestamp,
     ) -> bool {
         self.notifier.resume(log_known_until);
-        let has_changed = self.state.resume(now.wall, stopped_at);
+        self.state.resume(now, stopped_at, &self.nflog);
+        let has_changed = self.state.extend_restored();
         if has_changed {
             self.save_extension(now);
         }
@@ -250,7 +257,7 @@ impl Node {
         let keeps_memory = self.state.config().receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
-        self.on_call.configure(&self.state.lend(now), &mut self.nflog);
+        self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.publish_log(now);
         self.dispatcher.configure(now.wall, &self.state, old);
         self.observers.configure(now, self.state.config(), &self.options, &mut self.effects);
@@ -375,6 +382,7 @@ impl Node {
         node.disable_heartbeats();
         node.state.continue_from(view, Groups::default());
         node.nflog = NotificationLog::new(view.nflog.clone(), node.options.data_retention);
+        node.records = view.trail.outlook.records.clone();
         node.dispatcher.start(view.at.wall, &node.state);
         node
     }
@@ -404,8 +412,9 @@ impl Node {
         let (route, group_key) = (flush.route, &submission.notification.group_key);
         let was_due = |integration: &&Arc<Integration>| {
             let key = integration.log_key(group_key, &route.receiver);
-            let repeats =
-                |it: &Entry| !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick;
+            let repeats = |it: &Notified| {
+                !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick
+            };
             cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
         };
         let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
@@ -436,7 +445,7 @@ impl Node {
 
     /// Schedules an immediate flush of every group.
     pub(crate) fn flush_all(&mut self, now: Now) {
-        self.state.flush_receivers(now, |_| true);
+        self.state.flush_all(now);
     }
 
     /// Returns how another configuration would change the groups.
@@ -449,6 +458,7 @@ impl Node {
 impl Node {
     /// Completes the start of a replay's node.
     pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
+        self.state.begin_replay(restart.running.as_ref().map_or(now.wall, |it| it.0.started_at));
         if restart.awaits_cluster {
             self.notifier.await_cluster();
         }
@@ -471,13 +481,14 @@ impl Node {
             return self.continue_groups(now, &timers, &[]);
         };
         self.started_at = running.started_at;
-        self.notifier.continue_warm_up(running.started_at);
-        self.state.set_unrecorded_since(running.crashed_after);
+
         let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
         self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.options.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
-        self.nflog.restore(restart.saved.nflog.clone(), false);
+        let mut entries = restart.saved.nflog.clone();
+        self.records = OnCallStore::extract(&mut entries);
+        self.nflog.restore(entries, false);
         self.continue_groups(now, &running.timers, states);
     }
 
@@ -503,7 +514,7 @@ impl Node {
         // Of two alerts with the same labels the first one counts.
         saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
         saved.nflog = own.nflog;
-        let is_mark = |mark: &GroupMark| [RUNNING_MARK, SHUTDOWN_MARK].contains(mark);
+        let is_mark = |mark: &GroupMark| *mark == LastRun::MARK;
         saved.groups.retain(|(mark, _)| is_mark(mark));
         saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !is_mark(mark)));
         saved
@@ -535,6 +546,15 @@ impl Node {
         self.state.find_alert(alert).into_iter().for_each(|id| self.rejoin(now, id));
     }
 
+    /// Begins the new firing of an alert that was last posted at `posted_at`, before a downtime.
+    pub(crate) fn replay_new_start(&mut self, now: Now, alert: &Alert, posted_at: Timestamp) {
+        let (fingerprint, starts_at) = (alert.labels.fingerprint(), alert.starts_at);
+        let end = End::new(posted_at, starts_at.at.min(now.wall), Cause::Restarted);
+        let new =
+            self.state.find_alert(alert).map(|id| (id, NewStart { fingerprint, starts_at, end }));
+        self.begin_new_firings(now, new.into_iter().collect());
+    }
+
     pub(crate) fn replay_expiry(&mut self, now: Now, alert: &Alert) {
         self.state.expire_alert(now, alert);
     }
@@ -547,6 +567,9 @@ impl Node {
     pub(crate) fn replay_extension(&mut self, now: Now, alerts: &[AlertState]) {
         // The node must not extend them once more.
         self.state.wake_up(now.wall);
+        if self.now.wall < now.wall {
+            self.state.resume(now, self.now.wall, &self.nflog);
+        }
         self.state.extend_alerts(now, alerts);
     }
 

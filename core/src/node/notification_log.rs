@@ -5,12 +5,10 @@
 //! is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may not consider it
 //! firing.
 
-mod data;
 mod inherit;
-mod order;
+mod successor;
 
 use alloc::{
-    borrow::Cow,
     collections::{BTreeMap, VecDeque},
     string::String,
     sync::Arc,
@@ -18,24 +16,24 @@ use alloc::{
 };
 use core::{cell::Cell, time::Duration};
 
-use self::order::next;
-pub(super) use self::{
-    data::Resolutions,
-    inherit::{EntryGroups, is_outside, is_same_integration},
-    order::has,
+pub(super) use self::inherit::{
+    EntryGroups, alert_keys, group_key, group_keys, is_outside, is_same_integration,
 };
+use self::successor::Successor;
 use crate::{
-    alert::{self, Mark},
-    config::Config,
+    alert::{
+        self,
+        firing::{self, End},
+    },
     cow::Sorted,
     delivery::Plan,
     id::DeliveryId,
     nflog::{
-        self, Entry, FollowUp, Intent, Key, Pending, Value,
-        notified::{self, NotifiedAt},
+        self, Entry, FollowUp, Key, Notified, Pending, Value, codec,
+        hashes::{has, union, with, without},
+        notified::{self, Deferred, next},
+        reconcile,
     },
-    notify::service::DEFERRED,
-    on_call::{Acknowledgements, record},
     time::Timestamp,
 };
 
@@ -56,8 +54,19 @@ pub(super) struct NotificationLog {
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
     swept_until: Timestamp,
-    /// An index of the entries that are acknowledgements.
-    acknowledgements: Acknowledgements,
+    /// Kept until the next delivery or the end of the group. After a restart, the resolved alerts
+    /// rejoin their groups and depart again.
+    departed: Sorted<Key, Departed>,
+}
+
+/// The alerts that an entry lists as firing, although they have resolved: without `send_resolved`,
+/// that causes no notification.
+type Departed = BTreeMap<u64, Departure>;
+
+#[derive(Clone, Copy, Debug)]
+struct Departure {
+    seen_at: Timestamp,
+    known_until: Timestamp,
 }
 
 /// The kind of change under a key, for the journal and for peers.
@@ -77,25 +86,22 @@ pub(super) struct Accepted<'a> {
     pub(super) reason: nflog::Reason,
     /// The integration's data for its next notification; `None` keeps the stored data.
     pub(super) store: Option<BTreeMap<String, Value>>,
+    /// The recipients that lack this or an earlier notification.
+    pub(super) deferred: Vec<Deferred>,
     /// Whether there are peers, or will be.
     pub(super) has_peers: bool,
 }
 
-/// Returns whether the receiver may consider any alert firing.
-fn has_open_alerts(entry: &Entry) -> bool {
-    !entry.firing.is_empty() || !notified::unconfirmed_alerts(entry).is_empty()
-}
-
 /// Returns whether one entry has an alert as firing that the other has as resolved.
-fn contradict(one: &Entry, other: &Entry) -> bool {
-    let resolves = |a: &Entry, b: &Entry| a.resolved.iter().any(|hash| has(&b.firing, *hash));
+fn contradict(one: &Notified, other: &Notified) -> bool {
+    let resolves = |a: &Notified, b: &Notified| a.resolved.iter().any(|hash| has(&b.firing, *hash));
     resolves(one, other) || resolves(other, one)
 }
 
 impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
         Self {
-            acknowledgements: Acknowledgements::of(&entries),
+            departed: Sorted::default(),
             entries,
             pending: Sorted::default(),
             retention,
@@ -118,18 +124,8 @@ impl NotificationLog {
         &self.entries
     }
 
-    pub(super) const fn acknowledgements(&self) -> &Acknowledgements {
-        &self.acknowledgements
-    }
-
-    /// Returns whether an acknowledgement or an escalation can affect any notification.
-    #[inline]
-    pub(super) fn has_on_call(&self, config: &Config) -> bool {
-        !self.acknowledgements.is_empty() || !config.extensions().escalations.is_empty()
-    }
-
-    pub(super) fn get(&self, key: &Key) -> Option<&Entry> {
-        self.entries.get(key)
+    pub(super) fn get(&self, key: &Key) -> Option<&Notified> {
+        self.entries.notified(key)
     }
 
     pub(super) fn pending(&self, key: &Key) -> Option<&Pending> {
@@ -147,9 +143,7 @@ impl NotificationLog {
 
     /// Returns whether the receiver may consider an alert firing.
     pub(super) fn may_be_firing(&self, key: &Key, hash: u64) -> bool {
-        self.get(key).is_some_and(|it| {
-            notified::may_show_firing(it, &notified::unconfirmed_alerts(it), hash)
-        })
+        self.get(key).is_some_and(|it| it.awaits(hash))
     }
 
     /// Takes the next change.
@@ -158,26 +152,24 @@ impl NotificationLog {
     }
 
     /// Returns the record that is stored for a key.
-    pub(super) fn record(&self, key: &Key) -> Cow<'_, Entry> {
-        data::record(self.get(key), self.pending.get(key), self.retention)
+    pub(super) fn record(&self, key: &Key) -> Entry {
+        codec::encode_stored(self.get(key), self.pending.get(key), self.retention)
     }
 
     /// Returns the records that replace entries in a checkpoint.
-    pub(super) fn pending_records(&self) -> Sorted<Key, Intent> {
-        let record = |key| Intent::Doubted(self.record(key).into_owned().into());
-        Sorted::from_ascending(self.pending.iter().map(|(key, _)| (key.clone(), record(key))))
+    pub(super) fn pending_records(&self) -> impl Iterator<Item = (Key, Entry)> {
+        self.pending.iter().map(|(key, _)| (key.clone(), self.record(key)))
     }
 
     /// Loads stored records.
-    pub(super) fn restore(&mut self, mut records: Vec<(Key, Entry)>, has_peers: bool) {
-        records.retain_mut(|(key, entry)| {
-            if let Some(pending) = data::take_pending(entry, has_peers) {
+    pub(super) fn restore(&mut self, records: Vec<(Key, Entry)>, has_peers: bool) {
+        self.entries.load(records, |key, record| {
+            let (entry, pending) = codec::decode_stored(record, has_peers);
+            if let Some(pending) = pending {
                 self.pending.put(key.clone(), pending, |_, _| true);
             }
-            entry.timestamp != data::NO_ENTRY
+            entry
         });
-        self.entries.restore(records);
-        self.acknowledgements = Acknowledgements::of(&self.entries);
     }
 
     /// Sets the alerts that are owed under a key. With `attempt`, also records which alerts that
@@ -192,7 +184,7 @@ impl NotificationLog {
         let old = self.pending.get(key);
         let mut sent = old.map_or_else(Arc::default, |old| old.sent.clone());
         if let Some((_, plan)) = attempt {
-            sent = data::changed_by(plan, self.get(key), &sent);
+            sent = changed_by(plan, self.get(key), &sent);
         }
         let is_same = old
             .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
@@ -213,7 +205,7 @@ impl NotificationLog {
 
     /// Adds alerts to those that are owed under a key.
     pub(super) fn add_owed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
-        self.set_owed(now, key, data::union(self.owed(key), hashes), None);
+        self.set_owed(now, key, union(self.owed(key), hashes), None);
     }
 
     fn put_pending(&mut self, key: &Key, pending: Pending) {
@@ -250,24 +242,14 @@ impl NotificationLog {
             _ if !was_cut_off => {}
             None => {
                 let expires_at = now + self.life(plan);
-                let first = Intent::First {
-                    at: plan.as_of,
-                    expires_at,
-                    hashes: sent,
-                    for_peers: has_peers,
-                };
-                self.put(now, key, first.entry().into_owned(), Change::Shared);
+                let first = Notified::interrupted(plan.as_of, expires_at, &sent, has_peers);
+                self.put(now, key, first, Change::Shared);
             }
             Some(entry) if Some(entry.timestamp) == plan.basis.entry => {
                 // A peer that still has the alerts firing need not repeat them for this.
                 let change =
                     if plan.hashes.firing.is_empty() { Change::Local } else { Change::Shared };
-                self.put(
-                    now,
-                    key,
-                    notified::with_unconfirmed(entry, next(entry.timestamp), &sent),
-                    change,
-                );
+                self.put(now, key, entry.with_unconfirmed(next(entry.timestamp), &sent), change);
             }
             Some(entry) => {
                 // A peer notified meanwhile. An alert stays confirmed if the peer sent the same
@@ -279,7 +261,7 @@ impl NotificationLog {
                     let is_same = if has(&plan.hashes.firing, *hash) { fires } else { resolved };
                     !(is_same || is_later && (fires || resolved))
                 };
-                let all = data::union(&plan.hashes.firing, &plan.hashes.resolved);
+                let all = union(&plan.hashes.firing, &plan.hashes.resolved);
                 self.mark_unconfirmed(
                     now,
                     key,
@@ -295,32 +277,33 @@ impl NotificationLog {
         now: Timestamp,
         accepted: Accepted<'_>,
         members: impl Iterator<Item = &'a alert::Entry>,
-    ) -> Option<Entry> {
-        let Accepted { plan, reason, store, has_peers } = accepted;
+    ) -> Option<Notified> {
+        let Accepted { plan, reason, store, deferred, has_peers } = accepted;
         let key = &plan.log_key;
-        let old = self.entries.get(key);
+        let old = self.entries.notified(key);
         let old_at = old.map(|old| old.timestamp);
         // The new entry must be later than the one that the decision saw, even if a clock that was
         // far ahead stamped it. Otherwise that entry could not be replaced until then.
         let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
         let is_seen = old_at == plan.basis.entry;
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
-        let firing = carry_over(plan, old, at, has_peers, members, &mut data);
-        notified::remove_lineage(&mut data);
+        let departed = self.departed.remove(key);
+        let successor = Successor { plan, old, departed: departed.as_ref(), at, has_peers };
+        let (firing, mut notes) = successor.build(members);
+        notes.deferred = deferred;
         nflog::wire::remove_unknown_fields(&mut data);
         if has_peers {
             let known = match plan.basis.entry {
-                Some(_) if is_seen => old.map_or_else(Vec::new, notified::known_from),
+                Some(_) if is_seen => old.map_or_else(Vec::new, Notified::known),
                 Some(basis) => notified::all_before(basis),
                 None => Vec::new(),
             };
-            notified::set_lineage(&mut data, at, &known);
-            Resolutions::write(now, plan, old, &mut data);
+            notes.lineage = notified::lineage(at, &known);
         }
         let resolved = plan.hashes.resolved.clone();
         let unseen = old.filter(|_| !is_seen).cloned();
         if let Some(pending) = self.pending.remove(key).filter(|it| it.owed != plan.hashes.firing) {
-            let owed = data::without(&pending.owed, &plan.hashes.firing);
+            let owed = without(&pending.owed, &plan.hashes.firing);
             self.put_pending(
                 key,
                 Pending { since: now, owed, sent: Arc::default(), follow_up: FollowUp::default() },
@@ -329,20 +312,68 @@ impl NotificationLog {
         self.changes.push_back((key.clone(), Change::Shared));
         match unseen {
             // A peer's entry from after the decision is newer than this notification.
-            Some(peer) if has_peers && peer.timestamp > plan.basis.wall => {
-                let own = Entry { receiver_data: data, ..peer.clone() };
-                let times = NotifiedAt::of(&own);
-                let kept = firing.iter().filter_map(|&hash| Some((hash, times.kept(hash)?)));
-                let mut receiver_data = peer.receiver_data;
-                notified::set_carried_over(&mut receiver_data, &kept.collect::<Vec<_>>());
-                Some(Entry { firing, resolved, receiver_data, ..peer })
+            Some(mut peer) if has_peers && peer.timestamp > plan.basis.wall => {
+                notes.kept.retain(|(hash, _)| has(&firing, *hash));
+                (peer.firing, peer.resolved, peer.notes_mut().kept) =
+                    (firing, resolved, notes.kept);
+                Some(peer)
             }
             unseen => {
-                // Twice the repeat interval, so that the entry still exists at the next repeat.
-                let expiry = plan.repeat_interval.saturating_mul(2);
-                self.entries.record(at, key.clone(), firing, resolved, data, expiry);
+                let mut entry = Notified::new(at, at + self.life(plan), firing, resolved);
+                entry.data = data;
+                entry.set_notes(notes);
+                self.entries.put(key.clone(), entry);
                 unseen
             }
+        }
+    }
+
+    /// Replaces the deferred recipients of an entry.
+    pub(super) fn set_deferred(&mut self, now: Timestamp, key: &Key, mut deferred: Vec<Deferred>) {
+        deferred.retain(|it| !it.pending.is_empty() || !it.outdated.is_empty());
+        if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
+        {
+            entry.notes_mut().deferred = deferred;
+            let expires_at = entry.expires_at.max(now);
+            self.renew(now, key, entry, expires_at);
+        }
+    }
+
+    /// Records that the resolved alerts of a plan leave their group without a notification.
+    pub(super) fn note_departed(&mut self, plan: &Plan) {
+        let Some(entry) = self.entries.notified(&plan.log_key) else { return };
+        let mut departed = self.departed.remove(&plan.log_key).unwrap_or_default();
+        departed.retain(|hash, _| entry.fires(*hash));
+        for copy in plan.notification.alerts.iter().filter(|it| entry.fires(it.hash)) {
+            if let Some(End { seen_at, .. }) = End::of(&copy.alert, plan.as_of) {
+                departed.insert(
+                    copy.hash,
+                    Departure { seen_at, known_until: firing::known_until(&copy.alert) },
+                );
+            }
+        }
+        if !departed.is_empty() {
+            self.departed.put(plan.log_key.clone(), departed, |_, _| true);
+        }
+    }
+
+    pub(super) fn has_departed(&self, key: &Key, hash: u64) -> bool {
+        self.departed.get(key).is_some_and(|it| it.contains_key(&hash))
+    }
+
+    /// Closes the entries of a group that has ended without a last notification.
+    pub(super) fn close(&mut self, now: Timestamp, keys: impl Iterator<Item = Key>) {
+        if self.departed.is_empty() {
+            return;
+        }
+        for key in keys {
+            let Some((departed, entry)) = self.departed.remove(&key).zip(self.get(&key)) else {
+                continue;
+            };
+            let has_ended =
+                |hash: &u64| departed.get(hash).map(|it| it.seen_at) >= entry.last_fired(*hash);
+            let ended: Vec<u64> = entry.firing.iter().copied().filter(has_ended).collect();
+            self.mark_unconfirmed(now, &key, &ended);
         }
     }
 
@@ -352,16 +383,18 @@ impl NotificationLog {
         &mut self,
         now: Timestamp,
         key: &Key,
-        theirs: Entry,
-    ) -> (bool, Option<Entry>) {
+        theirs: Notified,
+    ) -> (bool, Option<Notified>) {
         let mut overlooked = None;
         match self.get(key) {
             // An expired entry is not gossiped, and an older one does not replace it: renew it.
-            Some(ours) if ours.expires_at < now && theirs.expires_at >= now && theirs < *ours => {
+            Some(ours)
+                if ours.expires_at < now && theirs.expires_at >= now && ours.wins_over(&theirs) =>
+            {
                 self.renew(now, key, ours.clone(), theirs.expires_at);
             }
             Some(ours)
-                if ours.timestamp <= theirs.timestamp && notified::ignores(&theirs, ours) =>
+                if ours.timestamp <= theirs.timestamp && reconcile::ignores(&theirs, ours) =>
             {
                 overlooked = Some(ours.clone());
             }
@@ -380,32 +413,36 @@ impl NotificationLog {
         &mut self,
         now: Timestamp,
         key: &Key,
-        other: &Entry,
+        other: &Notified,
         flush_time: Duration,
     ) {
         // An entry lives for two repeat intervals, and a repeat corrects what arrives even later.
         let lasts = flush_time.min(other.expires_at.since(other.timestamp));
-        if let Some(both) = self.get(key).and_then(|it| notified::reconciled(it, other, lasts)) {
+        if let Some(both) = self.get(key).and_then(|it| reconcile::reconciled(it, other, lasts)) {
             self.put(now, key, both, Change::Shared);
         }
     }
 
     /// Writes an entry if it wins, and returns whether it did. Its firing alerts are not owed any
     /// more.
-    pub(super) fn put(&mut self, now: Timestamp, key: &Key, entry: Entry, change: Change) -> bool {
+    pub(super) fn put(
+        &mut self,
+        now: Timestamp,
+        key: &Key,
+        entry: Notified,
+        change: Change,
+    ) -> bool {
         let firing = entry.firing.clone();
-        if !self.entries.merge(now, key.clone(), entry) {
+        if entry.expires_at < now || !self.entries.put(key.clone(), entry) {
             return false;
         }
-        if Acknowledgements::owns(key) {
-            self.entries.get(key).inspect(|entry| self.acknowledgements.insert(key, entry));
-        }
+
         if let Some(old) = self.pending.get(key) {
-            let owed = data::without(&old.owed, &firing);
+            let owed = without(&old.owed, &firing);
             let since = if owed.len() == old.owed.len() { old.since } else { now };
             self.put_pending(
                 key,
-                Pending { since, owed, sent: data::without(&old.sent, &firing), ..*old },
+                Pending { since, owed, sent: without(&old.sent, &firing), ..*old },
             );
         }
         self.changes.push_back((key.clone(), change));
@@ -416,17 +453,19 @@ impl NotificationLog {
     /// different entries.
     pub(super) fn keep_alive(&mut self, now: Timestamp, plan: &Plan) {
         let life = self.life(plan);
-        let expires_soon = |it: &&Entry| it.expires_at <= now + life / 2 && has_open_alerts(it);
+        let expires_soon =
+            |it: &&Notified| it.expires_at <= now + life / 2 && it.open().next().is_some();
         if let Some(entry) = self.get(&plan.log_key).filter(expires_soon) {
             self.renew(now, &plan.log_key, entry.clone(), now + life);
         }
     }
 
-    fn renew(&mut self, now: Timestamp, key: &Key, entry: Entry, expires_at: Timestamp) {
-        let timestamp = next(entry.timestamp);
-        self.put(now, key, Entry { timestamp, expires_at, ..entry }, Change::Shared);
+    fn renew(&mut self, now: Timestamp, key: &Key, mut entry: Notified, expires_at: Timestamp) {
+        (entry.timestamp, entry.expires_at) = (next(entry.timestamp), expires_at);
+        self.put(now, key, entry, Change::Shared);
     }
 
+    /// Twice the repeat interval, so that the entry still exists at the next repeat.
     fn life(&self, plan: &Plan) -> Duration {
         plan.repeat_interval.saturating_mul(2).min(self.retention)
     }
@@ -436,9 +475,9 @@ impl NotificationLog {
         if hashes.is_empty() {
             return;
         }
-        let nothing = Entry::of_nothing(now, now + self.retention);
+        let nothing = Notified::empty(now, now + self.retention);
         let entry = self.get(key).unwrap_or(&nothing);
-        let mut marked = notified::with_unconfirmed(entry, next(entry.timestamp), hashes);
+        let mut marked = entry.with_unconfirmed(next(entry.timestamp), hashes);
         if marked.expires_at < now {
             marked.expires_at = nothing.expires_at;
         }
@@ -454,19 +493,19 @@ impl NotificationLog {
         count: usize,
         has_group: impl Fn(&str) -> bool,
     ) -> Option<Key> {
-        let (newest, is_index_stale) = (Cell::new(self.swept_until), Cell::new(false));
-        let next = self.entries.sweep_some(now, after, count, |key, entry| {
-            let stays = has_open_alerts(entry) && has_group(&key.group_key);
-            if record::is_reserved(key) {
-                is_index_stale.set(is_index_stale.get() || Acknowledgements::owns(key));
-            } else if !stays {
+        let newest = Cell::new(self.swept_until);
+        let next = self.entries.retain_some(after, count, |key, entry| {
+            let is_open = || entry.open().next().is_some() || !entry.notes().deferred.is_empty();
+            let stays = entry.expires_at > now || is_open() && has_group(&key.group_key);
+            if !stays {
                 newest.set(newest.get().max(entry.timestamp));
             }
             stays
         });
         self.swept_until = newest.get();
-        if is_index_stale.get() {
-            self.acknowledgements = Acknowledgements::of(&self.entries);
+        if next.is_none() {
+            // A reload removes groups without closing them.
+            self.departed.retain_some(None, usize::MAX, |key, _| has_group(&key.group_key));
         }
         next
     }
@@ -479,74 +518,19 @@ impl NotificationLog {
 
 /// Returns the data that an integration stored with its last notification, for a new one.
 pub(super) fn integration_data(
-    entry: Option<&Entry>,
+    entry: Option<&Notified>,
     reason: nflog::Reason,
 ) -> BTreeMap<String, Value> {
-    let mut data = nflog::dedup::kept_data(entry, reason);
-    notified::set_unconfirmed(&mut data, &[]);
-    notified::set_carried_over(&mut data, &[]);
-    data::remove_resolutions(&mut data);
-    data.remove(DEFERRED);
-    data
+    let entry = entry.filter(|_| reason != nflog::Reason::FirstNotification);
+    entry.map(|it| it.data.clone()).unwrap_or_default()
 }
 
-/// Returns the alerts that the receiver considers firing after a notification, and writes to `data`
-/// which are unconfirmed and which were last known to fire before `at`.
-fn carry_over<'a>(
-    plan: &Plan,
-    old: Option<&Entry>,
-    at: Timestamp,
-    has_peers: bool,
-    members: impl Iterator<Item = &'a alert::Entry>,
-    data: &mut BTreeMap<String, Value>,
-) -> Arc<[u64]> {
-    let sent = &plan.hashes;
-    let is_left_out = |hash: &u64| !has(&sent.firing, *hash) && !has(&sent.resolved, *hash);
-    let (mut carried, mut unconfirmed) = (Vec::new(), Vec::new());
-    if let Some(old) = old {
-        carried.extend(old.firing.iter().copied().filter(is_left_out));
-        unconfirmed.extend(notified::unconfirmed_alerts(old).into_iter().filter(is_left_out));
-    }
-    let mut known_at = Vec::new();
-    if has_peers || !carried.is_empty() || !unconfirmed.is_empty() {
-        let old_times = old.map(NotifiedAt::of);
-        let old_time = |hash| old_times.as_ref()?.last_fired(old?, hash);
-        let mut marks = BTreeMap::new();
-        for entry in members {
-            let (alert, hash) = (&entry.alert, entry.nflog_hash);
-            if !has(&sent.firing, hash) {
-                marks.insert(hash, entry.mark);
-            } else if has_peers {
-                // Peers must not take the time of sending for evidence that the alert still fired.
-                let last_fired = alert.updated_at.min(alert.ends_at.at).max(alert.starts_at.at);
-                let time = match old_time(hash) {
-                    _ if alert.is_resolved(plan.as_of) => last_fired,
-                    old if entry.restored.is_unconfirmed => old.unwrap_or_default().max(last_fired),
-                    _ => plan.as_of.max(alert.starts_at.at),
-                };
-                known_at.extend((time < at).then_some((hash, time)));
-            }
-        }
-        // An alert that is gone from here may be known to a peer, or come back.
-        let mut gone = 0..UNCONFIRMED_DEPARTED_MAX;
-        unconfirmed.retain(|hash| marks.contains_key(hash) || gone.next().is_some());
-        // A notification without firing alerts resolves the whole group at the receiver.
-        let resolves_group = sent.firing.is_empty() && plan.integration.send_resolved;
-        carried.retain(|&hash| {
-            let mark = marks.get(&hash);
-            if mark.is_none() && !has_peers {
-                return false;
-            }
-            let is_muted = mark == Some(&Mark::Suppressed);
-            known_at.extend(old_time(hash).filter(|_| !is_muted).map(|time| (hash, time)));
-            if is_muted || resolves_group {
-                unconfirmed.push(hash);
-            }
-            !is_muted && !resolves_group
-        });
-        unconfirmed.sort_unstable();
-    }
-    notified::set_unconfirmed(data, &unconfirmed);
-    notified::set_carried_over(data, &known_at);
-    data::with(&sent.firing, &carried)
+/// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
+fn changed_by(plan: &Plan, entry: Option<&Notified>, earlier: &[u64]) -> Arc<[u64]> {
+    let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
+    let new = plan.hashes.firing.iter().filter(|it| !entry.is_open(**it));
+    let resolves = |hash: &&u64| plan.integration.send_resolved && entry.fires(**hash);
+    let changed: Vec<u64> =
+        new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();
+    union(earlier, &changed)
 }

@@ -4,15 +4,17 @@
 //! brought up to date ([`draft`]), and [`Notifier::verdict`] decides whether it is sent now, later
 //! or never.
 
-mod context;
 mod decision;
 mod draft;
 pub(crate) mod fallback;
 pub(crate) mod lease;
 mod on_call;
+mod peer_log;
 pub(crate) mod receiver_tests;
+mod recipients;
 mod throttle;
 mod wait;
+mod withheld;
 
 use alloc::{
     boxed::Box,
@@ -24,15 +26,16 @@ use alloc::{
 };
 use core::time::Duration;
 
+use self::{
+    fallback::Fallbacks, lease::Leases, receiver_tests::ReceiverTests, recipients::Audience,
+    throttle::Throttles, withheld::Withheld,
+};
 pub(super) use self::{
-    context::Context,
     lease::{LEASES, LeaseMessage},
     wait::Wait,
 };
-use self::{
-    fallback::Fallbacks, lease::Leases, receiver_tests::ReceiverTests, throttle::Throttles,
-};
 use super::{
+    context::Context,
     digest::is_digest,
     notification_log::{Accepted, NotificationLog, is_same_integration},
     submission::Submission,
@@ -49,7 +52,10 @@ use crate::{
     },
     id::{CallId, DeliveryId, GroupId, WorkId},
     map::Map,
-    nflog::{self, FollowUp, Key},
+    nflog::{
+        self, FollowUp, Key,
+        hashes::{has, sorted},
+    },
     notify::{Attempt, Integration, NotificationAlert, render::TemplateFailure},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
@@ -109,9 +115,9 @@ pub(super) struct Notifier {
     peer_timeout: Duration,
     /// When the process started, or its cluster settled; `None` until then.
     ready_at: Option<Instant>,
-    /// Alerts from before `started_at` wait until `warm_up_ends` for alerts that may inhibit them.
-    started_at: Timestamp,
-    warm_up_ends: Instant,
+    withheld: Withheld,
+    /// The recipients of the current attempts of deliveries that have deferred ones.
+    audiences: BTreeMap<DeliveryId, Audience>,
     /// Log entries from after this time were written while this process did not run, or since.
     log_known_until: Timestamp,
     is_stopping: bool,
@@ -126,6 +132,8 @@ struct Open {
     since: Instant,
     /// When its last attempt failed; `None` if it has alerts that no attempt had.
     failed_at: Option<Instant>,
+    /// The number of failed attempts, which wraps around.
+    failures: u8,
     /// Whether the plan still has the alerts exactly as the flush found them just now.
     is_fresh: bool,
     /// Whether the last flush of its group found nothing to send.
@@ -168,8 +176,8 @@ impl Notifier {
             external_url,
             peer_timeout: options.cluster.peer_timeout,
             ready_at: Some(now.instant),
-            started_at: now.wall,
-            warm_up_ends: now.instant + options.dispatch_warm_up,
+            withheld: Withheld::default(),
+            audiences: BTreeMap::new(),
             log_known_until: now.wall,
             is_stopping: false,
         }
@@ -184,13 +192,8 @@ impl Notifier {
         &mut self.deliveries
     }
 
-    pub(super) const fn warm_up_ends(&self) -> Instant {
-        self.warm_up_ends
-    }
-
-    /// Lets a replay continue the warm-up of a process that started earlier.
-    pub(super) const fn continue_warm_up(&mut self, started_at: Timestamp) {
-        self.started_at = started_at;
+    pub(super) const fn withheld(&mut self) -> &mut Withheld {
+        &mut self.withheld
     }
 
     /// Records up to when this node knew the log before a restart or pause.
@@ -278,6 +281,7 @@ impl Notifier {
             group: flush.group,
             since,
             failed_at: failed.and_then(|failed| failed.failed_at),
+            failures: failed.map_or(0, |it| it.failures),
             is_fresh: true,
             is_withdrawn: false,
             wait: None,
@@ -459,9 +463,9 @@ impl Notifier {
         self.leases.on_peer_entry(now, key);
     }
 
-    /// Begins a shutdown. Every failed delivery is retried at once, since the next process may not
-    /// have this disk. From now on a delivery that fails or has to wait ends, so that the restart
-    /// is not delayed; its alerts stay owed. Poll afterwards.
+    /// Begins a shutdown. Every delivery that has failed or waits for this member's turn is sent at
+    /// once, since the next process may not have this disk. From now on one that fails or has to
+    /// wait ends, so that the restart is not delayed; its alerts stay owed. Poll afterwards.
     pub(super) fn stop(&mut self) {
         self.is_stopping = true;
         for id in self.deliveries.ids().collect::<Vec<_>>() {
@@ -503,6 +507,7 @@ impl Notifier {
                 .find(|it| (it.name, it.index) == (old.name, old.index));
             if new != Some(&old) {
                 self.leases.forget(&key);
+                self.audiences.remove(&id);
                 self.throttles.remove(now, id);
                 if let Some(id) = self.deliveries.restart(now, id, new.cloned())
                     && let Some(open) = self.open.get_mut(&key)
@@ -529,15 +534,12 @@ impl Notifier {
         let Some(open) = self.open.get_mut(&plan.log_key) else { return };
         // A rate-limited attempt keeps its position among the first attempts.
         open.failed_at = (failure.scope != FailureScope::RateLimit).then_some(now.instant);
+        open.failures = open.failures.wrapping_add(1);
         let open = *open;
         let target = throttle::Target::of(&self.deliveries.job_for(plan), now.wall);
         self.throttles.on_failure(now.instant, id, &target, &failure);
         if let Some((reason, store)) = failure.partial {
-            self.record_delivery(
-                cx,
-                &open,
-                Accepted { plan, reason, store: Some(store), has_peers: cx.has_peers() },
-            );
+            self.record_delivery(cx, &open, (plan, reason), Some(store));
         }
         if self.is_stopping {
             self.deliveries.cancel(now.instant, id);
@@ -569,21 +571,24 @@ impl Notifier {
         let mut flush_again = open.flush_again.filter(|_| !is_refused);
         if let End::Delivered(reason) = finished.end {
             let store = finished.store.clone();
-            self.record_delivery(
-                cx,
-                &open,
-                Accepted { plan, reason, store, has_peers: cx.has_peers() },
-            );
+            self.record_delivery(cx, &open, (plan, reason), store);
             if open.is_step && finished.attempts > 0 {
                 self.reports.push_back(Report::Escalated(plan.log_key.clone()));
             }
-            if open.resolution_follows {
+            if open.resolution_follows || self.audiences.contains_key(&open.id) {
                 flush_again = flush_again.or(open.group);
                 self.fallbacks.hasten(now.instant, &plan.log_key);
             }
         } else {
             cx.log.end_attempts(now.wall, plan, finished.is_unsure, cx.has_peers());
             cx.log.set_follow_up(&plan.log_key, FollowUp::default());
+        }
+        self.audiences.remove(&open.id);
+        if matches!(finished.end, End::Skipped(_))
+            && !plan.integration.send_resolved
+            && !plan.hashes.resolved.is_empty()
+        {
+            cx.log.note_departed(plan);
         }
         if let End::Failed { cause, .. } = finished.end {
             cx.log.keep_alive(now.wall, plan);
@@ -605,11 +610,35 @@ impl Notifier {
         }
     }
 
-    fn record_delivery(&self, cx: &mut Context<'_>, open: &Open, accepted: Accepted<'_>) {
-        let (now, key) = (cx.state.now.wall, &accepted.plan.log_key);
+    /// Records that all or some recipients have accepted a notification. `store` is the data of the
+    /// integration, which names the others.
+    fn record_delivery(
+        &self,
+        cx: &mut Context<'_>,
+        open: &Open,
+        (plan, reason): (&Plan, nflog::Reason),
+        mut store: Option<BTreeMap<String, nflog::Value>>,
+    ) {
+        let (now, key, has_peers) = (cx.state.now.wall, &plan.log_key, cx.has_peers());
         let group = open.group.filter(|group| cx.has_group(*group, key));
         let members = group.map_or_else(|| self.fallbacks.members(key), |it| cx.state.members(it));
         let members = members.iter().filter_map(|id| cx.state.alerts.get(*id));
+        let failed = store.as_mut().map(recipients::take_failed).unwrap_or_default();
+        let (audience, mut deferred) = (self.audiences.get(&open.id), Vec::new());
+        if audience.is_some() || !failed.is_empty() {
+            let old = cx.log.get(key).map(|it| it.notes().deferred.clone()).unwrap_or_default();
+            let owed = cx.log.owed(key).iter().copied();
+            let news: Vec<u64> = owed.filter(|it| has(&plan.hashes.firing, *it)).collect();
+            let everybody = Audience::AllBut(Vec::new());
+            deferred =
+                audience.unwrap_or(&everybody).deferred_after((plan, reason), old, &failed, &news);
+            let members = sorted(members.clone().map(|it| it.nflog_hash).collect());
+            deferred.retain_mut(|it| it.retain(|hash| has(&members, hash)));
+        }
+        if let Some(Audience::Only(..)) = audience {
+            return cx.log.set_deferred(now, key, deferred);
+        }
+        let accepted = Accepted { plan, reason, store, deferred, has_peers };
         if let Some(other) = cx.log.record_delivery(now, accepted, members) {
             cx.log.reconcile(now, key, &other, flush_time_max(cx.state.config));
         }

@@ -495,7 +495,7 @@ impl Observers {
         let note = match observation {
             Observation::Delayed(..) => Some(Note::Wait),
             Observation::Decided(id, nflog::Decision::Skip(SkipReason::RepeatNotDue { .. }))
-                if cx.log.has_on_call(cx.config) =>
+                if super::on_call::is_in_use(cx.records, cx.config) =>
             {
                 cx.notifier.no_repeat(*id)
             }

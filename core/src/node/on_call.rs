@@ -1,162 +1,195 @@
 //! On-call: [acknowledgements](acknowledge), [escalations](escalator) and [heartbeats]. All three
-//! keep their records in the notification log, which the node publishes after each call.
+//! keep their records in the [`OnCallStore`], which the node publishes after each call.
 
-mod acknowledge;
+pub(super) mod acknowledge;
 mod escalator;
+pub(super) mod evidence;
 mod heartbeats;
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use self::{
     escalator::{Escalator, Occasion},
     heartbeats::HeartbeatMonitor,
 };
 pub(super) use self::{
-    escalator::{Selection, schedule, select},
+    escalator::{Selection, select},
     heartbeats::BeatSource,
 };
-use super::{
-    notification_log::{Change, NotificationLog},
-    pipeline::Flush,
-    state::{State, StateRef},
-};
+use super::{context::Context, pipeline::Flush, state::StateRef};
 use crate::{
-    alert::AlertBatch,
+    alert::{AlertBatch, firing::Evidence},
     config::Config,
     history::detail::Detail,
     id::{AlertId, GroupId},
-    nflog::{Entry, Key},
     on_call::{
-        Acknowledgement, AcknowledgementDraft, AcknowledgementError, Acknowledgements, Heartbeat,
-        HeartbeatStatus, escalation::Count,
+        Acknowledgement, HeartbeatStatus, OnCallStore,
+        record::{Content, Id, Record},
+        store::Changed,
     },
-    silence::{NotFound, Silence},
-    time::{Deadline, Instant, Now, Timestamp, earliest_of},
+    silence::Silence,
+    time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
-/// The timers of escalations and heartbeats.
+/// The timers of acknowledgements, escalations and heartbeats.
 #[derive(Debug, Default)]
 pub(super) struct OnCall {
     escalator: Escalator,
     heartbeats: HeartbeatMonitor,
+    /// When acknowledgements run out, with their IDs.
+    expiries: BTreeSet<(Timestamp, Arc<str>)>,
+    /// The alerts that were just acknowledged, whose pending steps are to be withdrawn.
+    acknowledged: Vec<u64>,
+    /// Whether steps wait for the state of the peers.
+    awaits_sync: bool,
+}
+
+/// Returns whether an acknowledgement or an escalation can affect any notification.
+#[inline]
+pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
+    !records.acknowledgements().is_empty() || !config.extensions().escalations.is_empty()
 }
 
 impl OnCall {
     /// Starts the timers after the state was restored.
-    pub(super) fn start(&mut self, state: &StateRef<'_>, log: &mut NotificationLog) {
+    pub(super) fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
+        let all = records.acknowledgements().iter();
+        let running = all.filter(|it| it.ends_at > state.downtime.period().start);
+        self.expiries.extend(running.map(|it| (it.ends_at, it.id.clone())));
         self.escalator.recheck(state.now.instant, state.config);
-        self.heartbeats.start(state, log);
+        self.heartbeats.start(state, records);
     }
 
     /// Applies the active configuration after a reload.
-    pub(super) fn configure(&mut self, state: &StateRef<'_>, log: &mut NotificationLog) {
+    pub(super) fn configure(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
         self.escalator.recheck(state.now.instant, state.config);
-        self.heartbeats.configure(state, log);
+        self.heartbeats.configure(state, records);
     }
 
     /// Writes the records that were delayed, before a shutdown.
-    pub(super) fn stop(&mut self, now: Now, log: &mut NotificationLog) {
-        self.heartbeats.write_all(now, log);
+    pub(super) fn stop(&mut self, now: Now, records: &mut OnCallStore) {
+        self.heartbeats.write_all(now, records);
     }
 
-    pub(super) fn deadline(&self) -> Option<Deadline> {
-        earliest_of([self.escalator.deadline(), self.heartbeats.deadline()])
+    pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
+        let expiry = self.expiries.first().map(|(at, _)| now.instant + at.since(now.wall));
+        let expiry = expiry.map(|at| Deadline { at, reason: Reason::Group });
+        earliest_of([self.escalator.deadline(), self.heartbeats.deadline(), expiry])
+    }
+
+    /// Records whether this member has the state of its peers. Its overdue steps wait for that.
+    #[inline]
+    pub(super) fn set_synced(&mut self, now: Instant, is_synced: bool, config: &Config) {
+        if core::mem::replace(&mut self.awaits_sync, !is_synced) && is_synced {
+            self.escalator.recheck(now, config);
+        }
     }
 
     /// Merges a peer's record. Returns whether it was stored, and so is to be relayed.
     pub(super) fn merge(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
-        key: &Key,
-        entry: Entry,
+        records: &mut OnCallStore,
+        id: &Id,
+        record: Record,
     ) -> bool {
-        let now = state.now;
-        if Heartbeat::owns(key) {
-            let wins = entry.expires_at >= now.wall && log.get(key) < Some(&entry);
-            self.heartbeats.on_peer_record(now, key, &entry, wins);
+        let (now, downtime) = (state.now, state.downtime.period());
+        match (id, &record.content) {
+            (Id::Heartbeat(..), _) => {
+                let wins = record.expires_at >= now.wall
+                    && records.get(id).is_none_or(|it| record.wins_over(it));
+                self.heartbeats.on_peer_record(now, id, &record, wins);
+            }
+            // The peer may not have known an acknowledgement from just before the downtime.
+            (Id::Count(hash, _), Content::Count(count)) => {
+                if let Some(end) = count.end.filter(|it| it.holds() && downtime.contains(&it.at)) {
+                    let later = downtime.start..Timestamp::MAX;
+                    records.update_acknowledgements(now.wall, *hash, Evidence::Ended(end), &later);
+                }
+            }
+            _ => {}
         }
-        // Of two starts of an escalation, the earlier one can win even if its record is older.
-        let is_wanted = !Count::owns(key) || self.escalator.on_peer_count(state, log, key, &entry);
-        // The change is not gossiped as one of this node; the caller relays it.
-        let is_stored = is_wanted && log.put(now.wall, key, entry, Change::Local);
-        if is_stored && Acknowledgements::owns(key) {
-            self.escalator.recheck(now.instant, state.config);
-        }
-        is_stored
-    }
-}
-
-// Acknowledgements. Each change may move the steps of escalations.
-impl OnCall {
-    /// Acknowledges the matching alerts that fire now.
-    pub(super) fn acknowledge(
-        &mut self,
-        now: Now,
-        draft: &AcknowledgementDraft,
-        state: &mut State,
-        log: &mut NotificationLog,
-    ) -> Result<Acknowledgement, AcknowledgementError> {
-        let new = acknowledge::create(now.wall, draft, state, log)?;
-        self.escalator.recheck(now.instant, state.config());
-        Ok(new)
+        records.merge(now.wall, id, record, &downtime)
     }
 
-    /// Ends an acknowledgement. Returns it, unless it had already ended.
-    pub(super) fn expire_acknowledgement(
+    /// Adjusts the timers to a record that was written.
+    pub(super) fn on_changed(
         &mut self,
         now: Now,
-        id: &str,
         config: &Config,
-        log: &mut NotificationLog,
-    ) -> Result<Option<Acknowledgement>, NotFound> {
-        let ended = acknowledge::expire(now.wall, id, log)?;
-        Ok(ended.inspect(|_| self.escalator.recheck(now.instant, config)))
+        changed: &Changed,
+        new: &Content,
+    ) {
+        match (&changed.old, new) {
+            (old, Content::Acknowledgement(new)) => {
+                if let Some(Content::Acknowledgement(old)) = old {
+                    self.expiries.remove(&(old.ends_at, old.id.clone()));
+                } else {
+                    self.expiries
+                        .extend((now.wall < new.ends_at).then(|| (new.ends_at, new.id.clone())));
+                    if !config.extensions().escalations.is_empty() {
+                        self.acknowledged.extend(&*new.alerts);
+                    }
+                }
+                self.escalator.recheck(now.instant, config);
+            }
+            (_, Content::AcknowledgedFiring(_)) => self.escalator.recheck_soon(now.instant),
+            // The start has moved, or is back after its end was revoked.
+            (Some(Content::Count(old)), Content::Count(new))
+                if new.since.is_some()
+                    && new.since != old.since
+                    && (old.since.is_some() || old.end != new.end) =>
+            {
+                self.escalator.recheck_soon(now.instant);
+            }
+            _ => {}
+        }
     }
 
-    /// Handles an alert that fires again before a flush has seen it resolve: its acknowledgements
-    /// end, and its escalations continue. The latter is skipped during a regrouping, when the
-    /// routes of the alert may be those of another configuration.
-    pub(super) fn on_refired(
+    /// Takes the alerts that were acknowledged since the last call.
+    #[inline]
+    pub(super) fn take_acknowledged(&mut self) -> Option<Vec<u64>> {
+        (!self.acknowledged.is_empty()).then(|| core::mem::take(&mut self.acknowledged))
+    }
+
+    /// Takes the next acknowledgement whose duration has run out.
+    pub(super) fn pop_expired(
         &mut self,
-        state: &mut StateRef<'_>,
-        log: &mut NotificationLog,
-        id: AlertId,
-        is_regrouping: bool,
-    ) {
-        if !is_regrouping {
-            self.escalator.on_refired(state, log, id);
-        }
-        if acknowledge::on_resolved(state.now.wall, state.alert(id).nflog_hash, log) {
-            self.escalator.recheck(state.now.instant, state.config);
-        }
+        now: Timestamp,
+        records: &OnCallStore,
+    ) -> Option<Arc<Acknowledgement>> {
+        self.expiries.first().filter(|(at, _)| *at <= now)?;
+        records.acknowledgements().get(&self.expiries.pop_first()?.1).cloned()
     }
 }
 
 // Escalations.
 impl OnCall {
-    /// Updates the escalations of a group at its flush, and ends the acknowledgements of its
-    /// `resolved` alerts. Returns the alerts for the receivers of all its steps.
+    /// Updates the escalations of a group at its flush, and records the ends of its `resolved`
+    /// alerts. Returns the alerts for the receivers of all its steps.
     #[inline]
     pub(super) fn on_flush<'c>(
         &mut self,
-        state: &mut StateRef<'_>,
-        log: &mut NotificationLog,
+        cx: &mut Context<'_>,
         config: &'c Config,
         flush: (GroupId, &Flush<'_>),
         resolved: &[(AlertId, Timestamp)],
     ) -> Vec<Selection<'c>> {
-        let steps = if config.extensions().escalates(&flush.1.route.receiver) {
-            self.escalator.evaluate(state, log, config, flush, Occasion::Flush)
-        } else {
-            Vec::new()
-        };
-        if !log.acknowledgements().is_empty() {
-            for (alert, _) in resolved {
-                acknowledge::on_resolved(state.now.wall, state.alert(*alert).nflog_hash, log);
+        if !cx.records.is_empty() {
+            let state = &cx.state;
+            for (id, _) in resolved {
+                evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
             }
         }
-        steps
+        if !config.extensions().escalates(&flush.1.route.receiver) {
+            return Vec::new();
+        }
+        self.escalator.evaluate(cx, config, flush, Occasion::Flush)
+    }
+
+    /// Checks the steps of an alert that fires again.
+    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+        self.escalator.on_refired(state, id);
     }
 
     /// Returns whether any group may have a step due.
@@ -172,24 +205,23 @@ impl OnCall {
     /// Returns the alerts for the receivers of a group's overdue steps, between two flushes.
     pub(super) fn overdue_steps<'c>(
         &mut self,
-        state: &mut StateRef<'_>,
-        log: &mut NotificationLog,
+        cx: &mut Context<'_>,
         config: &'c Config,
         preview: (GroupId, &Flush<'_>),
     ) -> Vec<Selection<'c>> {
-        self.escalator.evaluate(state, log, config, preview, Occasion::Timer)
+        self.escalator.evaluate(cx, config, preview, Occasion::Timer)
     }
 
     /// Restarts the escalations of the alerts that these silences muted until they `ended`.
     pub(super) fn on_unmuted(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         ended: &[Arc<Silence>],
     ) {
         // A silence that was expired before its start has muted nothing.
         for silence in ended.iter().filter(|it| it.starts_at < it.ends_at) {
-            self.escalator.on_unmuted(state, log, silence.ends_at, |it| silence.matches(it));
+            self.escalator.on_unmuted(state, records, silence.ends_at, |it| silence.matches(it));
         }
     }
 }
@@ -200,25 +232,25 @@ impl OnCall {
     pub(super) fn on_posted(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         batch: &AlertBatch,
     ) -> AlertBatch {
         let heartbeats = &state.config.extensions().heartbeats;
         let beats = HeartbeatMonitor::beats_in(heartbeats, batch, state.now);
-        self.on_beats(state, log, &beats, BeatSource::Alert)
+        self.on_beats(state, records, &beats, BeatSource::Alert)
     }
 
     /// Records beats, as indexes of the configured heartbeats. Returns the resolutions to post.
     pub(super) fn on_beats(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         beats: &[usize],
         source: BeatSource,
     ) -> AlertBatch {
         let mut posts = AlertBatch::new();
         for &index in beats {
-            self.heartbeats.on_beat(state, log, (index, source), &mut posts);
+            self.heartbeats.on_beat(state, records, (index, source), &mut posts);
         }
         posts
     }
@@ -228,12 +260,12 @@ impl OnCall {
     pub(super) fn check_heartbeats(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         is_settled: bool,
         count: usize,
     ) -> Option<AlertBatch> {
         let is_due = self.heartbeats.deadline().is_some_and(|it| it.at <= state.now.instant);
-        is_due.then(|| self.heartbeats.due(state, log, is_settled, count))
+        is_due.then(|| self.heartbeats.due(state, records, is_settled, count))
     }
 
     pub(super) fn heartbeat_statuses(&self) -> Arc<Vec<HeartbeatStatus>> {

@@ -1,10 +1,6 @@
 //! The components that one step of the delivery path borrows from the node.
 
-use super::{
-    dispatcher::Dispatcher,
-    notifier::{Context, Notifier},
-    on_call::OnCall,
-};
+use super::{context::Context, dispatcher::Dispatcher, notifier::Notifier, on_call::OnCall};
 use crate::delivery::Ids;
 
 /// The components of the delivery path, and the state that they borrow.

@@ -13,7 +13,7 @@ use crate::{
     cluster::{self, Cluster, Effect, Source, StateRequest},
     event::Event,
     metrics::Metrics,
-    nflog::{self, Log},
+    nflog,
     rng::{Rng, Seed, Stream},
     silence::{self, Silences},
     time::{Deadline, Instant, Now},
@@ -72,11 +72,6 @@ impl Replication {
         self.cluster.as_ref().is_some_and(Cluster::has_company)
     }
 
-    /// Returns whether no other member is alive now.
-    pub(super) fn is_alone(&self) -> bool {
-        self.cluster.as_ref().is_none_or(|cluster| cluster.member_count() <= 1)
-    }
-
     pub(super) fn deadline(&self) -> Option<Deadline> {
         self.cluster.as_ref().and_then(Cluster::deadline)
     }
@@ -104,12 +99,12 @@ impl Replication {
     pub(super) fn broadcast_entry(
         &mut self,
         now: Instant,
-        log: &Log,
         key: &nflog::Key,
+        entry: &nflog::Entry,
         metrics: &mut Metrics,
     ) {
         let Some(cluster) = &mut self.cluster else { return };
-        let Some(bytes) = encode_entry(log, key) else { return };
+        let bytes = encode_entry(key, entry);
         if cluster.member_count() > 1 {
             metrics.nflog.record_propagated();
         }
@@ -142,11 +137,13 @@ impl Replication {
     pub(super) fn relay_entry(
         &mut self,
         now: Instant,
-        log: &Log,
         key: &nflog::Key,
         source: Source,
+        entry: impl FnOnce() -> nflog::Entry,
     ) {
-        self.relay(now, NFLOG_KEY, key.to_string().as_bytes(), source, || encode_entry(log, key));
+        self.relay(now, NFLOG_KEY, key.to_string().as_bytes(), source, || {
+            Some(encode_entry(key, &entry()))
+        });
     }
 
     /// Relays a silence that was new to this node.

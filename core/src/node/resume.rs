@@ -5,10 +5,12 @@ use alloc::{sync::Arc, vec::Vec};
 use super::notification_log::NotificationLog;
 use crate::{
     config::Config,
-    cow::Snapshot,
+    cow::{Snapshot, Sorted},
     group::Group,
     hash::xxh64,
     label::Labels,
+    nflog::Intent,
+    on_call::OnCallStore,
     persist::{GroupMark, GroupState, Image},
     route::{Route, Tree},
     time::Now,
@@ -21,6 +23,7 @@ pub struct Checkpoint {
     /// The state other than group timers and pending notifications.
     pub(super) image: Image,
     pub(super) log: NotificationLog,
+    pub(super) records: OnCallStore,
     pub(super) groups: Snapshot<Group>,
     pub(super) config: Arc<Config>,
     pub(super) now: Now,
@@ -29,11 +32,15 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
-        let Self { image, log, groups, config, now } = self;
+        let Self { image, log, records, groups, config, now } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
         states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree)));
-        Image { groups: states, intents: log.pending_records(), ..image }.encode()
+        // An image takes entries that are not in its log only as intents.
+        let mut encoded: Vec<_> = records.encode().chain(log.pending_records()).collect();
+        encoded.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+        let intents = encoded.into_iter().map(|(key, it)| (key, Intent::Doubted(it.into())));
+        Image { groups: states, intents: Sorted::from_ascending(intents), ..image }.encode()
     }
 }
 

@@ -3,25 +3,31 @@
 pub(crate) mod downtime;
 mod grouping;
 mod replay;
+mod restored;
 mod timers;
 
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 use core::ops::Range;
 
-pub(super) use self::downtime::{Downtime, RUNNING_MARK, SHUTDOWN_MARK};
+pub(super) use self::{
+    downtime::{Downtime, NewStart},
+    restored::Hold,
+};
 use super::{
     boot::label_mode,
     pipeline::{self, Flush, Sources},
 };
 use crate::{
-    alert::{Alert, AlertBatch, Entry, Mark, PostedRef, Rejected, RouteLists, Store, Upserted},
+    alert::{
+        AlertBatch, AtStop, Entry, Mark, PostedRef, Rejected, RouteLists, Store,
+        firing::{self, Transition, Update},
+    },
     cli::Options,
     config::Config,
     group::Groups,
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
     notify::NotificationAlert,
-    persist::{GroupMark, GroupState},
     rng::{Rng, Seed, Stream},
     route::Route,
     silence::{self, Draft, SetError, Silence, Silences},
@@ -66,7 +72,7 @@ impl State {
             silences: Silences::new(options.data_retention, limits, label_mode(options)),
             silence_ids: Rng::new(seed, Stream::Silence),
             inhibitor: Inhibitor::new(config.inhibit_rules.clone()),
-            downtime: Downtime::new(now.wall, options.dispatch_warm_up),
+            downtime: Downtime::new(now, options.dispatch_warm_up),
             scratch: Scratch::default(),
             config,
         }
@@ -115,6 +121,7 @@ impl State {
             groups: &mut self.groups,
             silences: &self.silences,
             inhibitor: &self.inhibitor,
+            downtime: &self.downtime,
             scratch: &mut self.scratch.muting,
         }
     }
@@ -138,9 +145,15 @@ impl State {
         known: Option<AlertId>,
         posted: &PostedRef<'_>,
         times: (Stamp, Stamp, bool),
-    ) -> Result<Upserted, Rejected> {
+    ) -> Result<Update, Rejected> {
         self.downtime.track_expiry(now, times.1.at);
-        self.alerts.upsert_found(known, posted, times, now)
+        let update = self.alerts.post(known, posted, times, now)?;
+        if let (Transition::Renewed, Some(start)) =
+            (update.transition, firing::posted_start(posted))
+        {
+            self.downtime.on_renewed(now, &update, posted.fingerprint, start);
+        }
+        Ok(update)
     }
 
     /// Removes the resolved alerts at these indexes that are in no group and not otherwise used.
@@ -194,49 +207,6 @@ impl State {
     }
 }
 
-// Downtime.
-impl State {
-    /// Loads the alerts of the last run, whose newest log entry is from `logged_at`. Returns their
-    /// IDs, and the time at which that run stopped.
-    pub(super) fn restore_alerts(
-        &mut self,
-        now: Timestamp,
-        (alerts, timers): (Vec<Alert>, &[(GroupMark, GroupState)]),
-        logged_at: Timestamp,
-        has_journal: bool,
-    ) -> (Vec<AlertId>, Timestamp) {
-        let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
-        let restored = self.alerts.restore(alerts, now);
-        // Earlier releases did not record when they stopped running.
-        let running = timers.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
-        running.inspect(|mark| Downtime::restore(&mut self.alerts, mark));
-        let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now);
-        // After a clean shutdown, those releases leave a checkpoint and no journal.
-        if running.is_some() || has_journal {
-            self.downtime.note_last_run(stopped_at, timers);
-        }
-        (restored, stopped_at)
-    }
-
-    /// Takes the wake-ups for expiring alerts that are due. Returns `None` without one, else
-    /// whether the process was paused.
-    #[inline]
-    pub(super) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
-        self.downtime.wake_up(now)
-    }
-
-    /// Extends the alerts that were firing when the process stopped running. Returns whether any
-    /// end changed.
-    pub(super) fn resume(&mut self, now: Timestamp, stopped_at: Timestamp) -> bool {
-        self.downtime.resume(now, stopped_at, &mut self.alerts)
-    }
-
-    /// Sets where the stored state of a crashed run ends, for a replay.
-    pub(super) const fn set_unrecorded_since(&mut self, since: Option<Timestamp>) {
-        self.downtime.set_unrecorded_since(since);
-    }
-}
-
 /// The node's state, borrowed for one call.
 pub(super) struct StateRef<'a> {
     pub(super) now: Now,
@@ -245,6 +215,7 @@ pub(super) struct StateRef<'a> {
     pub(super) groups: &'a mut Groups,
     pub(super) silences: &'a Silences,
     pub(super) inhibitor: &'a Inhibitor,
+    pub(super) downtime: &'a Downtime,
     pub(super) scratch: &'a mut pipeline::Scratch,
 }
 
@@ -275,13 +246,19 @@ impl StateRef<'_> {
     #[inline]
     pub(super) fn store_marks(&mut self, flush: &Flush<'_>) {
         for &(id, mark) in &flush.marks {
+            // An alert that was muted for as long as it is known to have fired keeps that mark.
+            let stays = |it: &Entry| {
+                it.mark == Mark::Suppressed
+                    && (it.alert.is_resolved(self.now.wall)
+                        || matches!(self.hold(it), Some(Hold::Muted | Hold::Stale)))
+            };
             // Writing only what changed keeps readers' snapshots shared.
-            if self.alerts.get(id).is_some_and(|entry| entry.mark != mark) {
+            if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
                 let entry = self.alerts.get_mut(id).expect("just seen");
                 entry.mark = mark;
-                // Peers leave a muted alert out too, so its absence from their entries proves
-                // nothing.
-                entry.restored.is_unconfirmed &= mark != Mark::Suppressed;
+                if entry.restored.is_unconfirmed && mark == Mark::Suppressed {
+                    entry.restored.at_stop = AtStop::Muted;
+                }
             }
         }
     }
@@ -296,9 +273,9 @@ impl StateRef<'_> {
         self.alerts.get(id).expect("members are stored")
     }
 
-    /// Finds the stored alert of which a notification has a copy.
+    /// Finds the stored alert of which a notification has a copy. A digest adds a label to that.
     pub(super) fn find(&self, copy: &NotificationAlert) -> Option<AlertId> {
-        self.alerts.find(copy.fingerprint, copy.alert.labels.as_bytes())
+        self.alerts.find_hashed(copy.fingerprint, copy.hash)
     }
 
     /// Copies alerts for a notification.

@@ -233,8 +233,13 @@ impl Storage {
             notification_log::Change::Pending(None) => Urgency::Soon,
             notification_log::Change::Shared | notification_log::Change::Local => Urgency::Promised,
         };
-        self.note(now, &Record::Log(Cow::Borrowed(key), record), urgency);
+        self.note(now, &Record::Log(Cow::Borrowed(key), Cow::Owned(record)), urgency);
         None
+    }
+
+    /// Journals an on-call record.
+    pub(super) fn note_record(&mut self, now: Instant, key: &nflog::Key, entry: &nflog::Entry) {
+        self.note(now, &Record::Log(Cow::Borrowed(key), Cow::Borrowed(entry)), Urgency::Promised);
     }
 
     /// Journals the intent of a notification, and returns the write that it must wait for, if any.

@@ -6,6 +6,7 @@ use core::time::Duration;
 use crate::{
     delivery::Hashes,
     id::{FlushId, GroupId},
+    nflog::hashes::list,
     notify::{Notification, NotificationAlert},
     route::Route,
 };
@@ -49,9 +50,4 @@ pub(super) fn hashes(alerts: &[NotificationAlert]) -> Hashes {
         list(hashes)
     };
     Hashes { firing: of(false), resolved: of(true) }
-}
-
-/// Shares a list; the empty one takes no memory.
-pub(super) fn list(hashes: Vec<u64>) -> Arc<[u64]> {
-    if hashes.is_empty() { Arc::default() } else { hashes.into() }
 }

@@ -1,4 +1,4 @@
-//! An acknowledgement: its validation and its record.
+//! An acknowledgement: its fields and its validation.
 
 use alloc::{
     string::{String, ToString as _},
@@ -9,14 +9,10 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::{
-    record::{self, Fields, ON_CALL_RETENTION},
-    settings::AcknowledgementSettings,
-};
+use super::settings::AcknowledgementSettings;
 use crate::{
     alert,
-    label::{Labels, Matchers, Mode, parse},
-    nflog::{Entry, Key, Value, notified},
+    label::{Labels, Matchers},
     time::{Timestamp, duration::format_prometheus},
 };
 
@@ -34,9 +30,6 @@ pub(crate) const ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX: usize = 256;
 /// The maximum length of an acknowledgement's comment, and of its matchers. Longer ones are
 /// rejected.
 pub(crate) const ACKNOWLEDGEMENT_TEXT_BYTES_MAX: usize = 16 << 10;
-
-/// The kind of the records of acknowledgements, which are named by their IDs.
-pub(super) const KIND: &str = "campana/acknowledgement";
 
 /// A person's statement that they are working on some alerts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +49,7 @@ pub struct Acknowledgement {
     pub ends_at: Timestamp,
     /// The notification log's hashes of the alerts that it was given for, ascending.
     pub alerts: Arc<[u64]>,
-    /// An alert that starts after this time is a new firing, and is not covered.
+    /// For released versions, which take an alert that starts after this time for a new firing.
     pub(super) covers_until: Timestamp,
 }
 
@@ -185,48 +178,6 @@ impl AcknowledgementDraft {
 }
 
 /// Formats matcher sets, one per line. Line breaks in values are escaped.
-fn print(sets: &[Matchers]) -> String {
+pub(super) fn print(sets: &[Matchers]) -> String {
     sets.iter().map(Matchers::to_string).collect::<Vec<_>>().join("\n")
-}
-
-impl Acknowledgement {
-    /// Returns the key of the record.
-    pub(crate) fn key(&self) -> Key {
-        record::key(KIND, self.id.clone(), None)
-    }
-
-    /// Returns the record, which replaces `old`. A record that ends an acknowledgement early is
-    /// kept as long as the earlier one, which a peer could otherwise bring back.
-    pub(crate) fn to_entry(&self, now: Timestamp, old: Option<&Entry>) -> Entry {
-        let expires_at = old.map_or(self.ends_at + ON_CALL_RETENTION, |old| old.expires_at);
-        let fields = [
-            ("matchers", Value::Str(print(&self.matcher_sets))),
-            ("author", Value::Str(self.created_by.to_string())),
-            ("comment", Value::Str(self.comment.to_string())),
-            ("start", record::time(self.starts_at)),
-            ("end", record::time(self.ends_at)),
-            ("covers-until", record::time(self.covers_until)),
-        ];
-        let mut entry = record::entry(now, old.map(|old| old.timestamp), expires_at, fields);
-        notified::set_numbers(&mut entry.receiver_data, "alerts", &self.alerts);
-        entry
-    }
-
-    /// Reads a record. Returns `None` if it is of another kind or format, or is damaged.
-    pub(crate) fn from_entry(key: &Key, entry: &Entry) -> Option<Self> {
-        let fields = Fields::of(entry).filter(|_| *key.group_key == *KIND)?;
-        let set = |line| Some(Matchers::new(parse::matchers(Mode::Utf8, line).ok()?.matchers));
-        let mut alerts = notified::numbers(fields.0, "alerts");
-        alerts.sort_unstable();
-        Some(Self {
-            id: key.receiver.clone(),
-            matcher_sets: fields.text("matchers")?.split('\n').map(set).collect::<Option<_>>()?,
-            created_by: fields.text("author")?.into(),
-            comment: fields.text("comment")?.into(),
-            starts_at: fields.time("start")?,
-            ends_at: fields.time("end")?,
-            alerts: alerts.into(),
-            covers_until: fields.time("covers-until")?,
-        })
-    }
 }

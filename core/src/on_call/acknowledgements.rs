@@ -1,21 +1,19 @@
-//! The acknowledgements of a notification log, indexed by ID and by alert.
+//! The acknowledgements, indexed by ID and by alert.
 
 use alloc::{sync::Arc, vec::Vec};
 
 use super::{
-    acknowledgement::{Acknowledgement, KIND},
-    record::{self, Fields, ON_CALL_RETENTION, known_start},
+    Acknowledgement,
+    record::{Content, Id},
 };
 use crate::{
-    alert::Alert,
+    alert::{
+        Alert,
+        firing::{self, End},
+    },
     cow::Sorted,
-    nflog::{Entry, Key, Log},
-    time::{Timestamp, earliest},
+    time::Timestamp,
 };
-
-/// The kind of the records which say that an acknowledged alert has resolved. They are separate
-/// from the acknowledgement, so that no concurrent write can undo one of them or its expiry.
-const RESOLVED_KIND: &str = "campana/acknowledgement-resolved";
 
 /// All known acknowledgements. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug, Default)]
@@ -23,40 +21,29 @@ pub struct Acknowledgements {
     by_id: Sorted<Arc<str>, Arc<Acknowledgement>>,
     /// The IDs for each alert's hash.
     by_alert: Sorted<u64, Vec<Arc<str>>>,
-    /// When an alert of an acknowledgement was found resolved.
-    resolved: Sorted<(Arc<str>, u64), Timestamp>,
+    /// The ends of the acknowledged firings, including revoked ones.
+    ends: Sorted<(Arc<str>, u64), End>,
 }
 
 impl Acknowledgements {
-    /// Indexes the records of a log.
-    pub(crate) fn of(log: &Log) -> Self {
-        let mut index = Self::default();
-        record::all(log).for_each(|(key, entry)| index.insert(key, entry));
-        index
-    }
-
-    /// Adds a record that was written to the log; one of another kind is ignored.
-    pub(crate) fn insert(&mut self, key: &Key, entry: &Entry) {
-        if *key.group_key == *RESOLVED_KIND {
-            let at = Fields::of(entry).and_then(|it| it.time("at"));
-            if let Some((hash, at)) = record::alert_of(key).zip(at) {
-                self.resolved.put((key.receiver.clone(), hash), at, |_, _| true);
+    /// Adds a record; one of another kind is ignored.
+    pub(super) fn insert(&mut self, id: &Id, content: &Content) {
+        match (id, content) {
+            (Id::AcknowledgedFiring(hash, id), Content::AcknowledgedFiring(end)) => {
+                self.ends.put((id.clone(), *hash), *end, |_, _| true);
             }
-        } else if let Some(new) = Acknowledgement::from_entry(key, entry) {
-            if self.by_id.get(&new.id).is_none() {
-                for &hash in &*new.alerts {
-                    let mut ids = self.by_alert.get(&hash).cloned().unwrap_or_default();
-                    ids.push(new.id.clone());
-                    self.by_alert.put(hash, ids, |_, _| true);
+            (_, Content::Acknowledgement(new)) => {
+                if self.by_id.get(&new.id).is_none() {
+                    for &hash in &*new.alerts {
+                        let mut ids = self.by_alert.get(&hash).cloned().unwrap_or_default();
+                        ids.push(new.id.clone());
+                        self.by_alert.put(hash, ids, |_, _| true);
+                    }
                 }
+                self.by_id.put(new.id.clone(), new.clone(), |_, _| true);
             }
-            self.by_id.put(new.id.clone(), Arc::new(new), |_, _| true);
+            _ => {}
         }
-    }
-
-    /// Returns whether a key is that of an acknowledgement, or of the resolution of its alerts.
-    pub(crate) fn owns(key: &Key) -> bool {
-        key.group_key.starts_with(KIND)
     }
 
     /// Returns whether no acknowledgement is known.
@@ -86,47 +73,32 @@ impl Acknowledgements {
     pub fn active(
         &self,
         hash: u64,
-        alert: &Alert,
+        _alert: &Alert,
         now: Timestamp,
     ) -> Option<&Arc<Acknowledgement>> {
-        self.all_active(hash, alert, now).max_by_key(|it| it.ends_at)
+        self.all_active(hash, now).max_by_key(|it| it.ends_at)
     }
 
     /// Returns all active acknowledgements of an alert.
-    pub(crate) fn all_active<'a>(
-        &'a self,
+    pub(crate) fn all_active(
+        &self,
         hash: u64,
-        alert: &Alert,
         now: Timestamp,
-    ) -> impl Iterator<Item = &'a Arc<Acknowledgement>> + use<'a> {
-        let all = self.covering(hash, alert).filter(move |it| now < it.ends_at);
-        all.filter(move |it| self.resolved_at(it, hash).is_none())
+    ) -> impl Iterator<Item = &Arc<Acknowledgement>> {
+        self.naming(hash).filter(move |it| now < it.ends_at && self.resolved_at(it, hash).is_none())
     }
 
     /// Returns when the last acknowledgement of an alert ends or has ended. A new firing ends one.
-    pub(crate) fn last_end(&self, hash: u64, alert: &Alert, now: Timestamp) -> Option<Timestamp> {
+    pub(crate) fn last_end(&self, hash: u64, now: Timestamp) -> Option<Timestamp> {
         let end = |it: &Arc<Acknowledgement>| {
-            let new_firing = known_start(alert).filter(|at| *at > it.covers_until);
-            let ended_at = earliest(self.resolved_at(it, hash), new_firing);
+            let ended_at = self.resolved_at(it, hash);
             // A faster clock of a peer or a sender must not prolong an acknowledgement.
             ended_at.map_or(it.ends_at, |at| at.min(now).min(it.ends_at))
         };
         self.naming(hash).map(end).max()
     }
 
-    /// Returns the records which say that an alert has resolved, for its active acknowledgements.
-    pub(crate) fn resolutions(&self, hash: u64, now: Timestamp) -> Vec<(Key, Entry)> {
-        let open = self.naming(hash).filter(|it| self.resolved_at(it, hash).is_none());
-        let record = |it: &Arc<Acknowledgement>| {
-            let (expires_at, fields) =
-                (it.ends_at + ON_CALL_RETENTION, [("at", record::time(now))]);
-            let key = record::key(RESOLVED_KIND, it.id.clone(), Some(hash));
-            (key, record::entry(now, None, expires_at, fields))
-        };
-        open.filter(|it| now < it.ends_at).map(record).collect()
-    }
-
-    fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {
+    pub(super) fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {
         self.by_alert.get(&hash).into_iter().flatten().filter_map(|id| self.by_id.get(id))
     }
 
@@ -136,11 +108,19 @@ impl Acknowledgements {
         hash: u64,
         alert: &Alert,
     ) -> impl Iterator<Item = &'a Arc<Acknowledgement>> + use<'a> {
-        let starts_at = known_start(alert);
-        self.naming(hash).filter(move |it| starts_at.is_none_or(|at| at <= it.covers_until))
+        let (start, posted_at) = (firing::start(alert), alert.updated_at);
+        let (has_resolved, ends_at) = (firing::is_posted_resolved(alert), alert.ends_at.at);
+        self.naming(hash).filter(move |it| match self.end(it, hash).filter(|it| it.holds()) {
+            Some(end) => end.at > posted_at || has_resolved && end.at >= ends_at,
+            None => it.ends_at >= start,
+        })
     }
 
     fn resolved_at(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<Timestamp> {
-        self.resolved.get(&(acknowledgement.id.clone(), hash)).copied()
+        self.end(acknowledgement, hash).filter(|it| it.holds()).map(|it| it.seen_at)
+    }
+
+    pub(crate) fn end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
+        self.ends.get(&(acknowledgement.id.clone(), hash)).copied()
     }
 }

@@ -10,10 +10,10 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::record::{self, Fields, ON_CALL_RETENTION};
+use super::record::{Content, Id, ON_CALL_RETENTION, Record};
 use crate::{
     label::{Labels, Matchers, index::Index},
-    nflog::{Entry, Key},
+    nflog::notified::next,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
@@ -30,9 +30,6 @@ pub(crate) const ALERT_NAME: &str = "HeartbeatMissing";
 
 /// The label of that alert with the heartbeat's name.
 pub(crate) const NAME_LABEL: &str = "heartbeat";
-
-/// The kind of the records, which are named by the heartbeat and the hash of its expected labels.
-const KIND: &str = "campana/heartbeat";
 
 /// A signal that must arrive regularly. An entry of the file with `expect` is one heartbeat for
 /// each of its label sets.
@@ -96,14 +93,9 @@ pub struct Heartbeats {
 }
 
 impl Heartbeat {
-    pub(crate) fn key(&self) -> Key {
+    pub(crate) fn id(&self) -> Id {
         let hash = (!self.expect.is_empty()).then(|| self.expect.nflog_hash());
-        record::key(KIND, self.name.clone(), hash)
-    }
-
-    /// Returns whether a key is that of a heartbeat's record.
-    pub(crate) fn owns(key: &Key) -> bool {
-        *key.group_key == *KIND
+        Id::Heartbeat(self.name.clone(), hash)
     }
 }
 
@@ -172,27 +164,20 @@ impl Sign {
         }
     }
 
-    pub(crate) fn from_entry(entry: &Entry) -> Option<Self> {
-        let fields = Fields::of(entry)?;
-        fields.time("beat").map(Self::Beat).or(fields.time("configured").map(Self::Configured))
+    pub(crate) const fn of(record: &Record) -> Option<Self> {
+        if let Content::Heartbeat(sign) = record.content { Some(sign) } else { None }
     }
 
     /// Returns the record. That of a beat replaces `old`.
-    pub(crate) fn to_entry(self, now: Timestamp, old: Option<&Entry>) -> Entry {
-        let expires_at = now + ON_CALL_RETENTION;
-        match self {
-            Self::Beat(at) => {
-                let replaces = old.map(|it| it.timestamp);
-                record::entry(at, replaces, expires_at, [("beat", record::time(at))])
-            }
-            Self::Configured(at) => {
-                // The later timestamp wins a merge, also on members that only pass records on. This
-                // one is on the first day of 1970, so that it loses to every beat, and is the later
-                // the earlier the heartbeat was configured.
-                let rank = Timestamp::from_micros((1 << 34) - at.parts().0);
-                record::entry(rank, None, expires_at, [("configured", record::time(at))])
-            }
-        }
+    pub(crate) fn to_record(self, now: Timestamp, old: Option<&Record>) -> Record {
+        let timestamp = match self {
+            Self::Beat(at) => old.map_or(at, |it| at.max(next(it.timestamp))),
+            // The later timestamp wins a merge, also on members that only pass records on. This
+            // one is on the first day of 1970, so that it loses to every beat, and is the later
+            // the earlier the heartbeat was configured.
+            Self::Configured(at) => Timestamp::from_micros((1 << 34) - at.parts().0),
+        };
+        Record::new(timestamp, now + ON_CALL_RETENTION, Content::Heartbeat(self))
     }
 }
 
@@ -253,7 +238,7 @@ impl Heartbeats {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nflog::Value;
+    use crate::nflog::{Entry, Value};
 
     const AT: Timestamp = Timestamp::from_parts(1_800_000_000, 5);
 
@@ -266,13 +251,13 @@ mod tests {
             timeout: Duration::from_secs(60),
             alert_labels: Labels::empty(),
         };
-        let key = heartbeat(Labels::empty()).key();
+        let key = heartbeat(Labels::empty()).id().encode();
         assert_eq!(
             [&*key.group_key, &key.receiver, &key.integration],
             ["campana/heartbeat", "job", "-"]
         );
         assert_eq!(
-            &*heartbeat(Labels::from_pairs([("a", "b")])).key().integration,
+            &*heartbeat(Labels::from_pairs([("a", "b")])).id().encode().integration,
             "608891b6a4fd3588"
         );
         for (sign, field, timestamp) in [
@@ -284,10 +269,16 @@ mod tests {
                 receiver_data: fields.map(|(name, it)| (name.into(), Value::Int(it))).into(),
                 ..Entry::of_nothing(timestamp, Timestamp::from_parts(1_800_432_000, 5))
             };
-            assert_eq!(sign.to_entry(AT, None), sample);
-            assert_eq!(Sign::from_entry(&sample), Some(sign));
+            assert_eq!(sign.to_record(AT, None).encode(), sample);
+            assert_eq!(
+                Sign::of(&Record::decode(&Id::decode(&key).expect("reserved"), &sample)),
+                Some(sign)
+            );
             sample.receiver_data.insert("format".into(), Value::Int(2));
-            assert_eq!(Sign::from_entry(&sample), None);
+            assert_eq!(
+                Sign::of(&Record::decode(&Id::decode(&key).expect("reserved"), &sample)),
+                None
+            );
         }
     }
 }

@@ -1,14 +1,21 @@
-//! On-call state as entries of the notification log.
+//! The records of on-call state, and their encoding as entries of the notification log.
 //!
-//! Such an entry lists no alerts, and no group has its key. So it is journaled, gossiped and
-//! removed like any other, and Alertmanager and released versions pass it on without acting on it.
+//! Such an entry lists no alerts, and no group has its key. So it is journaled and gossiped like
+//! any other, and Alertmanager and released versions pass it on without acting on it.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc};
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+};
 use core::time::Duration;
 
+use super::{Acknowledgement, acknowledgement::print, escalation::Count, heartbeat::Sign};
 use crate::{
-    alert::Alert,
-    nflog::{Entry, Key, Log, Value},
+    alert::firing::{Cause, End, Status},
+    label::{Matchers, Mode, parse},
+    nflog::{Entry, Key, Value, codec, hashes::sorted},
     time::Timestamp,
 };
 
@@ -16,77 +23,218 @@ use crate::{
 /// A member that is down for longer starts its escalations again.
 pub(crate) const ON_CALL_RETENTION: Duration = Duration::from_secs(5 * 24 * 3600);
 
-/// The start of the reserved group keys. It sorts before `{`, with which those of groups start.
-const PREFIX: &str = "campana/";
+// The reserved group keys.
+const ACKNOWLEDGEMENT: &str = "campana/acknowledgement";
+const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
+const COUNT: &str = "campana/escalation";
+const HEARTBEAT: &str = "campana/heartbeat";
 
-/// The receiver data key of the format number. A record in another format is ignored.
-const FORMAT_KEY: &str = "format";
 const FORMAT: i64 = 1;
 
-/// Returns whether a key is that of a record.
-#[inline]
-pub(crate) fn is_reserved(key: &Key) -> bool {
-    key.group_key.starts_with(PREFIX)
+const CAUSES: [(Cause, &str); 3] =
+    [(Cause::Resolved, "resolved"), (Cause::Expired, "expired"), (Cause::Restarted, "restarted")];
+const STATUSES: [(Status, &str); 3] =
+    [(Status::Unsent, "unsent"), (Status::Revoked, "revoked"), (Status::Sent, "sent")];
+
+/// The subject of a record. Alerts are given by their hashes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Id {
+    Acknowledgement(Arc<str>),
+    /// The firing of one alert of an acknowledgement. It has its own record, so that no concurrent
+    /// write can undo its end or the acknowledgement's expiry.
+    AcknowledgedFiring(u64, Arc<str>),
+    /// The escalation of an alert that this receiver is notified of.
+    Count(u64, Arc<str>),
+    /// A heartbeat, with the hash of its expected labels.
+    Heartbeat(Arc<str>, Option<u64>),
 }
 
-/// Returns the records of a log, without visiting its other entries.
-pub(crate) fn all(log: &Log) -> impl Iterator<Item = (&Key, &Entry)> {
-    log.iter().take_while(|(key, _)| *key.group_key < *"{").filter(|(key, _)| is_reserved(key))
+/// The content of a record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Content {
+    Acknowledgement(Arc<Acknowledgement>),
+    AcknowledgedFiring(End),
+    Count(Count),
+    Heartbeat(Sign),
+    /// The record is damaged or in another format, and is only passed on.
+    Unknown,
 }
 
-/// Returns the key of a record. `kind` starts with the reserved prefix.
-pub(crate) fn key(kind: &str, name: Arc<str>, alert: Option<u64>) -> Key {
-    debug_assert!(kind.starts_with(PREFIX), "the key of a record is reserved");
-    let integration = alert.map_or_else(|| "-".into(), |hash| format!("{hash:016x}").into());
-    Key { group_key: kind.into(), receiver: name, integration, index: 0 }
+/// One version of a record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Record {
+    /// The later one wins on members that only pass records on.
+    pub(crate) timestamp: Timestamp,
+    pub(crate) expires_at: Timestamp,
+    pub(crate) content: Content,
+    /// The fields that this version does not know.
+    others: Fields,
 }
 
-/// Returns the hash of the alert in a [`key`].
-pub(crate) fn alert_of(key: &Key) -> Option<u64> {
-    u64::from_str_radix(&key.integration, 16).ok()
-}
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Fields(BTreeMap<String, Value>);
 
-/// Returns the start of an alert's current firing, which shows whether a record is about an earlier
-/// one. A start in the future shows nothing: an alert that is posted without a start gets its end
-/// as the start, which moves with every renewal.
-pub(crate) fn known_start(alert: &Alert) -> Option<Timestamp> {
-    Some(alert.starts_at.at).filter(|at| *at <= alert.updated_at)
-}
-
-/// The fields of a record.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Fields<'a>(pub(crate) &'a BTreeMap<String, Value>);
-
-impl<'a> Fields<'a> {
-    /// Returns the fields of an entry in the known format.
-    pub(crate) fn of(entry: &'a Entry) -> Option<Self> {
-        let is_known = entry.receiver_data.get(FORMAT_KEY) == Some(&Value::Int(FORMAT));
-        is_known.then_some(Self(&entry.receiver_data))
+impl Id {
+    /// Returns the subject of a key, if it is that of a record.
+    #[inline]
+    pub(crate) fn decode(key: &Key) -> Option<Self> {
+        let name = || key.receiver.clone();
+        let hash = || u64::from_str_radix(&key.integration, 16).ok();
+        Some(match &*key.group_key {
+            ACKNOWLEDGEMENT => Self::Acknowledgement(name()),
+            ACKNOWLEDGEMENT_END => Self::AcknowledgedFiring(hash()?, name()),
+            COUNT => Self::Count(hash()?, name()),
+            HEARTBEAT => Self::Heartbeat(name(), hash()),
+            _ => return None,
+        })
     }
 
-    pub(crate) fn text(self, name: &str) -> Option<&'a str> {
-        if let Value::Str(text) = self.0.get(name)? { Some(text) } else { None }
-    }
-
-    pub(crate) fn time(self, name: &str) -> Option<Timestamp> {
-        if let Value::Int(at) = self.0.get(name)? { Some(Timestamp::from_nanos(*at)) } else { None }
+    pub(crate) fn encode(&self) -> Key {
+        let (kind, name, hash) = match self {
+            Self::Acknowledgement(id) => (ACKNOWLEDGEMENT, id, None),
+            Self::AcknowledgedFiring(hash, id) => (ACKNOWLEDGEMENT_END, id, Some(*hash)),
+            Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
+            Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
+        };
+        let integration = hash.map_or_else(|| "-".into(), |hash| format!("{hash:016x}").into());
+        Key { group_key: kind.into(), receiver: name.clone(), integration, index: 0 }
     }
 }
 
-/// Returns a time as the value of a field.
-pub(crate) const fn time(at: Timestamp) -> Value {
-    Value::Int(at.as_nanos())
+impl Record {
+    pub(crate) fn new(timestamp: Timestamp, expires_at: Timestamp, content: Content) -> Self {
+        Self { timestamp, expires_at, content, others: Fields::default() }
+    }
+
+    pub(crate) fn decode(id: &Id, entry: &Entry) -> Self {
+        let all = || Fields(entry.receiver_data.clone());
+        let mut rest = all();
+        let (content, others) = match rest.take_content(id) {
+            // A map that was emptied keeps its allocation.
+            Some(content) if rest.0.is_empty() => (content, Fields::default()),
+            Some(content) => (content, rest),
+            None => (Content::Unknown, all()),
+        };
+        Self { timestamp: entry.timestamp, expires_at: entry.expires_at, content, others }
+    }
+
+    pub(crate) fn encode(&self) -> Entry {
+        let mut fields = self.others.clone();
+        fields.put_content(&self.content);
+        Entry { receiver_data: fields.0, ..Entry::of_nothing(self.timestamp, self.expires_at) }
+    }
+
+    /// Returns whether this version wins a merge in the notification log.
+    pub(crate) fn wins_over(&self, other: &Self) -> bool {
+        let is_tie = self.timestamp == other.timestamp;
+        self.timestamp > other.timestamp || is_tie && self.encode() > other.encode()
+    }
 }
 
-/// Creates a record that replaces the one written at `replaces`, even if a faster clock wrote that.
-pub(crate) fn entry<'a>(
-    now: Timestamp,
-    replaces: Option<Timestamp>,
-    expires_at: Timestamp,
-    fields: impl IntoIterator<Item = (&'a str, Value)>,
-) -> Entry {
-    let timestamp = replaces.map_or(now, |at| now.max(at + Duration::from_nanos(1)));
-    let fields = fields.into_iter().chain([(FORMAT_KEY, Value::Int(FORMAT))]);
-    let receiver_data = fields.map(|(name, value)| (name.into(), value)).collect();
-    Entry { receiver_data, ..Entry::of_nothing(timestamp, expires_at) }
+impl Acknowledgement {
+    /// Reads an entry. Returns `None` if it is of another kind or format, or is damaged.
+    pub(crate) fn from_entry(key: &Key, entry: &Entry) -> Option<Self> {
+        match Record::decode(&Id::decode(key)?, entry).content {
+            Content::Acknowledgement(it) => Some(Arc::unwrap_or_clone(it)),
+            _ => None,
+        }
+    }
+}
+
+impl Fields {
+    fn take_content(&mut self, id: &Id) -> Option<Content> {
+        self.0.remove("format").filter(|it| *it == Value::Int(FORMAT))?;
+        let set =
+            |line: &str| Some(Matchers::new(parse::matchers(Mode::Utf8, line).ok()?.matchers));
+        Some(match id {
+            Id::Acknowledgement(id) => Content::Acknowledgement(Arc::new(Acknowledgement {
+                id: id.clone(),
+                matcher_sets: self.text("matchers")?.split('\n').map(set).collect::<Option<_>>()?,
+                created_by: self.text("author")?.into(),
+                comment: self.text("comment")?.into(),
+                starts_at: self.time("start")?,
+                ends_at: self.time("end")?,
+                alerts: sorted(codec::take_numbers(&mut self.0, "alerts")).into(),
+                covers_until: self.time("covers-until")?,
+            })),
+            Id::AcknowledgedFiring(..) => {
+                // A released version records only when it noticed the end.
+                let noticed =
+                    self.time("at").map(|at| End::new(Timestamp::EPOCH, at, Cause::Resolved));
+                Content::AcknowledgedFiring(self.end().or(noticed)?)
+            }
+            Id::Count(..) => Content::Count(Count {
+                not_before: self.time("not-before")?,
+                since: self.time("since"),
+                end: self.end(),
+                ended_since: self.time("ended-since"),
+            }),
+            Id::Heartbeat(..) => {
+                let beat = self.time("beat").map(Sign::Beat);
+                Content::Heartbeat(beat.or(self.time("configured").map(Sign::Configured))?)
+            }
+        })
+    }
+
+    fn put_content(&mut self, content: &Content) {
+        match content {
+            Content::Acknowledgement(it) => {
+                self.put_text("matchers", &print(&it.matcher_sets));
+                self.put_text("author", &it.created_by);
+                self.put_text("comment", &it.comment);
+                self.put_time("start", it.starts_at);
+                self.put_time("end", it.ends_at);
+                self.put_time("covers-until", it.covers_until);
+                codec::put_numbers(&mut self.0, "alerts", it.alerts.iter().copied());
+            }
+            Content::AcknowledgedFiring(end) => {
+                self.put_time("at", end.holds().then_some(end.seen_at));
+                self.put_end(*end);
+            }
+            Content::Count(count) => {
+                self.put_time("not-before", count.not_before);
+                self.put_time("since", count.since);
+                self.put_time("ended-since", count.ended_since);
+                count.end.into_iter().for_each(|end| self.put_end(end));
+            }
+            Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
+            Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
+            Content::Unknown => return,
+        }
+        self.0.insert("format".into(), Value::Int(FORMAT));
+    }
+
+    fn end(&mut self) -> Option<End> {
+        let (at, seen_at) = (self.time("ended")?, self.time("seen")?);
+        let (cause, status) = (self.text("cause")?, self.text("status")?);
+        let cause = CAUSES.iter().find(|it| it.1 == cause)?.0;
+        Some(End { at, seen_at, cause, status: STATUSES.iter().find(|it| it.1 == status)?.0 })
+    }
+
+    fn put_end(&mut self, end: End) {
+        self.put_time("ended", end.at);
+        self.put_time("seen", end.seen_at);
+        self.put_text("cause", CAUSES[end.cause as usize].1);
+        self.put_text("status", STATUSES[end.status as usize].1);
+    }
+
+    fn text(&mut self, name: &str) -> Option<String> {
+        if let Value::Str(text) = self.0.remove(name)? { Some(text) } else { None }
+    }
+
+    fn time(&mut self, name: &str) -> Option<Timestamp> {
+        if let Value::Int(at) = self.0.remove(name)? {
+            Some(Timestamp::from_nanos(at))
+        } else {
+            None
+        }
+    }
+
+    fn put_text(&mut self, name: &str, text: &str) {
+        self.0.insert(name.into(), Value::Str(text.to_string()));
+    }
+
+    fn put_time(&mut self, name: &str, at: impl Into<Option<Timestamp>>) {
+        self.0.extend(at.into().map(|at| (name.into(), Value::Int(at.as_nanos()))));
+    }
 }

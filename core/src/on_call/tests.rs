@@ -5,11 +5,16 @@ use core::time::Duration;
 
 use proptest::prelude::*;
 
-use super::{acknowledgement::ACKNOWLEDGED_ALERTS_MAX, escalation::Count, *};
+use super::{
+    acknowledgement::ACKNOWLEDGED_ALERTS_MAX,
+    escalation::Count,
+    record::{Content, Id, Record},
+    *,
+};
 use crate::{
     alert::{self, AlertBatch, Store},
     label::{Labels, Matcher, Matchers, Op},
-    nflog::{self, Log, Value},
+    nflog::{self, Value},
     time::Timestamp,
     wire::mesh,
 };
@@ -47,30 +52,36 @@ fn accept(
     draft.accept(at(10), &AcknowledgementSettings::default(), alerts, "id".into())
 }
 
+fn encode(it: &Acknowledgement) -> (nflog::Key, nflog::Entry) {
+    let record = Record::new(at(10), at(20), Content::Acknowledgement(Arc::new(it.clone())));
+    (Id::Acknowledgement(it.id.clone()).encode(), record.encode())
+}
+
 #[test]
 fn records_in_format_1_are_read() {
-    let mut log = Log::new(HOUR);
+    let mut entries = vec![];
     let sample = include_str!("../../testdata/on_call/format-1.hex");
     let bytes = mesh::from_hex(&sample.replace('\n', ""));
     for record in mesh::nflog_records(&bytes) {
         let (key, entry) = nflog::wire::from_wire(record.expect("a record")).expect("valid");
-        log.merge(at(20), key, entry);
+        entries.push((key, entry));
     }
-    let (store, index) = (store(2), Acknowledgements::of(&log));
+    let records = OnCallStore::extract(&mut entries);
+    let (store, index) = (store(2), records.acknowledgements());
     let [first, second] = [0, 1].map(|id| store.get(crate::id::AlertId(id)).expect("stored"));
     let found = index.active(first.nflog_hash, &first.alert, at(30)).expect("acknowledged");
     assert_eq!(**found, accept(&draft(), &store).expect("valid"));
     assert_eq!(index.active(second.nflog_hash, &second.alert, at(30)), None, "it has resolved");
-    let count = log.get(&Count::key(&"chat".into(), first.nflog_hash)).and_then(Count::from_entry);
-    assert_eq!(count, Some(Count { not_before: at(0), since: Some(at(5)) }));
+    let count = records.count("chat", first.nflog_hash);
+    assert_eq!(count, Some(Count { not_before: at(0), since: Some(at(5)), ..Count::default() }));
 }
 
 #[test]
 fn a_record_in_another_format_acknowledges_nothing() {
     let acknowledgement = accept(&draft(), &store(1)).expect("valid");
-    let mut entry = acknowledgement.to_entry(at(10), None);
+    let (key, mut entry) = encode(&acknowledgement);
     entry.receiver_data.insert("format".into(), Value::Int(2));
-    assert_eq!(Acknowledgement::from_entry(&acknowledgement.key(), &entry), None);
+    assert_eq!(Acknowledgement::from_entry(&key, &entry), None);
 }
 
 #[test]
@@ -98,6 +109,7 @@ fn count() -> impl Strategy<Value = Count> {
     (0..4_i64, proptest::option::of(0..4_i64)).prop_map(|(not_before, since)| Count {
         not_before: at(not_before),
         since: since.map(|since| at(not_before + since)),
+        ..Count::default()
     })
 }
 
@@ -113,8 +125,8 @@ proptest! {
         let odd = Matcher::new(&name, Op::NotEqual, &value).expect("no regular expression");
         draft.matcher_sets.push(Matchers::new(vec![odd]));
         let acknowledgement = accept(&draft, &store(1)).expect("valid");
-        let entry = acknowledgement.to_entry(at(10), None);
-        let read = Acknowledgement::from_entry(&acknowledgement.key(), &entry);
+        let (key, entry) = encode(&acknowledgement);
+        let read = Acknowledgement::from_entry(&key, &entry);
         prop_assert_eq!(read, Some(acknowledgement));
     }
 

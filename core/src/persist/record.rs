@@ -56,6 +56,30 @@ pub struct GroupState {
     pub flushes: u64,
 }
 
+/// When a process was running. It is stored as the timer of a group that does not exist, which
+/// earlier releases ignore.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LastRun {
+    /// Its start, or the end of its last pause, in whole seconds.
+    pub(crate) resumed_at: Timestamp,
+    pub(crate) until: Timestamp,
+}
+
+impl LastRun {
+    pub(crate) const MARK: GroupMark = GroupMark(0);
+
+    pub(crate) fn find(timers: &[(GroupMark, GroupState)]) -> Option<Self> {
+        let (_, state) = timers.iter().find(|(mark, _)| *mark == Self::MARK)?;
+        let resumed_at = Timestamp::from_parts(state.flushes.cast_signed(), 0);
+        Some(Self { resumed_at, until: state.next_flush })
+    }
+
+    pub(crate) fn encode(self) -> (GroupMark, GroupState) {
+        let flushes = self.resumed_at.parts().0.unsigned_abs();
+        (Self::MARK, GroupState { next_flush: self.until, flushes })
+    }
+}
+
 impl Refreshed {
     /// Returns the compact record of a stored alert.
     pub fn of(entry: &Entry) -> Self {

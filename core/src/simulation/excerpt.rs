@@ -273,9 +273,9 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     }
     // The key of an entry has the labels of its group, which may have been removed long ago.
     let hashes: BTreeSet<u64> = entries.iter().map(|it| it.nflog_hash).collect();
-    for (key, entry) in view.nflog.iter() {
+    for (key, entry) in view.nflog.all() {
         if entry.firing.iter().any(|hash| hashes.contains(hash)) {
-            writer.log(now, key, entry);
+            writer.log(now, key, &entry.encode());
         }
     }
     for (_, group) in view.groups.iter() {

@@ -287,7 +287,7 @@ impl<'a> Subject<'a> {
             .find(|it| {
                 *IntegrationId { name: it.name, index: it.index }.to_string() == *sent.integration
             })
-            .and_then(|it| node.nflog().get(&it.log_key(&sent.group_key, &sent.receiver)));
+            .and_then(|it| node.nflog().notified(&it.log_key(&sent.group_key, &sent.receiver)));
         let has = |list: &[u64]| list.iter().any(|hash| self.hashes.contains(hash));
         entry.is_some_and(|it| {
             has(&it.firing)

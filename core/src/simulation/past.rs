@@ -295,6 +295,7 @@ impl Replay {
                     node.replay_rejoin(*now, alert);
                 }
             }
+            Action::NewStart(alert, posted_at) => node.replay_new_start(*now, alert, *posted_at),
             Action::Annotate(alert) => node.replay_annotations(alert),
             Action::Repost(repost) => {
                 let (alert, (start, end)) = (&repost.0, repost.1.times);

@@ -170,7 +170,7 @@ fn frame(cx: Context<'_>, main: &Markup) -> Markup {
 /// Shows the active acknowledgements of alerts, with a button for each that the user may expire.
 fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup {
     let known = cx.view.acknowledgements();
-    let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, &it.alert, cx.now));
+    let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
     html! {
         @for it in all.values().take(PREVIEW_ALERTS_MAX) {

@@ -547,6 +547,13 @@ fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) ->
             _ => {}
         }
     }
+    // The acknowledgement itself gives the step for its timeout.
+    let changes = history.coverage_events(&HistoryFilter::default()).into_iter();
+    for it in changes.filter(|it| !it.is_timeout() && it.alerts.iter().copied().any(is_it)) {
+        let what = format!("The acknowledgement of {}", short(&it.created_by, 60));
+        let index = steps.partition_point(|step| step.at <= it.at);
+        steps.insert(index, Step::new(it.at, "info", what, format!(" {}", it.reason().1)));
+    }
     let gaps = steps.first().map(|first| history.gaps(first.at, cx.now)).unwrap_or_default();
     for gap in gaps {
         let more = format!(" until {}: {}", cx.clock(gap.until), gap.cause.describe());

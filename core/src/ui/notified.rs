@@ -113,7 +113,7 @@ pub(super) fn delivery_status(
         alerts.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect();
     let (mut last, mut fails) = (None, None);
     for (integration, entry) in entries {
-        let knows = |entry: &&crate::nflog::Entry| {
+        let knows = |entry: &&crate::nflog::Notified| {
             hashes.iter().any(|hash| entry.firing.binary_search(hash).is_ok())
         };
         if let Some(entry) = entry.filter(knows) {

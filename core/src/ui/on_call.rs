@@ -40,9 +40,7 @@ impl<'a> Acknowledged<'a> {
             let Some(own) = cx.view.acknowledgement(entry, cx.now) else { continue };
             found.covered += 1;
             found.first = found.first.filter(|it| it.ends_at <= own.ends_at).or(Some(own));
-            found
-                .ids
-                .extend(all.all_active(entry.nflog_hash, &entry.alert, cx.now).map(|it| &*it.id));
+            found.ids.extend(all.all_active(entry.nflog_hash, cx.now).map(|it| &*it.id));
         }
         found
     }

@@ -7,11 +7,11 @@ use alloc::{
 
 use super::{
     View,
-    explanation::{Explanation, last_notified_state},
+    explanation::{Explanation, describe_notified},
     forecast::Forecast,
 };
 use crate::{
-    nflog::notified,
+    nflog::Notified,
     time::{Timestamp, rfc3339::utc_millis},
     wire::json::Json,
 };
@@ -95,9 +95,9 @@ pub(crate) fn explain(
                             json.text("receiver", receiver);
                         }
                         json.text("integration", &who.to_string());
-                        let at = entry.and_then(notified::last_notified_at).map(utc_millis);
+                        let at = entry.and_then(Notified::notified_at).map(utc_millis);
                         json.text("at", &at.unwrap_or_default());
-                        json.text("what", last_notified_state(entry, why.entry.nflog_hash));
+                        json.text("what", describe_notified(entry, why.entry.nflog_hash));
                     });
                 });
                 texts(json, "mutedBy", muted);

@@ -78,7 +78,8 @@ impl View {
         &'a self,
         group: &Group,
     ) -> Vec<(IntegrationId, Option<&'a nflog::Entry>)> {
-        self.receiver_log(&group.key, &self.config.tree.route(group.route).receiver)
+        let keys = self.log_keys(&group.key, &self.config.tree.route(group.route).receiver);
+        keys.map(|(integration, key)| (integration, self.nflog.get(&key))).collect()
     }
 
     /// Returns the log entry of each integration of a receiver, which may be that of a step.
@@ -86,14 +87,21 @@ impl View {
         &self,
         group_key: &Arc<str>,
         name: &Arc<str>,
-    ) -> Vec<(IntegrationId, Option<&nflog::Entry>)> {
+    ) -> Vec<(IntegrationId, Option<&nflog::Notified>)> {
+        self.log_keys(group_key, name).map(|(id, key)| (id, self.nflog.notified(&key))).collect()
+    }
+
+    fn log_keys(
+        &self,
+        group_key: &Arc<str>,
+        name: &Arc<str>,
+    ) -> impl Iterator<Item = (IntegrationId, nflog::Key)> {
         let receiver = self.config.receiver(name);
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
-        let entries = integrations.iter().map(|integration| {
+        integrations.iter().map(|integration| {
             let who = IntegrationId { name: integration.name, index: integration.index };
-            (who, self.nflog.get(&integration.log_key(group_key, name)))
-        });
-        entries.collect()
+            (who, integration.log_key(group_key, name))
+        })
     }
 
     /// Returns when a group next notifies a receiver of the alert, if nothing changes. Beyond the
@@ -149,11 +157,15 @@ impl View {
 
 /// Describes the last notified state of an alert, given its hash in the notification log.
 pub fn last_notified_state(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
+    describe_notified(entry.cloned().map(nflog::Notified::decode).as_ref(), hash)
+}
+
+pub(super) fn describe_notified(entry: Option<&nflog::Notified>, hash: u64) -> &'static str {
     match entry {
         None => "nothing yet",
         Some(entry) if entry.firing.binary_search(&hash).is_ok() => "that it fires",
         Some(entry) if entry.resolved.binary_search(&hash).is_ok() => "that it has ended",
-        Some(entry) if nflog::notified::unconfirmed_alerts(entry).contains(&hash) => "unconfirmed",
+        Some(entry) if entry.is_unconfirmed(hash) => "unconfirmed",
         Some(_) => "nothing of this alert",
     }
 }

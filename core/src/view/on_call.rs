@@ -18,7 +18,7 @@ impl View {
 
     /// Returns all known acknowledgements.
     pub const fn acknowledgements(&self) -> &Acknowledgements {
-        &self.trail.outlook.acknowledgements
+        self.trail.outlook.records.acknowledgements()
     }
 
     /// Returns the active acknowledgement of an alert that fires.
@@ -34,7 +34,7 @@ impl View {
             return covered;
         }
         for (_, entry) in self.alerts.iter().filter(|(_, it)| !it.alert.is_resolved(now)) {
-            for acknowledgement in all.all_active(entry.nflog_hash, &entry.alert, now) {
+            for acknowledgement in all.all_active(entry.nflog_hash, now) {
                 covered.entry(&*acknowledgement.id).or_default().push(entry);
             }
         }
@@ -42,9 +42,8 @@ impl View {
     }
 
     pub(super) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
-        let (escalations, acknowledgements) =
-            (&self.config.extensions().escalations, self.acknowledgements());
-        Schedule { escalations, log: &self.nflog, acknowledgements, now }
+        let escalations = &self.config.extensions().escalations;
+        Schedule { escalations, records: &self.trail.outlook.records, now }
     }
 
     /// Returns the past and future steps of a firing alert's escalations, earliest first. There are

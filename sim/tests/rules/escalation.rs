@@ -5,13 +5,12 @@ use std::ops::Range;
 use campana_core::config::join_extensions;
 use serde_json::{Value, json};
 
-use crate::{HOUR, Test, config, responds};
+use crate::{DAY, HOUR, Test, config, responds};
 
-const STEPS: &str = "[{after: 100s, receiver: phone}, {after: 300s, receiver: lead}]";
-const DAY: f64 = 24.0 * HOUR;
+pub(crate) const STEPS: &str = "[{after: 100s, receiver: phone}, {after: 300s, receiver: lead}]";
 
 /// Returns a configuration whose receiver `team` escalates with these steps.
-fn escalating(route: &str, rest: &str, steps: &str) -> String {
+pub(crate) fn escalating(route: &str, rest: &str, steps: &str) -> String {
     let receivers = "- {name: phone, webhook_configs: [{url: 'http://phone/'}]}\n\
                      - {name: lead, webhook_configs: [{url: 'http://lead/'}]}\n";
     let main = config(&format!("group_interval: 60s, {route}"), &format!("{receivers}{rest}"));
@@ -22,18 +21,24 @@ fn escalating(route: &str, rest: &str, steps: &str) -> String {
 }
 
 /// Starts members, and posts `A/a` to all of them.
-fn firing(members: u32, config: &str) -> Test {
+pub(crate) fn firing(members: u32, config: &str) -> Test {
     let mut test = Test::new(members, config, &[]);
     (0..members as usize).for_each(|member| test.post(member, "A/a", 0.0, 30.0 * DAY));
     test
 }
 
-fn standard(members: u32) -> Test {
+pub(crate) fn standard(members: u32) -> Test {
     firing(members, &escalating("", "", STEPS))
 }
 
 impl Test {
-    fn send(&mut self, member: usize, method: &str, path: &str, body: &str) -> (u16, Value) {
+    pub(crate) fn send(
+        &mut self,
+        member: usize,
+        method: &str,
+        path: &str,
+        body: &str,
+    ) -> (u16, Value) {
         let response =
             self.fleet.world.request(self.fleet.host(member), method, path, body.as_bytes());
         let response = response.expect("it runs");
@@ -41,7 +46,7 @@ impl Test {
     }
 
     /// Posts `A/a` with only an end, which becomes its start too.
-    fn post_without_start(&mut self, member: usize, ends: f64) {
+    pub(crate) fn post_without_start(&mut self, member: usize, ends: f64) {
         let labels = json!({"alertname": "A", "instance": "a"});
         let body = json!([{"labels": labels, "endsAt": self.fleet.stamp(self.began, ends)}]);
         assert_eq!(self.send(member, "POST", "/api/v2/alerts", &body.to_string()).0, 200);
@@ -155,7 +160,7 @@ fn an_acknowledgement_covers_neither_new_alerts_nor_a_new_firing() {
 
 #[test]
 fn a_new_firing_between_two_flushes_ends_the_acknowledgement_and_restarts_the_count() {
-    for starts in [0.0, 20.0] {
+    for starts in [10.0, 20.0] {
         let mut test = standard(1);
         test.until(10.0);
         test.acknowledge(0, "8h");

@@ -152,7 +152,7 @@ fn removing_a_heartbeat_resolves_its_alert() {
         test.until(6.0 * DAY);
         assert_eq!(test.alerts("pager"), [FIRES, RESOLVES], "{by_reload}");
         let node = test.fleet.world.node(test.fleet.host(0)).expect("it runs");
-        assert_eq!(node.nflog().len(), 0, "the record expires");
+        assert_eq!(node.nflog().len() + node.on_call_records().len(), 0, "the record expires");
     }
 }
 
@@ -275,7 +275,7 @@ fn frequent_posts_are_written_four_times_per_timeout_and_the_last_one_is_kept() 
     for second in (0..590).map(f64::from) {
         test.until(second);
         test.post(0, "Watchdog/a", 0.0, HOUR);
-        let log = test.fleet.world.node(test.fleet.host(0)).expect("it runs").nflog();
+        let log = test.fleet.world.node(test.fleet.host(0)).expect("it runs").on_call_records();
         records.extend(log.iter().map(|(_, entry)| entry.timestamp));
     }
     assert_eq!(records.len(), 4);

@@ -3,12 +3,16 @@
 mod cluster;
 mod escalation;
 mod fallback;
+mod firing;
+mod groups;
 mod heartbeats;
 mod incident;
 mod isolation;
 mod maintenance;
 mod owed;
+mod recipients;
 mod restart;
+mod restored;
 
 use std::time::Duration;
 
@@ -17,6 +21,9 @@ use campana_sim::{Behaviour, Fleet, HostSpec, Notification};
 use serde_json::{Value, json};
 
 const HOUR: f64 = 3600.0;
+const DAY: f64 = 24.0 * HOUR;
+const INHIBIT: &str =
+    "inhibit_rules: [{source_matchers: [alertname=Cause], target_matchers: [alertname=A]}]";
 
 /// One host or a cluster, with times in seconds since the test began.
 struct Test {
@@ -33,6 +40,11 @@ fn config(route: &str, rest: &str) -> String {
     )
 }
 
+/// Turns `send_resolved` off for all webhooks of a configuration.
+fn without_resolved(config: &str) -> String {
+    config.replace("/'}", "/', send_resolved: false}")
+}
+
 fn responds(status: u16, retry_after: Option<u32>, seconds: f64) -> Behaviour {
     let headers =
         retry_after.map(|it| ("retry-after".to_owned(), it.to_string())).into_iter().collect();
@@ -41,14 +53,17 @@ fn responds(status: u16, retry_after: Option<u32>, seconds: f64) -> Behaviour {
 
 impl Test {
     fn new(members: u32, config: &str, flags: &[&str]) -> Self {
+        let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
+        let spec = HostSpec { flags, keeps_history: true, ..HostSpec::new(config) };
         let fleet = if members == 1 {
-            let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-            Fleet::standalone(1, HostSpec { flags, ..HostSpec::new(config) })
+            Fleet::standalone(1, spec)
         } else {
-            Fleet::with_flags(1, members, config, flags)
+            Fleet::unsettled(1, members, |_| spec.clone())
         };
         let mut fleet = fleet.expect("it starts");
-        // Past the warm-up.
+        if members > 1 {
+            fleet.settle(members as usize, Duration::from_secs(120)).expect("it settles");
+        }
         fleet.run(20.0);
         Self { began: fleet.world.now(), fleet }
     }
@@ -84,6 +99,33 @@ impl Test {
             |n| json!({"alertname": format!("{prefix}{n}"), "instance": "a", "severity": severity});
         let now = self.fleet.world.now().since(self.began).as_secs_f64();
         self.post_labels(member, &(0..count).map(labels).collect::<Vec<_>>(), now, now + HOUR);
+    }
+
+    /// Waits until a second, and then posts an alert to every member that runs.
+    fn post_at(&mut self, second: f64, name: &str, starts: f64, ends: f64) {
+        self.until(second);
+        for member in 0..self.fleet.hosts().len() {
+            if self.fleet.world.node(self.fleet.host(member)).is_some() {
+                self.post(member, name, starts, ends);
+            }
+        }
+    }
+
+    fn stop_at(&mut self, second: f64, member: usize) {
+        self.until(second);
+        self.fleet.world.stop(self.fleet.host(member)).expect("it stops");
+    }
+
+    fn start_at(&mut self, second: f64, member: usize) {
+        self.until(second);
+        self.start(member);
+    }
+
+    /// Restarts a member with a new disk.
+    fn replace_at(&mut self, second: f64, member: usize) {
+        self.stop_at(second, member);
+        self.fleet.world.replace_disk(self.fleet.host(member));
+        self.start(member);
     }
 
     fn kill(&mut self, member: usize) {

@@ -1,9 +1,6 @@
 //! Rule 5: a restart, kill or pause loses nothing and invents nothing.
 
-use crate::{HOUR, Test, config, responds};
-
-const INHIBIT: &str =
-    "inhibit_rules: [{source_matchers: [alertname=Cause], target_matchers: [alertname=A]}]";
+use crate::{HOUR, INHIBIT, Test, config, responds};
 
 #[test]
 fn an_alert_that_expires_during_a_restart_within_its_group_wait_is_delivered() {
@@ -42,7 +39,7 @@ fn an_alert_that_expired_during_downtime_causes_no_repeat_and_stops_inhibiting()
     test.until(1000.0);
     test.start(0);
     test.until(1300.0);
-    test.assert_delivered("pager", &[(1, "+Cause/a"), (1015, "+A/a"), (1240, "-Cause/a")]);
+    test.assert_delivered("pager", &[(1, "+Cause/a"), (1075, "+A/a"), (1240, "-Cause/a")]);
 }
 
 #[test]
@@ -135,7 +132,7 @@ fn an_alert_that_resolves_during_the_warm_up_is_delivered_after_it() {
     let path = format!("/api/v2/alerts/{}/explain", test.fingerprint("A"));
     assert!(test.get(&path).contains("the warm-up is not over"));
     test.until(200.0);
-    test.assert_delivered("pager", &[(115, "+A/a"), (115, "-A/a")]);
+    test.assert_delivered("pager", &[(175, "+A/a"), (175, "-A/a")]);
 }
 
 #[test]
@@ -156,15 +153,14 @@ fn a_new_episode_is_notified_if_a_failed_disk_lost_the_resolution_before_it() {
 }
 
 #[test]
-fn a_reboot_that_also_restarts_the_sender_causes_no_duplicate() {
-    let mut test = Test::new(1, &config("group_interval: 10s", ""), &[]);
-    test.post(0, "A/a", 0.0, 240.0);
-    test.until(10.0);
-    test.fleet.world.stop(test.fleet.host(0)).expect("it stops");
-    test.until(60.0);
-    test.start(0);
-    test.until(70.0);
-    test.post(0, "A/a", 70.0, HOUR);
-    test.until(200.0);
-    assert_eq!(test.alerts("pager"), ["+A/a"]);
+fn a_reboot_notifies_again_only_if_the_sender_gives_a_new_start() {
+    for (starts, expected) in [(0.0, 1), (70.0, 2)] {
+        let mut test = Test::new(1, &config("group_interval: 10s", ""), &[]);
+        test.post(0, "A/a", 0.0, 240.0);
+        test.stop_at(10.0, 0);
+        test.start_at(60.0, 0);
+        test.post_at(70.0, "A/a", starts, HOUR);
+        test.until(200.0);
+        assert_eq!(test.alerts("pager"), vec!["+A/a"; expected]);
+    }
 }

@@ -160,6 +160,17 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         self.chunks.iter().flat_map(|chunk| chunk.iter().map(|(key, value)| (key, value)))
     }
 
+    /// Returns the entries from a key on, in the order of the keys.
+    #[doc(hidden)]
+    pub fn iter_from<'a>(
+        &'a self,
+        key: &K,
+    ) -> impl Iterator<Item = (&'a K, &'a V)> + use<'a, K, V> {
+        let chunks = &self.chunks[self.chunk_of(key)..];
+        let before = chunks.first().map_or(0, |it| it.partition_point(|(known, _)| known < key));
+        chunks.iter().flat_map(|chunk| chunk.iter()).skip(before).map(|(key, value)| (key, value))
+    }
+
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.len

@@ -26,7 +26,7 @@ use crate::{
     id::StreamId,
     time::Instant,
     wire::{
-        gossip::{FrameCursor, Outline},
+        gossip::{FrameCursor, Outline, find_uptime},
         memberlist::{NodeState, PushNode, PushPull, StreamMessage, encode_stream},
     },
 };
@@ -67,7 +67,7 @@ impl StateMerge<'_> {
     ) -> Result<(), ExchangeError> {
         let OutboundSync { peer, reason, next } = sync;
         let listing = listing(self.membership.local, &theirs.nodes);
-        self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
+        self.merge_full(now, peer, theirs.nodes, &theirs.user_state, parts)?;
         let Membership { local, transfers, .. } = &mut self.membership;
         self.rejoin.note_listing(local, peer, listing);
         let outline = Outline::find(&theirs.user_state)?;
@@ -98,7 +98,7 @@ impl StateMerge<'_> {
         let InboundSync { peer, next, differs } = sync;
         let names: Vec<String> = theirs.nodes.iter().map(|node| node.name.clone()).collect();
         let listing = listing(self.membership.local, &theirs.nodes);
-        self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
+        self.merge_full(now, peer, theirs.nodes, &theirs.user_state, parts)?;
         let Membership { local, transfers, .. } = &mut self.membership;
         let outline = Outline::find(&theirs.user_state)?;
         if let Some(outline) = outline {
@@ -113,6 +113,7 @@ impl StateMerge<'_> {
             return Ok(());
         }
         for member in initiators(local, peer, &names) {
+            local.members.get_mut(member).into_iter().for_each(|it| it.is_foreign = true);
             // The initiator is a guess, so it can only add to the peers that are waited for.
             if let (Listing::Elsewhere(_), Some(initiator)) = (listing, local.members.get(member)) {
                 self.rejoin.note_listing(local, initiator.addr, listing);
@@ -130,12 +131,13 @@ impl StateMerge<'_> {
         now: Instant,
         from: SocketAddr,
         nodes: Vec<PushNode>,
-        state_bytes: usize,
+        state: &[u8],
         parts: Parts,
     ) -> Result<(), ExchangeError> {
         self.membership.merge_nodes(now, nodes)?;
         let local = &mut *self.membership.local;
-        local.stats.full_states_received.add(state_bytes);
+        local.stats.full_states_received.add(state.len());
+        local.continuity.merge(now, find_uptime(state));
         let parts = parts.inspect_err(|error| local.refuse(from, error))?;
         for (key, data) in parts.into_iter().filter(|(_, data)| !data.is_empty()) {
             local.effects.push_back(Effect::Merge { key, data, source: Source::FullState });
@@ -166,7 +168,8 @@ fn set_requests_chunks(
     requests_chunks: bool,
 ) -> Option<MemberId> {
     let (id, _) = local.member_at(addr)?;
-    local.members.get_mut(id)?.requests_chunks = requests_chunks;
+    let member = local.members.get_mut(id)?;
+    (member.requests_chunks, member.is_foreign) = (requests_chunks, !requests_chunks);
     Some(id)
 }
 
@@ -222,7 +225,8 @@ pub(super) fn state_wanted(
         _ => local.label().to_vec(),
     };
     let from = String::from(&*local.name);
-    Some(StateRequest { stream: id, form, label, from, theirs, after })
+    let uptime = local.continuity.uptime(local.now);
+    Some(StateRequest { stream: id, form, label, from, uptime, theirs, after })
 }
 
 /// Sends the selected records of the state. Returns `false` if the stream has ended, or if there

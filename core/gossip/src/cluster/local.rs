@@ -7,6 +7,7 @@ use alloc::{
 use core::net::SocketAddr;
 
 use super::{
+    continuity::Continuity,
     formula::Health,
     member::{Member, MemberId, Name, Table},
     timer::Timer,
@@ -54,6 +55,7 @@ pub(super) struct Local {
     pub(super) met_others: bool,
     /// When another member last left or was declared dead.
     pub(super) lost: Option<Instant>,
+    pub(super) continuity: Continuity,
     pub(super) status: Status,
     pub(super) leaving: Leaving,
     pub(super) stats: Stats,
@@ -77,6 +79,7 @@ impl Local {
             health: Health::default(),
             met_others: false,
             lost: None,
+            continuity: Continuity::new(now),
             status: Status::Settling,
             leaving: Leaving::No,
             stats: Stats { secured: settings.tls.then(TlsStats::default), ..Stats::default() },

@@ -29,6 +29,8 @@ pub(super) struct Member {
     pub(super) state: NodeState,
     /// Whether the member requests the chunks of state that it lacks, as campana does.
     pub(super) requests_chunks: bool,
+    /// Whether a full exchange has shown that the member is not campana.
+    pub(super) is_foreign: bool,
     /// When the state last changed.
     pub(super) changed: Instant,
     /// Runs while the state is suspect.
@@ -118,6 +120,7 @@ impl Table {
             incarnation: 0,
             state: NodeState::Dead,
             requests_chunks: false,
+            is_foreign: false,
             changed: now,
             suspicion: None,
             rival: None,

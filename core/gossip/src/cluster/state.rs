@@ -5,13 +5,14 @@
 //! encoding are a pure computation, so the caller can run them on any thread.
 
 use alloc::{string::String, vec::Vec};
+use core::time::Duration;
 
 use super::{bulk::GOSSIP_BULK_MESSAGE_BYTES, digest::Digest, part};
 use crate::{
     id::StreamId,
     time::Timestamp,
     wire::{
-        gossip::{FrameCursor, MESH_RECORD_BYTES_MAX, Outline},
+        gossip::{FrameCursor, MESH_RECORD_BYTES_MAX, Outline, write_uptime},
         memberlist::{PushNode, PushPull, StreamMessage, encode_stream, encode_stream_plainly},
     },
 };
@@ -81,6 +82,8 @@ pub struct StateRequest {
     pub(super) label: Vec<u8>,
     /// This node's name.
     pub(super) from: String,
+    /// The cluster's uptime, as this node knows it.
+    pub(super) uptime: Duration,
     /// The digest of the peer's records, if it sent one.
     pub(super) theirs: Option<Digest>,
     /// Records up to this cursor are skipped: the peer has them or does not want them.
@@ -243,6 +246,7 @@ impl StateRequest {
                 matches!(self.form, StateMessage::ChunkRequest { .. }).then_some(self.after);
             let outline = Outline { from: &self.from, sums: &sums, after, next: chosen.next };
             outline.encode(&mut user_state);
+            write_uptime(&mut user_state, self.uptime);
         }
         let state_bytes = user_state.len();
         let message = PushPull { join, nodes: nodes.clone(), user_state };
@@ -302,6 +306,7 @@ mod tests {
                 record: Kilobyte,
             };
             let wanted = StateRequest {
+                uptime: Duration::ZERO,
                 stream: StreamId(1),
                 form: StateMessage::Response {
                     join: false,

@@ -49,4 +49,6 @@ pub(super) enum Timer {
     SettleEnd,
     /// The timeout for broadcasting the leave message.
     LeaveEnd,
+    /// The next check for the peers' state after a pause.
+    CatchUp,
 }

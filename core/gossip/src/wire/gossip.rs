@@ -2,6 +2,7 @@
 //! transport.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use thiserror::Error;
 
@@ -86,6 +87,26 @@ pub fn full_state(bytes: &[u8]) -> impl Iterator<Item = Result<Part<'_>, Protobu
 
 /// The field of a full state that holds an [`Outline`]. Alertmanager skips fields it does not know.
 const OUTLINE: u32 = 1000;
+
+/// The field of a full state that says for how many milliseconds, without a gap, the sender or one
+/// of its peers has been running.
+const UPTIME: u32 = 1001;
+
+/// Appends the cluster's uptime to a full state.
+pub(crate) fn write_uptime(out: &mut Vec<u8>, uptime: Duration) {
+    write_number(out, UPTIME, u64::try_from(uptime.as_millis()).unwrap_or(u64::MAX));
+}
+
+/// Finds the cluster's uptime in a full state; zero if its sender does not report it.
+pub(crate) fn find_uptime(state: &[u8]) -> Duration {
+    let mut reader = Reader::new(state, 0);
+    while let Ok(Some(field)) = reader.field() {
+        if let (UPTIME, Value::Number(millis)) = field {
+            return Duration::from_millis(millis);
+        }
+    }
+    Duration::ZERO
+}
 
 /// campana's extension of a full state for chunked transfer; the parts may hold only some records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -539,6 +539,11 @@ impl Service for EmailConfig {
         let settings = self.settings(context)?;
         let owed = context.deferred();
         if owed.is_empty() {
+            let skipped = context.skipped();
+            mail.to.retain(|it| !skipped.contains(&it.as_str()));
+            if mail.to.is_empty() {
+                return Ok(Outcome::Delivered.into());
+            }
             return Ok(NextAction::Mail(Box::new(Session::new(settings, mail))));
         }
         mail.to = owed.into_iter().map(String::from).collect();

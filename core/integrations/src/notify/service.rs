@@ -36,11 +36,8 @@ use crate::{
     time::Timestamp,
 };
 
-/// The key in [`SavedState::store`] of the recipients that still need a notification which others
-/// have received: their mail addresses or phone numbers, one per line. An attempt that finds it
-/// sends only to them.
 #[doc(hidden)]
-pub const DEFERRED: &str = "campana/deferred";
+pub use crate::nflog::DEFERRED;
 
 /// The status of a response that stands for a transport error, whose message is the body; see
 /// [`Service::SEES_TRANSPORT_ERRORS`].
@@ -236,7 +233,16 @@ impl<'a> AttemptContext<'a> {
 
     /// Returns the recipients that an earlier attempt left deferred while others were notified.
     pub(super) fn deferred(&self) -> Vec<&'a str> {
-        match self.stored(DEFERRED) {
+        self.stored_recipients(DEFERRED)
+    }
+
+    /// Returns the recipients that must get an earlier notification before this one.
+    pub(super) fn skipped(&self) -> Vec<&'a str> {
+        self.stored_recipients(nflog::SKIPPED)
+    }
+
+    fn stored_recipients(&self, key: &str) -> Vec<&'a str> {
+        match self.stored(key) {
             Some(nflog::Value::Str(recipients)) => recipients.lines().collect(),
             _ => Vec::new(),
         }

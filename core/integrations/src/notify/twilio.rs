@@ -179,13 +179,13 @@ impl Service for TwilioConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let deferred = context.deferred();
-        let numbers = self.to.iter().map(String::as_str);
+        let (deferred, skipped) = (context.deferred(), context.skipped());
+        let numbers = self.to.iter().map(String::as_str).filter(|it| !skipped.contains(it));
         let numbers: Vec<_> =
             numbers.filter(|it| deferred.is_empty() || deferred.contains(it)).collect();
         match numbers.get(context.answers.len()) {
             Some(number) => Ok(self.request(context, number)?.into()),
-            None => Ok(conclude(context, &numbers, !deferred.is_empty())),
+            None => Ok(conclude(context, &numbers, !deferred.is_empty() || numbers.is_empty())),
         }
     }
 }

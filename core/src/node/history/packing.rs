@@ -28,6 +28,7 @@ use crate::{
     nflog,
     node::{notification_log::NotificationLog, resume},
     notify::NotificationAlert,
+    on_call::OnCallStore,
     persist::Saved,
     silence::{self, Silence, State},
     time::{Instant, Now, Timestamp},
@@ -117,7 +118,7 @@ pub(super) struct InitialState {
     /// Whether notes were dropped since the last file.
     pub(super) is_after_gap: bool,
     pub(super) started_at: Timestamp,
-    pub(super) crashed_after: Option<Timestamp>,
+    pub(super) records: OnCallStore,
     pub(super) next_rounds: [Instant; 2],
 }
 
@@ -263,7 +264,11 @@ impl InitialState {
         for name in &self.members {
             writer.member(now, name, true);
         }
-        for silence in self.silences.iter().filter(|it| it.state(now) != State::Expired) {
+        // A replay needs the silences that may have muted a restored alert at the stop.
+        let alerts = self.alerts.iter().flat_map(Snapshot::iter).map(|(_, it)| it);
+        let restored = alerts.filter(|it| it.restored.is_unconfirmed);
+        let since = restored.map(|it| it.alert.updated_at).fold(now, Timestamp::min);
+        for silence in self.silences.iter().filter(|it| it.state(since) != State::Expired) {
             writer.silence(now, silence, Change::Known);
         }
         let Some(alerts) = &self.alerts else { return writer };
@@ -271,8 +276,8 @@ impl InitialState {
             writer.fires(now, &entry.alert, entry.nflog_hash, true);
         }
         if let Some((nflog, groups)) = &self.log_and_groups {
-            for (key, entry) in nflog.entries().iter() {
-                writer.log(now, key, entry);
+            for (key, entry) in nflog.entries().all() {
+                writer.log(now, key, &entry.encode());
                 if self.members.len() > 1 {
                     writer.is_new_notification(peer::identity(key, entry));
                 }
@@ -318,10 +323,10 @@ impl InitialState {
         }
         let (now, alerts, (log, groups)) =
             (self.now, self.alerts.as_ref()?, self.log_and_groups.as_ref()?);
-        let keys = log.entries().iter().map(|(key, _)| key);
+        let keys = log.entries().all().map(|(key, _)| key);
         let keys: BTreeSet<_> = keys.chain(log.all_pending().map(|(key, _)| key)).collect();
-        let record = |key: &nflog::Key| (key.clone(), log.record(key).into_owned());
-        let nflog: Vec<_> = keys.into_iter().map(record).collect();
+        let record = |key: &nflog::Key| (key.clone(), log.record(key));
+        let nflog: Vec<_> = self.records.encode().chain(keys.into_iter().map(record)).collect();
         // A reload brings a resolved alert back if a receiver may consider it firing.
         let open = detail::open_alerts(&nflog);
         let alerts = alerts.iter().filter(|(_, it)| {
@@ -348,7 +353,7 @@ impl InitialState {
         });
         let running = Running {
             started_at: self.started_at,
-            crashed_after: self.crashed_after,
+            crashed_after: None,
             timers: timers.collect(),
             next_rounds: self.next_rounds.map(wall),
         };

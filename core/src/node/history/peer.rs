@@ -10,10 +10,7 @@ use crate::{
     config::Config,
     hash::xxh64,
     history::{NotificationFields, Writer},
-    nflog::{
-        Entry, Key, group_key,
-        notified::{NotifiedAt, SAME_WITHIN},
-    },
+    nflog::{Key, Notified, group_key, notified::SAME_WITHIN},
     time::Timestamp,
 };
 
@@ -21,12 +18,12 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct PeerEntry {
     key: Key,
-    pub(super) entry: Entry,
+    pub(super) entry: Notified,
     sends_resolved: bool,
 }
 
 /// Returns a hash that is the same for an entry and its copies under other routes.
-pub(super) fn identity(key: &Key, entry: &Entry) -> u64 {
+pub(super) fn identity(key: &Key, entry: &Notified) -> u64 {
     let labels = group_key::labels(&key.group_key).unwrap_or(&key.group_key);
     let texts = [&*key.receiver, &*key.integration, labels].map(|text| xxh64(text.as_bytes()));
     let others = [u64::from(key.index), entry.timestamp.as_micros().cast_unsigned()];
@@ -41,24 +38,24 @@ impl PeerEntry {
     pub(super) fn new(
         config: &Config,
         key: &Key,
-        entry: Entry,
+        entry: &Notified,
         known_until: Timestamp,
     ) -> Option<Self> {
         if entry.timestamp < known_until + SAME_WITHIN {
             return None;
         }
-        let mut integrations =
-            config.receiver(&key.receiver).into_iter().flat_map(|it| &it.integrations);
-        let sends_resolved = integrations
-            .any(|it| *it.name == *key.integration && it.index == key.index && it.send_resolved);
-        Some(Self { key: key.clone(), entry, sends_resolved })
+        Some(Self {
+            key: key.clone(),
+            entry: entry.clone(),
+            sends_resolved: config.sends_resolved(key),
+        })
     }
 
     /// Records the notification at the time of its entry, unless no alert is proven to be in it.
     pub(super) fn write(&self, writer: &mut Writer, now: Timestamp) {
         let (key, entry) = (&self.key, &self.entry);
-        let carried = NotifiedAt::of(entry);
-        let firing = entry.firing.iter().filter(|hash| carried.kept(**hash).is_none());
+
+        let firing = entry.firing.iter().filter(|hash| entry.kept(**hash).is_none());
         let resolved = entry.resolved.iter().filter(|_| self.sends_resolved);
         let mut alerts =
             firing.map(|hash| (*hash, false)).chain(resolved.map(|hash| (*hash, true))).peekable();

@@ -1,6 +1,6 @@
 //! The methods through which the node records events in history.
 
-use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc};
+use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{
@@ -9,14 +9,17 @@ use super::{
     peer::{self, PeerEntry},
 };
 use crate::{
-    alert::PostedRef,
+    alert::{
+        Change, PostedRef,
+        firing::{self, Cause, Transition, Update},
+    },
     cluster::Cluster,
     decision_log::IntegrationId,
     delivery::{Attempted, DeliveryPurpose, End, Finished},
     event::Event,
     group::FlushResult,
     history::{
-        detail::{Detail, Outcome, Post, Target},
+        detail::{Coverage, CoverageChange, Detail, Outcome, Post, Target},
         on_call::ESCALATION_REASON,
     },
     id::{AlertId, DeliveryId},
@@ -28,7 +31,11 @@ use crate::{
         observation::{Observation, ObserverContext},
     },
     notify::{Integration, NotificationAlert},
-    on_call::record,
+    on_call::{
+        Acknowledgement,
+        record::{Content, Id},
+        store::Changed,
+    },
     silence,
     time::{Deadline, Instant, Now, Stamp, Timestamp},
 };
@@ -96,7 +103,7 @@ impl History {
     }
 
     /// Records that an alert was posted as firing or resolved.
-    pub(in crate::node) fn record_alert(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+    fn record_alert(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
         let late = lateness(cx);
 
         let Some(entry) = cx.alerts.get(id) else { return };
@@ -109,31 +116,58 @@ impl History {
         self.note_late(cx.now, late, kind);
     }
 
-    /// Records that a resolved alert has expired, before a post changes it. Possibly no flush has
-    /// seen the expiry.
-    pub(in crate::node) fn record_expiry(&mut self, cx: &ObserverContext<'_>, id: Option<AlertId>) {
-        let has_expired = |id: &AlertId| {
-            cx.alerts.get(*id).is_some_and(|it| it.alert.ends_at.at > it.alert.updated_at)
-        };
-        if let Some(id) = id.filter(has_expired) {
-            self.record_resolutions(cx, &[(id, cx.now.wall)]);
+    /// Records a post that did more than renew an alert. `has_revoked` says that it revoked the end
+    /// of a firing.
+    pub(in crate::node) fn record_update(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        update: &Update,
+        posted: &PostedRef<'_>,
+        has_revoked: bool,
+    ) {
+        let Update { id, transition, change, before } = *update;
+        let Some(entry) = cx.alerts.get(id) else { return };
+        let (hash, starts_at) = (entry.nflog_hash, entry.alert.starts_at.at);
+        match transition {
+            // The alert may be older than this process, and it makes its group wait.
+            Transition::New if entry.alert.is_resolved(cx.now.wall) => {
+                return self.record_repeated_resolution(cx, id);
+            }
+            // Possibly no flush has seen the expiry.
+            Transition::Refired(end) | Transition::Resolved(Some(end))
+                if end.cause == Cause::Expired =>
+            {
+                self.note(cx.now, NoteKind::Ends { hash, at: end.at, is_explicit: false });
+            }
+            _ => {}
+        }
+        if change == Change::Life {
+            self.record_alert(cx, id);
+        }
+        let is_first = before.at < cx.downtime.resumed_at();
+        if transition == Transition::Renewed
+            && (is_first || has_revoked || starts_at != before.starts_at)
+        {
+            let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
+            let times = (given(posted.starts_at), given(posted.ends_at));
+            self.note_detail(cx.now, Detail::Posted(Post { hash, times, starts_at }));
         }
     }
 
-    /// Records a post of a firing alert, unless the alert still starts at `unless_start`.
-    pub(in crate::node) fn record_post(
+    /// Records that an alert began a new firing after a time in which no member ran.
+    pub(in crate::node) fn record_new_start(
         &mut self,
         cx: &ObserverContext<'_>,
         id: AlertId,
-        posted: &PostedRef<'_>,
-        unless_start: Option<Timestamp>,
+        end: firing::End,
     ) {
-        let entry = cx.alerts.get(id).filter(|it| Some(it.alert.starts_at.at) != unless_start);
-        let Some(entry) = entry else { return };
-        let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
-        let times = (given(posted.starts_at), given(posted.ends_at));
-        let post = Post { hash: entry.nflog_hash, times, starts_at: entry.alert.starts_at.at };
-        self.note_detail(cx.now, Detail::Posted(post));
+        let Some(entry) = cx.alerts.get(id) else { return };
+        self.note_detail(cx.now, Detail::NewStart);
+        self.note(
+            cx.now,
+            NoteKind::Ends { hash: entry.nflog_hash, at: end.at, is_explicit: false },
+        );
+        self.record_alert(cx, id);
     }
 
     /// Records the extended end times of alerts after a pause.
@@ -218,7 +252,7 @@ impl History {
         for (id, _) in ended {
             let Some(entry) = cx.alerts.get(*id) else { continue };
             let alert = &entry.alert;
-            let is_explicit = alert.ends_at.at <= alert.updated_at;
+            let is_explicit = firing::is_posted_resolved(alert);
             let kind = NoteKind::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_explicit };
             self.note(cx.now, kind);
         }
@@ -303,13 +337,14 @@ impl History {
         &mut self,
         cx: &ObserverContext<'_>,
         key: &nflog::Key,
-        entry: nflog::Entry,
         replaced_at: Option<Timestamp>,
     ) {
         // An older entry may be this member's own, from a disk that it has lost, or one that has
         // expired here and that a peer has renewed.
         let known_until = replaced_at.unwrap_or(cx.log.swept_until()).max(cx.started_at);
-        if let Some(entry) = PeerEntry::new(cx.config, key, entry, known_until) {
+        if let Some(entry) =
+            cx.log.get(key).and_then(|it| PeerEntry::new(cx.config, key, it, known_until))
+        {
             self.note(cx.now, NoteKind::Peer(entry.into()));
         }
     }
@@ -323,19 +358,66 @@ impl History {
         }
     }
 
-    /// Records a log record of an acknowledgement that was just written. A replay finds by itself
-    /// that an acknowledged alert has resolved, so such a record is kept only if it is a peer's.
-    pub(in crate::node) fn record_acknowledgement(
+    /// Records an on-call record that was just written, if it is about an acknowledgement.
+    pub(in crate::node) fn record_on_call(
         &mut self,
         cx: &ObserverContext<'_>,
-        key: &nflog::Key,
-        is_by_peer: bool,
+        changed: &Changed,
+        (key, entry): (&nflog::Key, &nflog::Entry),
     ) {
-        if let Some(entry) =
-            cx.log.get(key).filter(|_| is_by_peer || record::alert_of(key).is_none())
-        {
-            self.note_detail(cx.now, Detail::Acknowledgement(key.clone(), entry.clone()));
+        let detail = || Detail::Acknowledgement(key.clone(), entry.clone());
+        let (hash, id) = match &changed.id {
+            Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
+            Id::AcknowledgedFiring(hash, id) => (*hash, id),
+            Id::Count(..) | Id::Heartbeat(..) => return,
+        };
+        // A replay finds by itself that an acknowledged alert has resolved here.
+        if !changed.is_shared {
+            self.note_detail(cx.now, detail());
         }
+        let all = cx.records.acknowledgements();
+        let Some(acknowledgement) = all.get(id) else { return };
+        let had_ended = matches!(changed.old, Some(Content::AcknowledgedFiring(it)) if it.holds());
+        // A member with a new disk also gets the ends of the last few days.
+        let is_news = |it: &firing::End| {
+            it.holds() != had_ended
+                && (changed.is_shared
+                    || it.seen_at >= cx.started_at
+                    || cx.now.wall < acknowledgement.ends_at)
+        };
+        if let Some(end) = all.end(acknowledgement, hash).filter(is_news) {
+            let change = if end.holds() {
+                CoverageChange::Ended(end.cause)
+            } else {
+                CoverageChange::Resumed
+            };
+            self.note_coverage(cx, acknowledgement, [hash].into(), change);
+        }
+    }
+
+    /// Records that the duration of an acknowledgement has run out, if it still covered an alert.
+    pub(in crate::node) fn record_timeout(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        it: &Acknowledgement,
+    ) {
+        let is_open =
+            |hash: &u64| cx.records.acknowledgements().end(it, *hash).is_none_or(|it| !it.holds());
+        let alerts: Vec<u64> = it.alerts.iter().copied().filter(is_open).collect();
+        if !alerts.is_empty() {
+            self.note_coverage(cx, it, alerts, CoverageChange::TimedOut);
+        }
+    }
+
+    fn note_coverage(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        of: &Acknowledgement,
+        alerts: Vec<u64>,
+        change: CoverageChange,
+    ) {
+        let (id, created_by) = (of.id.clone(), of.created_by.clone());
+        self.note_detail(cx.now, Detail::Coverage(Coverage { id, created_by, alerts, change }));
     }
 
     /// Records the active configuration.

@@ -7,13 +7,16 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use super::{Change, NotificationLog, order::has};
+use super::{Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     map::Map,
-    nflog::{Entry, Key, Log, group_key, notified},
+    nflog::{
+        Key, Log, Notified, group_key,
+        hashes::{has, union},
+    },
     node::{digest::is_digest, state::StateRef},
     notify::{Integration, NotificationAlert},
     route::Route,
@@ -43,7 +46,7 @@ impl EntryGroups {
         }
         let group_of = |key: &Key| by_key.get(&(&*key.group_key, &*key.receiver)).copied();
         let mut ids = Vec::with_capacity(log.entries.len());
-        ids.extend(log.entries.iter().map(|(key, _)| group_of(key)));
+        ids.extend(log.entries.all().map(|(key, _)| group_of(key)));
         Self { ids, group_count: state.groups.len() }
     }
 
@@ -58,13 +61,13 @@ impl EntryGroups {
     fn entries<'a>(
         &self,
         log: &'a Log,
-    ) -> impl Iterator<Item = ((&'a Key, &'a Entry), Option<GroupId>)> {
+    ) -> impl Iterator<Item = ((&'a Key, &'a Notified), Option<GroupId>)> {
         assert_eq!(self.ids.len(), log.len(), "the caller updates the groups after new entries");
-        log.iter().zip(self.ids.iter().copied())
+        log.all().zip(self.ids.iter().copied())
     }
 
     /// Returns the entries of the log that have no group.
-    fn without_group<'a>(&self, log: &'a Log) -> impl Iterator<Item = (&'a Key, &'a Entry)> {
+    fn without_group<'a>(&self, log: &'a Log) -> impl Iterator<Item = (&'a Key, &'a Notified)> {
         self.entries(log).filter(|(_, group)| group.is_none()).map(|(entry, _)| entry)
     }
 }
@@ -74,7 +77,7 @@ pub(in crate::node) fn is_outside(now: Timestamp, entry: &alert::Entry) -> bool 
     entry.groups == 0 && !entry.routes.is_empty() && entry.alert.is_resolved(now)
 }
 
-fn group_key(route: &Route, entry: &alert::Entry) -> Arc<str> {
+pub(in crate::node) fn group_key(route: &Route, entry: &alert::Entry) -> Arc<str> {
     route.group_key(&route.group_labels(&entry.alert.labels)).into()
 }
 
@@ -87,13 +90,21 @@ fn keys_of<'a>(
 }
 
 /// Returns the keys under which an alert is notified.
-fn alert_keys<'a>(config: &'a Config, entry: &'a alert::Entry) -> impl Iterator<Item = Key> + 'a {
-    entry.routes.iter().map(|&route| config.tree.route(route)).flat_map(move |route| {
-        let group_key = group_key(route, entry);
-        config
-            .receivers_of(route)
-            .flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
-    })
+pub(in crate::node) fn alert_keys<'a>(
+    config: &'a Config,
+    entry: &'a alert::Entry,
+) -> impl Iterator<Item = Key> + 'a {
+    let routes = entry.routes.iter().map(|&route| config.tree.route(route));
+    routes.flat_map(move |route| group_keys(config, route, group_key(route, entry)))
+}
+
+/// Returns the keys under which a group is notified, including those of its escalation steps.
+pub(in crate::node) fn group_keys<'a>(
+    config: &'a Config,
+    route: &'a Route,
+    group_key: Arc<str>,
+) -> impl Iterator<Item = Key> + 'a {
+    config.receivers_of(route).flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
 }
 
 /// Returns whether two keys are for the same integration of the same receiver.
@@ -108,26 +119,28 @@ impl NotificationLog {
         alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
-    /// Marks an alert as unconfirmed wherever it was last delivered as firing before `starts_at`,
-    /// if the log `may_have_gap` after that time.
-    pub(in crate::node) fn mark_earlier_episode_unconfirmed(
+    /// Marks alerts, each with the start of its new firing, as unconfirmed wherever they were last
+    /// known to fire before that, if the log `may_have_gap` after the time of the entry.
+    pub(in crate::node) fn mark_earlier_firings<'a>(
         &mut self,
         now: Timestamp,
         config: &Config,
-        alert: &alert::Entry,
-        starts_at: Timestamp,
+        alerts: impl Iterator<Item = (&'a alert::Entry, Timestamp)>,
         may_have_gap: impl Fn(Timestamp) -> bool,
     ) {
-        for key in alert_keys(config, alert) {
-            let is_earlier = |it: &Entry| {
-                it.timestamp < starts_at
-                    && has(&it.firing, alert.nflog_hash)
+        let mut marks: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
+        for (alert, starts_at) in alerts {
+            let hash = alert.nflog_hash;
+            let is_earlier = |it: &Notified| {
+                it.fires(hash)
+                    && it.last_fired(hash) < Some(starts_at)
                     && may_have_gap(it.timestamp)
             };
-            if self.get(&key).is_some_and(is_earlier) {
-                self.mark_unconfirmed(now, &key, &[alert.nflog_hash]);
+            for key in alert_keys(config, alert).filter(|it| self.get(it).is_some_and(is_earlier)) {
+                marks.entry(key).or_default().push(hash);
             }
         }
+        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(now, key, hashes));
     }
 
     /// Copies the entries of a group, with those of its escalation steps, to its new key.
@@ -183,12 +196,8 @@ impl NotificationLog {
             .map(|route| group_key(route, entry));
         let states = keys.filter(|it| *it != key.group_key).filter_map(|group_key| {
             // The record includes the attempt in flight.
-            let record = self.record(&Key { group_key, ..key.clone() });
-            let fires = notified::may_show_firing(
-                &record,
-                &notified::unconfirmed_alerts(&record),
-                entry.nflog_hash,
-            );
+            let record = Notified::decode(self.record(&Key { group_key, ..key.clone() }));
+            let fires = record.is_open(entry.nflog_hash);
             (fires || has(&record.resolved, entry.nflog_hash)).then_some((fires, record.timestamp))
         });
         states.max_by_key(|(_, at)| *at)
@@ -212,7 +221,7 @@ impl NotificationLog {
             }
         }
         // The entries without a group, by receiver and labels.
-        let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Entry)>> = BTreeMap::new();
+        let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Notified)>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             if !returning.contains_key(&(key.group_key.clone(), key.receiver.clone()))
                 && let Some(labels) = group_key::labels(&key.group_key)
@@ -230,10 +239,7 @@ impl NotificationLog {
                 .into_iter()
                 .flatten()
             {
-                let unconfirmed = notified::unconfirmed_alerts(entry);
-                if hashes().iter().any(|&it| {
-                    notified::may_show_firing(entry, &unconfirmed, it) || has(&entry.resolved, it)
-                }) {
+                if hashes().iter().any(|&it| entry.is_open(it) || has(&entry.resolved, it)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
                         (*entry).clone(),
@@ -265,7 +271,7 @@ impl NotificationLog {
         let left =
             groups.without_group(&self.entries).filter(|(key, _)| !is_digest(&key.group_key));
         for (key, entry) in left {
-            for hash in entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry)) {
+            for hash in entry.open() {
                 open.entry(hash).or_default().push((key, entry.timestamp));
             }
         }
@@ -419,7 +425,7 @@ impl NotificationLog {
                 .copied()
                 .filter(|it| !from.get(it).is_some_and(|keys| keys.contains(&key)))
                 .collect();
-            self.set_owed(state.now.wall, &key, super::data::union(&own, &hashes), None);
+            self.set_owed(state.now.wall, &key, union(&own, &hashes), None);
         }
         let orphans = orphans.into_iter().map(|(key, ids)| {
             let reason = if exists(&key) {

@@ -5,25 +5,27 @@ use core::time::Duration;
 
 use super::{
     Abandoned, Notifier, Open, Report,
-    context::Context,
-    draft::{Draft, OWED_GRACE, RESEND_DELAY, Rules},
+    draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
-    on_call::OnCall,
+    peer_log::PeerLog,
+    recipients::{self, Audience},
     throttle::{Target, Urgency},
     wait::Wait,
 };
 use crate::{
+    alert::{Mark, firing},
     delivery::{Basis, Plan},
     id::{DeliveryId, GroupId},
     label::Severity,
-    nflog::{Decision, Entry, Reason, SkipReason, notified},
+    nflog::{
+        self, Decision, Notified, Reason, SkipReason,
+        hashes::{has, sorted},
+    },
     node::{
-        dispatcher,
-        notification_log::{has, integration_data},
-        on_call,
+        context::Context, dispatcher, notification_log::integration_data, on_call,
         submission::hashes,
     },
-    notify::{Notification, NotificationAlert, service::DEFERRED},
+    notify::{Notification, NotificationAlert},
     time::Instant,
 };
 
@@ -95,6 +97,8 @@ impl Notifier {
     fn cluster_wait(&self, cx: &Context<'_>, since: Instant) -> Option<(Wait, Option<Instant>)> {
         match self.position_due_at(cx, since) {
             None => Some((Wait::ClusterSync, None)),
+            // The next process may not have this disk, and the peers may not have the alerts.
+            Some(_) if self.is_stopping => None,
             Some(at) => (at > cx.state.now.instant).then_some((Wait::PeerPosition, Some(at))),
         }
     }
@@ -115,12 +119,16 @@ impl Notifier {
             || !cx.has_peers()
             || self.cluster_wait(cx, open.since).is_none()
                 && has_news(cx, &plan, cx.log.owed(&plan.log_key));
+        let mut audience = None;
         let draft = is_current.then(|| {
             let old = (!is_fresh).then(|| plan.hashes.clone());
             if !is_fresh {
                 self.refresh(cx, &open, &mut plan);
             }
             let draft = self.apply_rules(cx, &mut open, &mut plan, &[]);
+            if draft.has_deferred {
+                audience = self.choose_audience(cx, &open, &mut plan, &draft);
+            }
             let new = &plan.hashes;
             if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
                 // Services deduplicate retries by the tick, so other content needs another one.
@@ -130,30 +138,33 @@ impl Notifier {
             self.deliveries.renew(id, plan.notification.clone(), plan.hashes.clone(), plan.as_of);
             draft
         });
-        let owed = draft.as_ref().map_or_else(|| cx.log.owed(&plan.log_key), |it| &it.owed);
         let entry = cx.log.get(&plan.log_key);
-        let dedup_result = match dedup(cx, &plan, entry, owed) {
-            Decision::Notify(Reason::RepeatIntervalElapsed)
-                if draft.as_ref().is_some_and(|it| !it.may_repeat) =>
-            {
-                Decision::Skip(SkipReason::RepeatNotDue { due_at: now.wall })
+        let is_follow_up = matches!(audience, Some(Audience::Only(..)));
+        let dedup_result = match &draft {
+            _ if is_follow_up && plan.hashes.firing.is_empty() => {
+                Decision::Notify(Reason::AllAlertsResolved)
             }
-            dedup_result => dedup_result,
+            _ if is_follow_up => Decision::Notify(Reason::NewAlertsAdded),
+            Some(draft) => dedup_draft(cx, &plan, entry, draft),
+            None => dedup(cx, &plan, entry, cx.log.owed(&plan.log_key)),
         };
+        let warms_until = draft.as_ref().and_then(|it| it.warms_until);
         self.throttles.leave_queue(id);
-        let verdict =
-            self.verdict(cx, &open, dedup_result, draft.as_ref().is_some_and(|it| it.is_warming));
+        let verdict = self.verdict(cx, &open, dedup_result, warms_until.is_some());
         self.report(&mut open, entry.is_some(), dedup_result, verdict);
         let basis = Basis { wall: now.wall, entry: entry.map(|entry| entry.timestamp) };
-        let stored = match verdict {
-            Verdict::Send(_) if is_for_deferred(cx, &plan, entry) => {
-                entry.map(|it| it.receiver_data.clone()).unwrap_or_default()
-            }
+        let mut stored = match verdict {
             Verdict::Send(reason) => integration_data(entry, reason),
             Verdict::Wait(..) | Verdict::Skip(_) => BTreeMap::new(),
         };
+        self.audiences.remove(&id);
+        if let Some(audience) = audience {
+            audience.write(&mut stored);
+            self.audiences.insert(id, audience);
+        }
         if let Some(draft) = draft {
-            let attempt = matches!(verdict, Verdict::Send(_)).then_some((id, &plan));
+            let attempt =
+                (matches!(verdict, Verdict::Send(_)) && !is_follow_up).then_some((id, &plan));
             cx.log.set_owed(now.wall, &plan.log_key, draft.owed, attempt);
         }
         if !is_fresh || open.resolution_follows {
@@ -167,7 +178,7 @@ impl Notifier {
             Verdict::Skip(reason) => Decision::Skip(reason),
             // The delivery ends, so that it does not delay other alerts. The group flushes again.
             Verdict::Wait(Wait::WarmUp, _) => {
-                let due_at = now.wall + self.warm_up_ends.since(now.instant);
+                let due_at = now.wall + warms_until.unwrap_or_default().since(now.instant);
                 Decision::Skip(SkipReason::RepeatNotDue { due_at })
             }
             Verdict::Wait(wait, _) if self.is_stopping && wait.is_receiver() => {
@@ -187,6 +198,58 @@ impl Notifier {
         };
         self.deliveries.set_retry(id, open.failed_at.is_some());
         self.decided = Some((id, basis, decision, stored));
+    }
+
+    /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to them.
+    #[cold]
+    fn choose_audience(
+        &mut self,
+        cx: &mut Context<'_>,
+        open: &Open,
+        plan: &mut Plan,
+        draft: &Draft,
+    ) -> Option<Audience> {
+        let (now, limit) = (cx.state.now.wall, self.gives_up_after(cx, plan));
+        let mut deferred = cx.log.get(&plan.log_key)?.notes().deferred.clone();
+        let expired = plan
+            .notification
+            .alerts
+            .iter()
+            .filter(|it| it.resolved && now > it.alert.ends_at.at + limit);
+        let lost =
+            expired.clone().filter(|copy| deferred.iter().any(|it| has(&it.pending, copy.hash)));
+        self.abandon(plan, lost.cloned().collect());
+        let expired = sorted(expired.map(|it| it.hash).collect());
+        deferred.retain_mut(|it| it.retain(|hash| !has(&expired, hash)));
+        cx.log.set_deferred(now, &plan.log_key, deferred);
+
+        let entry = cx.log.get(&plan.log_key)?;
+        let has_news = matches!(dedup_draft(cx, plan, Some(entry), draft), Decision::Notify(_));
+        let all = recipients::audiences(plan, &entry.notes().deferred, has_news, draft.may_repeat);
+        // They take turns, so that one which keeps failing delays no other.
+        let audience = all[usize::from(open.failures).checked_rem(all.len())?].clone();
+        if let Audience::Only(_, revived) = &audience {
+            draft::change(plan, &[], revived);
+        }
+        cx.state.groups.hold(plan.flight);
+        Some(audience)
+    }
+
+    /// Returns how long after its end an alert stays owed.
+    fn gives_up_after(&self, cx: &Context<'_>, plan: &Plan) -> Duration {
+        let now = cx.state.now.instant;
+        let peer_wait = self.position_due_at(cx, now).map_or(Duration::ZERO, |at| at.since(now));
+        plan.deadline.since(plan.due).min(super::flush_time_max(cx.state.config))
+            + peer_wait
+            + OWED_GRACE
+    }
+
+    fn abandon(&mut self, plan: &Plan, alerts: Vec<NotificationAlert>) {
+        if !alerts.is_empty() {
+            let reason = "resolved, and still undelivered 15 minutes after its last flush";
+            let abandoned = Abandoned { key: plan.log_key.clone(), alerts: alerts.into(), reason };
+            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
+        }
     }
 
     fn report(
@@ -249,7 +312,7 @@ impl Notifier {
                 let route = cx.state.groups.get(group).map(|it| config.tree.route(it.route));
                 let step = config.receiver(&plan.log_key.receiver);
                 let alerts = match step.filter(|it| route.is_some_and(|r| r.receiver != it.name)) {
-                    Some(step) => on_call::select(&mut cx.state, cx.log, group, step, now.wall),
+                    Some(step) => on_call::select(cx, group, step, now.wall),
                     None => dispatcher::select_for_retry(&mut cx.state, cx.log, group),
                 };
                 cx.state.copy(&alerts)
@@ -285,34 +348,26 @@ impl Notifier {
         resolving: &[u64],
     ) -> Draft {
         let now = cx.state.now;
-        let on_call = OnCall::of(cx, open.group, plan);
+        let on_call = self.on_call(cx, open.group, plan);
         open.is_step = !on_call.escalated.is_empty();
         open.no_repeat = on_call.no_repeat(plan);
         if !on_call.quiet.is_empty() {
             // No repeat renews the entry, and a new member would notify again without it.
             cx.log.keep_alive(now.wall, plan);
         }
-        let owed = cx.log.owed(&plan.log_key);
-        let peer_wait = self
-            .position_due_at(cx, now.instant)
-            .map_or(Duration::ZERO, |at| at.since(now.instant));
+        let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
         let rules = Rules {
+            cx,
+            group: open.group,
             owed,
+            entry,
+            peers: PeerLog::of(cx, entry, self.log_known_until),
             resolving,
-            entry: cx.log.get(&plan.log_key),
-            cluster: cx.cluster.filter(|_| cx.has_peers()),
-            log_known_until: self.log_known_until,
-            awaits_posts: now.wall < self.started_at + RESEND_DELAY,
-            warming_since: (now.instant < self.warm_up_ends).then_some(self.started_at),
-            gives_up_after: plan
-                .deadline
-                .since(plan.due)
-                .min(super::flush_time_max(cx.state.config))
-                + peer_wait
-                + OWED_GRACE,
+            gives_up_after: self.gives_up_after(cx, plan),
             on_call: &on_call,
         };
-        let mut draft = rules.apply(&mut cx.state, plan);
+        let mut draft = rules.apply(plan);
+        draft.has_deferred = entry.is_some_and(|it| !it.notes().deferred.is_empty());
         if draft.owed.iter().any(|hash| !has(owed, *hash)) {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
@@ -321,25 +376,37 @@ impl Notifier {
         if draft.keeps_resolved {
             cx.state.groups.hold(plan.flight);
         }
-        if let Some(group) = open.group.filter(|_| draft.is_warming) {
-            cx.state.groups.schedule_flush(group, self.warm_up_ends);
+        for &id in &draft.disputed {
+            // If it is posted as resolved again, it is resolved after all.
+            cx.state.alerts.get_mut(id).expect("just found").is_unheard = true;
         }
-        if !draft.expired.is_empty() {
-            let alerts: Vec<NotificationAlert> = core::mem::take(&mut draft.expired);
-            let reason = "resolved, and still undelivered 15 minutes after its last flush";
-            let abandoned = Abandoned { key: plan.log_key.clone(), alerts: alerts.into(), reason };
-            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
+        if let Some(group) = open.group.filter(|_| draft.awaits_post || draft.warms_until.is_some())
+        {
+            self.withheld.add(&mut cx.state, group, &draft);
         }
+        self.abandon(plan, core::mem::take(&mut draft.expired));
         draft
     }
 }
 
 fn has_news(cx: &Context<'_>, plan: &Plan, owed: &[u64]) -> bool {
-    matches!(dedup(cx, plan, cx.log.get(&plan.log_key), owed), Decision::Notify(_))
+    let entry = cx.log.get(&plan.log_key);
+    matches!(dedup(cx, plan, entry, owed), Decision::Notify(_))
+        || entry.is_some_and(|it| recipients::are_behind(plan, it))
+}
+
+/// As [`dedup`], for a plan to which the rules were just applied.
+fn dedup_draft(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, draft: &Draft) -> Decision {
+    match dedup(cx, plan, entry, &draft.owed) {
+        Decision::Notify(Reason::RepeatIntervalElapsed) if !draft.may_repeat => {
+            Decision::Skip(SkipReason::RepeatNotDue { due_at: cx.state.now.wall })
+        }
+        decision => decision,
+    }
 }
 
 /// Compares a notification with the last one that was delivered.
-fn dedup(cx: &Context<'_>, plan: &Plan, entry: Option<&Entry>, owed: &[u64]) -> Decision {
+fn dedup(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, owed: &[u64]) -> Decision {
     match compare(plan, entry) {
         // The log may list an owed alert as firing for an earlier episode.
         Decision::Skip(_) | Decision::Notify(Reason::RepeatIntervalElapsed)
@@ -347,24 +414,22 @@ fn dedup(cx: &Context<'_>, plan: &Plan, entry: Option<&Entry>, owed: &[u64]) -> 
         {
             Decision::Notify(Reason::NewAlertsAdded)
         }
-        Decision::Skip(_) if is_for_deferred(cx, plan, entry) => {
-            Decision::Notify(if plan.hashes.firing.is_empty() {
-                Reason::AllAlertsResolved
-            } else {
-                Reason::NewAlertsAdded
-            })
+        Decision::Skip(_) | Decision::Notify(Reason::RepeatIntervalElapsed)
+            if entry.is_some_and(|it| has_unreported(cx, plan, it)) =>
+        {
+            Decision::Notify(Reason::SomeAlertsResolved)
         }
         decision => decision,
     }
 }
 
-fn compare(plan: &Plan, entry: Option<&Entry>) -> Decision {
+fn compare(plan: &Plan, entry: Option<&Notified>) -> Decision {
     if plan.notification.alerts.is_empty() {
         return Decision::Skip(SkipReason::NothingFiring);
     }
     let (hashes, tick) = (&plan.hashes, plan.notification.tick);
     let send_resolved = plan.integration.send_resolved;
-    notified::decide_with_unconfirmed(
+    nflog::dedup::compare(
         entry,
         &hashes.firing,
         &hashes.resolved,
@@ -374,14 +439,21 @@ fn compare(plan: &Plan, entry: Option<&Entry>) -> Decision {
     )
 }
 
-/// Returns whether a notification is only for the recipients that were deferred last time.
-fn is_for_deferred(cx: &Context<'_>, plan: &Plan, entry: Option<&Entry>) -> bool {
-    let Some(entry) = entry.filter(|it| it.receiver_data.contains_key(DEFERRED)) else {
+/// Returns whether a firing group has an alert that fired and ended since its last notification.
+fn has_unreported(cx: &Context<'_>, plan: &Plan, entry: &Notified) -> bool {
+    if !plan.integration.send_resolved
+        || plan.hashes.firing.is_empty()
+        || plan.hashes.resolved.is_empty()
+    {
         return false;
+    }
+    // Alertmanager would send any resolved alert that the entry lacks, however old.
+    let is_mixed = cx.is_mixed();
+    let is_news = |copy: &NotificationAlert| {
+        copy.alert.ends_at.at > entry.timestamp
+            && entry.resolution(copy.hash).is_none_or(|it| it.at < firing::start(&copy.alert))
+            && cx.state.find(copy).is_some_and(|id| cx.state.alert(id).mark != Mark::Suppressed)
     };
-    let is_recent =
-        cx.state.now.wall.since(entry.timestamp) < plan.deadline.since(plan.due) + OWED_GRACE;
-    let has_content =
-        !plan.hashes.firing.is_empty() || is_recent && !plan.hashes.resolved.is_empty();
-    has_content && matches!(compare(plan, Some(entry)), Decision::Skip(_))
+    let mut resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
+    resolved.any(|it| !has(&entry.resolved, it.hash) && (is_mixed || is_news(it)))
 }

@@ -1,49 +1,40 @@
-//! Which alerts a notification has, and in which state: owed alerts are sent as firing, the warm-up
-//! holds some back, and a peer's newer facts replace older local ones.
+//! Which alerts a notification has, and in which state: owed alerts are sent as firing, some are
+//! held back, and a peer's newer facts replace older local ones.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::on_call::OnCall;
+use super::{on_call::OnCall, peer_log::PeerLog};
 use crate::{
-    alert::Restored,
-    cluster::Cluster,
+    alert::{self, firing},
     delivery::Plan,
+    id::{AlertId, GroupId},
     nflog::{
-        Entry,
-        notified::{self, CLOCK_SKEW_MAX, NotifiedAt},
+        Notified,
+        hashes::{has, list, sorted},
     },
-    node::{
-        notification_log::{Resolutions, has},
-        state::StateRef,
-        submission::{hashes, list},
-    },
+    node::{context::Context, state::Hold, submission::hashes},
     notify::{Notification, NotificationAlert},
-    time::{Now, Stamp, Timestamp},
+    time::{Instant, Stamp, earliest},
 };
 
 /// How long a resolved alert stays owed after Alertmanager would have dropped it.
 pub(super) const OWED_GRACE: Duration = Duration::from_secs(15 * 60);
 
-/// How often Prometheus posts an alert by default.
-pub(super) const RESEND_DELAY: Duration = Duration::from_secs(60);
+/// How often Prometheus posts an alert by default. For so long after a start, peers repeat restored
+/// alerts: they may be sending a resolution that this member has missed.
+const RESEND_DELAY: Duration = Duration::from_secs(60);
 
 /// The inputs that determine the alerts of one notification.
 pub(super) struct Rules<'a> {
+    pub(super) cx: &'a Context<'a>,
+    pub(super) group: Option<GroupId>,
     /// The alerts that are owed so far, ascending.
     pub(super) owed: &'a [u64],
-    pub(super) entry: Option<&'a Entry>,
+    pub(super) entry: Option<&'a Notified>,
+    pub(super) peers: Option<PeerLog<'a>>,
     /// The alerts that an earlier delivery, which is still open, sends as resolved; ascending.
     pub(super) resolving: &'a [u64],
-    /// The cluster, if there are peers.
-    pub(super) cluster: Option<&'a Cluster>,
-    /// Entries from after this time are newer than restored alerts.
-    pub(super) log_known_until: Timestamp,
-    /// Whether the process started less than [`RESEND_DELAY`] ago. Peers repeat restored alerts
-    /// until then: they may be sending a resolution that this member has missed.
-    pub(super) awaits_posts: bool,
-    /// During the warm-up, when the process started.
-    pub(super) warming_since: Option<Timestamp>,
     /// How long after its end an alert stays owed.
     pub(super) gives_up_after: Duration,
     pub(super) on_call: &'a OnCall,
@@ -56,220 +47,214 @@ pub(super) struct Draft {
     pub(super) owed: Arc<[u64]>,
     /// The alerts that have been owed for too long.
     pub(super) expired: Vec<NotificationAlert>,
+    /// The resolved alerts that were left out because a peer has them as firing.
+    pub(super) disputed: Vec<AlertId>,
+    /// The owed alerts that wait for the warm-up.
+    pub(super) warming: Vec<u64>,
+    /// Until when the warm-up holds something back.
+    pub(super) warms_until: Option<Instant>,
+    /// Whether a post of a restored alert would make something due.
+    pub(super) awaits_post: bool,
     /// Whether a resolved alert is sent as firing.
     pub(super) has_revived: bool,
-    /// Whether an alert was left out for the warm-up.
-    pub(super) is_warming: bool,
     /// Whether resolved alerts must stay in the group for a later flush.
     pub(super) keeps_resolved: bool,
     /// Whether a firing alert is current enough to cause a repeat.
     pub(super) may_repeat: bool,
+    /// Whether some recipients lack an earlier notification.
+    pub(super) has_deferred: bool,
 }
 
-/// The evidence about individual alerts in a log entry that a peer may have written.
-struct Evidence<'a> {
-    now: Now,
-    entry: &'a Entry,
-    cluster: &'a Cluster,
-    fired_at: NotifiedAt,
-    resolutions: Resolutions,
-    log_known_until: Timestamp,
+/// What happens to one alert of a notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Treatment {
+    /// It is included as it is.
+    Included,
+    /// It is owed, and is sent as firing.
+    Due,
+    /// It is left out, and keeps the group from being reported as resolved.
+    Withheld,
+    LeftOut,
 }
 
 impl Rules<'_> {
     /// Applies the rules to a plan that has the unmuted alerts of its group.
-    pub(super) fn apply(&self, state: &mut StateRef<'_>, plan: &mut Plan) -> Draft {
-        let now = state.now;
-        let evidence = self.evidence(now);
+    pub(super) fn apply(&self, plan: &mut Plan) -> Draft {
+        let (state, alerts) = (&self.cx.state, &plan.notification.alerts);
         let is_repeat_due =
-            self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < now.wall);
-        let mut draft = Draft::default();
-        let mut owed = Vec::new();
-        // The indexes of the alerts that change, and whether each is left out or sent as firing.
-        let mut changes: Vec<(usize, bool)> = Vec::new();
-        for (index, copy) in plan.notification.alerts.iter().enumerate() {
-            let (alert, was_owed) = (&copy.alert, has(self.owed, copy.hash));
-            let is_old = alert.updated_at <= self.log_known_until;
-            let stored = (is_old && evidence.is_some() || is_repeat_due && !draft.may_repeat)
-                .then(|| state.find(copy));
-            let stored = stored.flatten().map(|id| state.alert(id));
-            let restored = stored.map(|it| it.restored).unwrap_or_default();
-            let is_delivered = self.entry.is_some_and(|it| has(&it.firing, copy.hash))
-                && !has(self.resolving, copy.hash)
-                && !has(&self.on_call.escalated, copy.hash)
-                && !evidence.as_ref().is_some_and(|it| {
-                    it.is_earlier_episode(copy) && !has(&self.on_call.waiting, copy.hash)
-                });
-            let mut is_due = !is_delivered;
-            if copy.resolved {
-                is_due &=
-                    was_owed && !evidence.as_ref().is_some_and(|it| it.has_resolved_episode(copy));
-                if is_due && now.wall > alert.ends_at.at + self.gives_up_after {
-                    draft.expired.push(copy.clone());
-                    is_due = false;
-                }
-            } else if evidence
-                .as_ref()
-                .is_some_and(|it| it.overrules_firing(copy, restored, was_owed))
-            {
-                changes.push((index, false));
-                continue;
+            self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < state.now.wall);
+        let mut draft = Draft { awaits_post: self.on_call.is_postponed, ..Draft::default() };
+        let (mut owed, mut left_out, mut is_open) = (Vec::new(), Vec::new(), false);
+        for (index, copy) in alerts.iter().enumerate() {
+            let is_old = copy.alert.updated_at <= state.downtime.resumed_at();
+            let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
+            let restored = stored.filter(|it| it.restored.is_unconfirmed);
+            let mut treatment = if copy.resolved {
+                self.resolved(copy, restored, &mut draft)
             } else {
-                let is_stale =
-                    restored.has_expired || stored.is_some_and(|it| it.is_stale(now.wall));
-                let is_left_to_peer = evidence.as_ref().is_some_and(|it| {
-                    restored.is_unconfirmed && self.awaits_posts
-                        || it.is_left_to_peer(copy, restored)
-                });
-                draft.may_repeat |=
-                    !is_stale && !is_left_to_peer && !has(&self.on_call.quiet, copy.hash);
-            }
-            if is_due {
+                self.firing(copy, restored, is_repeat_due, &mut draft)
+            };
+            if treatment == Treatment::Due {
                 // One allocation, however many of the remaining alerts are due.
-                owed.reserve(plan.notification.alerts.len() - index);
+                owed.reserve(alerts.len() - index);
                 owed.push(copy.hash);
-                let is_warming = self.warming_since.is_some_and(|start| alert.starts_at.at < start)
-                    && state
-                        .config
-                        .inhibit_rules
-                        .iter()
-                        .any(|rule| rule.target.matches(&alert.labels));
-                draft.is_warming |= is_warming;
                 draft.keeps_resolved |= copy.resolved;
-                draft.has_revived |= copy.resolved && !is_warming;
-                changes.extend((is_warming || copy.resolved).then_some((index, !is_warming)));
-            } else if let Some(evidence) = evidence.as_ref().filter(|_| copy.resolved) {
-                if evidence.fired_since_resolution(copy, restored) {
-                    // The peer may leave before it resolves the alert.
-                    draft.keeps_resolved |= !is_explicit(copy);
-                    if let Some(id) = state.find(copy) {
-                        // If it is posted as resolved again, it is resolved after all.
-                        state.alerts.get_mut(id).expect("just found").is_unheard = true;
-                    }
-                    changes.push((index, false));
-                } else if evidence.has_dropped(copy, restored) {
-                    changes.push((index, false));
+                if state.awaits_source(&copy.alert) {
+                    draft.warm_until(state.downtime.warm_up_ends());
+                    draft.warming.push(copy.hash);
+                    treatment = Treatment::Withheld;
+                } else {
+                    draft.has_revived |= copy.resolved;
                 }
             }
-        }
-        if !changes.is_empty() {
-            change(plan, &changes);
+            is_open |= treatment == Treatment::Withheld;
+            if matches!(treatment, Treatment::Withheld | Treatment::LeftOut) {
+                left_out.push(copy.hash);
+            }
         }
         owed.sort_unstable();
+        if draft.has_revived || !left_out.is_empty() {
+            change(plan, &sorted(left_out), &owed);
+        }
+        // Without a firing alert, the notification would resolve the whole group.
+        let resolves_group = plan.hashes.firing.is_empty() && !plan.hashes.resolved.is_empty();
+        if resolves_group && (is_open || self.awaits_unknown(plan, &mut draft)) {
+            draft.keeps_resolved = true;
+            change(plan, &plan.hashes.resolved.clone(), &[]);
+        }
         draft.owed =
             if *owed == *plan.hashes.firing { plan.hashes.firing.clone() } else { list(owed) };
         draft
     }
 
-    fn evidence(&self, now: Now) -> Option<Evidence<'_>> {
-        // A timestamp far in the future says nothing about the order of events here.
-        let entry = self.entry.filter(|entry| entry.timestamp <= now.wall + CLOCK_SKEW_MAX)?;
-        Some(Evidence {
-            now,
-            entry,
-            cluster: self.cluster?,
-            fired_at: NotifiedAt::of(entry),
-            resolutions: Resolutions::of(entry),
-            log_known_until: self.log_known_until,
-        })
-    }
-}
-
-impl Evidence<'_> {
-    /// Returns whether the entry only carries the alert over from before it started to fire again.
-    fn is_earlier_episode(&self, copy: &NotificationAlert) -> bool {
-        let starts_at = copy.alert.starts_at.at;
-        starts_at <= self.now.wall && self.fired_at.kept(copy.hash).is_some_and(|at| at < starts_at)
-    }
-
-    /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
-    fn has_resolved_episode(&self, copy: &NotificationAlert) -> bool {
-        self.resolutions.after_delivery(copy.hash).is_some_and(|at| at >= copy.alert.starts_at.at)
-    }
-
-    /// Returns whether the log shows that an alert which fires here is out of date: it resolved
-    /// after its last post here, or it was restored and a newer entry does not have it. For an owed
-    /// alert, only a resolution that followed its delivery counts.
-    fn overrules_firing(
+    /// Decides about a firing alert. `restored` is the stored one, if it awaits its first post.
+    fn firing(
         &self,
         copy: &NotificationAlert,
-        restored: Restored,
-        is_owed: bool,
-    ) -> bool {
-        let resolved_at = self.resolutions.get(copy.hash);
-        let starts_at = copy.alert.starts_at.at.min(copy.alert.updated_at);
-        let has_refired = !restored.has_expired && resolved_at.is_some_and(|at| at < starts_at);
-        if has_refired || has(&self.entry.firing, copy.hash) {
+        restored: Option<&alert::Entry>,
+        is_repeat_due: bool,
+        draft: &mut Draft,
+    ) -> Treatment {
+        let (state, hash) = (&self.cx.state, copy.hash);
+        let (memory, is_owed) =
+            (restored.map(|it| it.restored).unwrap_or_default(), has(self.owed, hash));
+        if self.peers.as_ref().is_some_and(|it| it.overrules_firing(copy, memory, is_owed)) {
+            return Treatment::LeftOut;
+        }
+        let held = || {
+            if self.entry.is_some_and(|it| it.is_open(hash)) {
+                Treatment::Withheld
+            } else {
+                Treatment::LeftOut
+            }
+        };
+        let hold = restored.filter(|_| !is_owed).and_then(|it| state.hold(it));
+        if hold == Some(Hold::Muted) {
+            draft.warm_until(state.downtime.awaits_posts_until());
+            return Treatment::Withheld;
+        }
+        if !self.is_delivered(copy) {
+            draft.awaits_post |= hold == Some(Hold::Stale);
+            let waits = hold == Some(Hold::Stale) || has(&self.on_call.waiting, hash);
+            return if waits { held() } else { Treatment::Due };
+        }
+        let is_in_doubt = restored.is_some_and(|it| {
+            let awaits_posts = state.now.wall < state.downtime.started_at() + RESEND_DELAY;
+            it.is_stale(state.now.wall)
+                || self
+                    .peers
+                    .as_ref()
+                    .is_some_and(|it| awaits_posts || it.is_left_to_peer(copy, memory))
+        });
+        if !is_in_doubt && self.cx.is_synced && !has(&self.on_call.quiet, hash) {
+            // A restored alert that was unmuted has its inhibiting alerts restored with it.
+            if is_repeat_due && restored.is_none() && state.awaits_source(&copy.alert) {
+                draft.warm_until(state.downtime.warm_up_ends());
+            } else {
+                draft.may_repeat = true;
+            }
+        }
+        Treatment::Included
+    }
+
+    /// As [`firing`](Self::firing), for a resolved alert.
+    fn resolved(
+        &self,
+        copy: &NotificationAlert,
+        restored: Option<&alert::Entry>,
+        draft: &mut Draft,
+    ) -> Treatment {
+        let (state, peers) = (&self.cx.state, self.peers.as_ref());
+        if has(self.owed, copy.hash)
+            && !self.is_delivered(copy)
+            && !peers.is_some_and(|it| it.has_resolved_firing(copy))
+        {
+            if state.now.wall <= copy.alert.ends_at.at + self.gives_up_after {
+                return Treatment::Due;
+            }
+            draft.expired.push(copy.clone());
+        }
+        let memory = restored.map(|it| it.restored).unwrap_or_default();
+        if peers.is_some_and(|it| it.fired_since_resolution(copy, memory)) {
+            // The peer may leave before it resolves the alert.
+            draft.keeps_resolved |= !firing::is_posted_resolved(&copy.alert);
+            draft.disputed.extend(state.find(copy));
+            return Treatment::LeftOut;
+        }
+        // Only the receiver of a route learns of alerts that it has never got, and only of those
+        // that this process has seen.
+        let needs_firing =
+            restored.is_some() || self.on_call.is_step_receiver || self.group.is_none();
+        if needs_firing && !self.entry.is_some_and(|it| it.awaits(copy.hash)) {
+            return Treatment::LeftOut;
+        }
+        Treatment::Included
+    }
+
+    /// Returns whether the integration has got an alert's current firing, and all of its steps.
+    fn is_delivered(&self, copy: &NotificationAlert) -> bool {
+        self.entry.is_some_and(|it| it.fires(copy.hash))
+            && !has(self.resolving, copy.hash)
+            && !has(&self.on_call.escalated, copy.hash)
+            && !self.peers.as_ref().is_some_and(|it| {
+                it.is_earlier_firing(copy) && !has(&self.on_call.waiting, copy.hash)
+            })
+    }
+
+    /// Returns whether the receiver has firing alerts that may not have been posted here yet.
+    fn awaits_unknown(&self, plan: &Plan, draft: &mut Draft) -> bool {
+        let (state, warm_up_ends) = (&self.cx.state, self.cx.state.downtime.warm_up_ends());
+        let Some((entry, group)) =
+            self.entry.zip(self.group).filter(|_| state.now.instant < warm_up_ends)
+        else {
             return false;
+        };
+        let members =
+            sorted(state.members(group).iter().map(|id| state.alert(*id).nflog_hash).collect());
+        let is_unknown =
+            |hash: &u64| !has(&members, *hash) && !self.cx.log.has_departed(&plan.log_key, *hash);
+        let awaits = self.peers.is_some() && entry.firing.iter().any(is_unknown);
+        if awaits {
+            draft.warm_until(warm_up_ends);
         }
-        let is_resolved = resolved_at.is_some_and(|at| at > copy.alert.updated_at)
-            && (!is_owed || self.resolutions.after_delivery(copy.hash).is_some());
-        let is_named = has(&self.entry.resolved, copy.hash) || self.has_resolved_episode(copy);
-        is_resolved
-            || is_named && self.is_newer(copy, restored)
-            || !is_owed
-                && (restored.has_expired && self.is_newer(copy, restored)
-                    || self.has_dropped(copy, restored))
-    }
-
-    /// Returns whether an entry that is newer than a restored alert does not have it as open.
-    fn has_dropped(&self, copy: &NotificationAlert, restored: Restored) -> bool {
-        self.is_newer(copy, restored)
-            && !notified::may_show_firing(
-                self.entry,
-                &notified::unconfirmed_alerts(self.entry),
-                copy.hash,
-            )
-    }
-
-    fn is_newer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
-        let known_until = self.log_known_until.max(copy.alert.updated_at);
-        restored.is_unconfirmed
-            && notified::last_notified_at(self.entry).is_some_and(|at| at > known_until)
-    }
-
-    /// Returns when a peer last knew that an alert fired.
-    fn last_fired(&self, copy: &NotificationAlert) -> Option<Timestamp> {
-        self.fired_at.last_fired(self.entry, copy.hash)
-    }
-
-    /// Returns whether a peer has sent a restored alert as firing since, and is still there.
-    fn is_left_to_peer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
-        restored.is_unconfirmed
-            && self.has_fired_at_peer(copy, self.log_known_until.max(copy.alert.updated_at))
-    }
-
-    /// Returns whether a peer knew that an alert fired after its resolution here. One that merely
-    /// expired is left to the peers only while they stay: they get its posts, and this node does
-    /// not.
-    fn fired_since_resolution(&self, copy: &NotificationAlert, restored: Restored) -> bool {
-        if is_explicit(copy) {
-            return self.last_fired(copy).is_some_and(|at| at > copy.alert.updated_at);
-        }
-        self.has_fired_at_peer(copy, copy.alert.ends_at.at) || self.is_left_to_peer(copy, restored)
-    }
-
-    fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
-        let stayed =
-            |at| self.cluster.have_stayed(self.now.instant.before(self.now.wall.since(at)));
-        self.last_fired(copy).is_some_and(|at| at > after && stayed(at))
+        awaits
     }
 }
 
-/// Returns whether an alert was posted as resolved, and did not merely expire.
-fn is_explicit(copy: &NotificationAlert) -> bool {
-    copy.alert.ends_at.at <= copy.alert.updated_at
+impl Draft {
+    fn warm_until(&mut self, at: Instant) {
+        self.warms_until = earliest(self.warms_until, Some(at));
+    }
 }
 
-/// Leaves alerts out (`false`) or makes them firing (`true`), by their ascending indexes.
-fn change(plan: &mut Plan, changes: &[(usize, bool)]) {
-    let alerts = plan.notification.alerts.iter().enumerate().filter_map(|(index, copy)| {
+/// Leaves some alerts out of a plan, and makes others firing. Both lists are ascending.
+pub(super) fn change(plan: &mut Plan, left_out: &[u64], firing: &[u64]) {
+    let alerts = plan.notification.alerts.iter().filter(|it| !has(left_out, it.hash)).map(|copy| {
         let mut copy = copy.clone();
-        if let Ok(found) = changes.binary_search_by_key(&index, |(index, _)| *index) {
+        if copy.resolved && has(firing, copy.hash) {
             (copy.resolved, copy.alert.ends_at) = (false, Stamp::ZERO);
-            return changes[found].1.then_some(copy);
         }
-        Some(copy)
+        copy
     });
     let alerts: Arc<[NotificationAlert]> = alerts.collect();
     plan.hashes = hashes(&alerts);

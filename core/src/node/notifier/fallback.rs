@@ -15,12 +15,12 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::context::Context;
 use crate::{
+    config::Config,
     id::AlertId,
     label::Labels,
     nflog::Key,
-    node::dispatcher,
+    node::{context::Context, dispatcher},
     notify::NotificationAlert,
     time::{Instant, Stamp, earliest, rfc3339::write_millis},
 };
@@ -29,7 +29,7 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long after a start a receiver has for alerts that are overdue from the last run.
-const STARTUP_GRACE: Duration = Duration::from_secs(2);
+pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(2);
 
 /// The digests, by the name of the receiver that they replace.
 #[derive(Debug, Default)]
@@ -77,6 +77,15 @@ impl Fallbacks {
 
     pub(super) fn members(&self, key: &Key) -> &[AlertId] {
         self.find(&key.group_key).map_or(&[], |(_, digest)| &digest.members)
+    }
+
+    /// Returns the keys of all digests, each with the receiver that it replaces.
+    pub(super) fn keys<'a>(&'a self, config: &'a Config) -> impl Iterator<Item = (&'a str, Key)> {
+        self.0.iter().flat_map(|(failed, digest)| {
+            let keys =
+                config.receiver(&digest.receiver).map(|it| it.log_keys(digest.group_key.clone()));
+            keys.into_iter().flatten().map(|key| (&**failed, key))
+        })
     }
 
     fn find(&self, group_key: &str) -> Option<(&Arc<str>, &Digest)> {

@@ -27,7 +27,7 @@ use crate::{
     cluster::Cluster,
     delivery::{End, Finished},
     id::DeliveryId,
-    nflog::{self, Key, notified},
+    nflog::{self, Key, Notified},
     time::{Instant, Timestamp},
     timer::Timers,
 };
@@ -80,7 +80,7 @@ impl LeaseMessage {
 
     /// Returns whether the leased notification has been delivered.
     pub(super) fn is_over(&self, log: &nflog::Log) -> bool {
-        log.get(&self.key).and_then(notified::last_notified_at) > self.replaces
+        log.notified(&self.key).and_then(Notified::notified_at) > self.replaces
     }
 
     /// Decodes consecutive messages.
@@ -266,10 +266,10 @@ impl Leases {
         key: &Key,
         name: &str,
         life: Duration,
-        entry: Option<&nflog::Entry>,
+        entry: Option<&Notified>,
     ) -> LeaseMessage {
         let failures = self.own.get(key).map_or(0, |own| own.failures);
-        let replaces = entry.and_then(notified::last_notified_at);
+        let replaces = entry.and_then(Notified::notified_at);
         LeaseMessage { key: key.clone(), peer: name.into(), failures, life, replaces }
     }
 

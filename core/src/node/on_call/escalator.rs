@@ -10,19 +10,23 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::{
-    alert,
+    alert::{
+        self,
+        firing::{Cause, End},
+    },
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     label::Labels,
-    nflog::{Entry, Key, notified},
+    nflog::{Key, hashes::has},
     node::{
+        context::Context,
         dispatcher,
-        notification_log::{Change, NotificationLog, has},
         pipeline::Flush,
-        state::StateRef,
+        state::{Hold, StateRef},
     },
     on_call::{
-        escalation::{self, Count, Schedule},
+        OnCallStore,
+        escalation::{self, Count},
         record::ON_CALL_RETENTION,
     },
     time::{Deadline, Instant, Reason, Timestamp, earliest},
@@ -51,16 +55,6 @@ pub(super) enum Occasion {
 
 /// The alerts of a group, ascending, for one receiver.
 pub(in crate::node) type Selection<'c> = (&'c Receiver, Vec<AlertId>);
-
-pub(in crate::node) fn schedule<'a>(
-    config: &'a Config,
-    log: &'a NotificationLog,
-    now: Timestamp,
-) -> Schedule<'a> {
-    let (escalations, acknowledgements) =
-        (&config.extensions().escalations, log.acknowledgements());
-    Schedule { escalations, log: log.entries(), acknowledgements, now }
-}
 
 impl Escalator {
     pub(super) fn deadline(&self) -> Option<Deadline> {
@@ -102,12 +96,12 @@ impl Escalator {
     /// steps, and at a timer those that a step is overdue for.
     pub(super) fn evaluate<'c>(
         &mut self,
-        state: &mut StateRef<'_>,
-        log: &mut NotificationLog,
+        cx: &mut Context<'_>,
         config: &'c Config,
         (id, flush): (GroupId, &Flush<'_>),
         occasion: Occasion,
     ) -> Vec<Selection<'c>> {
+        let state = &cx.state;
         let (now, source) = (state.now, &flush.route.receiver);
         let Some(group_key) = state.groups.get(id).map(|it| it.key.clone()) else {
             return Vec::new();
@@ -115,19 +109,19 @@ impl Escalator {
         let (mut next, mut overdue) = (None, Vec::new());
         for &member in state.members(id) {
             let alert = state.alert(member);
-            if schedule(config, log, now.wall).configured(source, &alert.alert).next().is_none() {
+            if alert.alert.is_resolved(now.wall)
+                || cx.schedule().configured(source, &alert.alert).next().is_none()
+            {
                 continue;
             }
             let is_muted = flush.alerts.binary_search(&member).is_err();
-            update_count(state, log, flush, alert, is_muted, occasion);
-            if is_muted || alert.alert.is_resolved(now.wall) {
+            update_count(state, cx.records, flush, alert, is_muted, occasion);
+            if is_muted {
                 continue;
             }
-            for step in
-                schedule(config, log, now.wall).steps(source, alert.nflog_hash, &alert.alert)
-            {
+            for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
                 let is_missing = |key: Key| {
-                    !escalation::is_delivered(log.get(&key), alert.nflog_hash, step.due_at)
+                    !escalation::is_delivered(cx.log.get(&key), alert.nflog_hash, step.due_at)
                 };
                 if step.due_at > now.wall {
                     next = earliest(next, Some(step.due_at));
@@ -150,7 +144,7 @@ impl Escalator {
             Occasion::Timer => &overdue,
         };
         let receivers = names.iter().filter_map(|name| config.receiver(name));
-        receivers.map(|it| (it, select(state, log, id, it, flush.tick))).collect()
+        receivers.map(|it| (it, select(cx, id, it, flush.tick))).collect()
     }
 
     /// Restarts the counts of the alerts that a mute covered until `at`. A flush notices only the
@@ -158,7 +152,7 @@ impl Escalator {
     pub(super) fn on_unmuted(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         at: Timestamp,
         was_muted: impl Fn(&Labels) -> bool,
     ) {
@@ -172,157 +166,112 @@ impl Escalator {
             for alert in
                 members.filter(|it| !it.alert.is_resolved(now.wall) && was_muted(&it.alert.labels))
             {
-                let key = Count::key(source, alert.nflog_hash);
-                let old = log.get(&key).and_then(|it| Count::of_firing(it, &alert.alert));
-                if old.is_some_and(|it| it.since.unwrap_or(it.not_before) < at) {
-                    write(log, now.wall, &key, Count { not_before: at, since: Some(at) });
+                let old = records.count(source, alert.nflog_hash);
+                if let Some(old) = old.filter(|it| it.since.unwrap_or(it.not_before) < at) {
+                    // If the alert may have ended, its next flush decides whether a count starts.
+                    let is_current = old.since.is_some()
+                        || !alert.restored.is_unconfirmed
+                            && old.end.is_none_or(|it| it.at < old.not_before);
+                    let count = if is_current { old.muted(at).started(at) } else { old.muted(at) };
+                    records.write_count(now.wall, source, alert.nflog_hash, count);
                     self.timers.set(id, now.instant);
                 }
             }
         }
     }
 
-    /// Keeps the counts of an alert that fires again before a flush has found it resolved. No
-    /// receiver has seen it resolve, and an alert that flaps must still escalate. Its steps have
-    /// no timer if one found it resolved, so its groups are checked at once.
-    pub(super) fn on_refired(
-        &mut self,
-        state: &mut StateRef<'_>,
-        log: &mut NotificationLog,
-        id: AlertId,
-    ) {
+    /// Checks the groups of an alert that fires again: its steps have no timer if one found it
+    /// resolved.
+    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
         let (now, config) = (state.now, state.config);
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
-            if alert.groups > 0 && config.extensions().escalates(&route.receiver) {
-                let key = Count::key(&route.receiver, alert.nflog_hash);
-                let count = log.get(&key).and_then(Count::from_entry);
-                if let Some(count) = count.filter(|it| it.since.is_some()) {
-                    write(log, now.wall, &key, count);
-                    let group = state.groups.find(route, &alert.alert.labels);
-                    group.into_iter().for_each(|group| self.timers.set(group, now.instant));
-                }
+            if config.extensions().escalates(&route.receiver) {
+                let group = state.groups.find(route, &alert.alert.labels);
+                group.into_iter().for_each(|group| self.timers.set(group, now.instant));
             }
         }
-    }
-
-    /// Decides about a peer's count. Returns whether it is to be merged like any other entry.
-    pub(super) fn on_peer_count(
-        &mut self,
-        state: &StateRef<'_>,
-        log: &mut NotificationLog,
-        key: &Key,
-        entry: &Entry,
-    ) -> bool {
-        let now = state.now;
-        let Some(theirs) = Count::from_entry(entry) else { return log.get(key).is_none() };
-        let stored = log.get(key).filter(|it| it.expires_at > now.wall);
-        let Some((own, own_at)) =
-            stored.and_then(|it| Some((Count::from_entry(it)?, it.timestamp)))
-        else {
-            return true;
-        };
-        let is_newer = entry.timestamp > own_at;
-        if own.adopts(theirs) {
-            if own.since.is_some() {
-                self.recheck_soon(now.instant);
-            }
-            if !is_newer {
-                write(log, now.wall, key, theirs);
-            }
-            return is_newer;
-        }
-        if theirs.adopts(own) && theirs.since.is_some() && entry.timestamp >= own_at {
-            // The peer's later start would otherwise win wherever entries are merely passed on.
-            log.put(now.wall, key, own.to_entry(now.wall, Some(entry.timestamp)), Change::Shared);
-        }
-        own.since == theirs.since
     }
 
     /// Checks all groups within a second, so that a burst of changes costs one check.
-    fn recheck_soon(&mut self, now: Instant) {
+    pub(super) fn recheck_soon(&mut self, now: Instant) {
         self.recheck_at = earliest(self.recheck_at, Some(now + ESCALATION_RECHECK));
     }
 }
 
-fn write(log: &mut NotificationLog, now: Timestamp, key: &Key, count: Count) {
-    let replaces = log.get(key).map(|it| it.timestamp);
-    log.put(now, key, count.to_entry(now, replaces), Change::Shared);
-}
-
-/// Starts, stops or renews the count of one alert.
+/// Starts, stops or renews the count of a firing alert.
 fn update_count(
     state: &StateRef<'_>,
-    log: &mut NotificationLog,
+    records: &mut OnCallStore,
     flush: &Flush<'_>,
     alert: &alert::Entry,
     is_muted: bool,
     occasion: Occasion,
 ) {
     let (now, source) = (state.now.wall, &flush.route.receiver);
-    let key = Count::key(source, alert.nflog_hash);
-    let entry = log.get(&key);
-    let old = entry.and_then(|it| Count::of_firing(it, &alert.alert));
-    let running = old.filter(|it| it.since.is_some());
-    let is_resolved = alert.alert.is_resolved(now);
-    let new = if is_resolved && occasion == Occasion::Timer {
-        None
-    } else if is_resolved || is_muted {
+    let stored = records.counts(alert.nflog_hash).find(|it| it.0 == source);
+    let (old, expires_at) = stored.map(|it| (it.1, it.2)).unwrap_or_default();
+    let hold = state.hold(alert);
+    let new = if is_muted || hold == Some(Hold::Muted) {
         // Another route may notify the same receiver while a time interval mutes this one.
-        let is_active_elsewhere = !is_resolved
-            && flush.muted_by.as_ref().is_some_and(|it| !it.is_empty())
+        let is_active_elsewhere = flush.muted_by.as_ref().is_some_and(|it| !it.is_empty())
             && alert.routes.iter().map(|it| state.config.tree.route(*it)).any(|route| {
                 route.receiver == *source && state.config.muted_by(route, flush.tick).is_empty()
             });
-        running.filter(|_| !is_active_elsewhere).map(|_| Count { not_before: now, since: None })
-    } else if running.is_some() {
-        running.filter(|_| entry.is_some_and(|it| it.expires_at < now + ON_CALL_RETENTION / 2))
+        let muted_at = if is_muted { now } else { state.downtime.period().start };
+        let stops = old.since.is_some_and(|at| is_muted || at < muted_at);
+        (stops && !is_active_elsewhere).then(|| old.muted(muted_at))
+    } else if old.since.is_some() {
+        (expires_at < now + ON_CALL_RETENTION / 2).then_some(old)
     } else {
+        // A peer has seen this firing end. If it saw an expiry, it may have missed a post.
+        let is_over = old.end.is_some_and(|it| {
+            let is_certain = it.cause != Cause::Expired || alert.restored.is_unconfirmed;
+            it.holds() && is_certain && alert.alert.updated_at < it.at
+        });
         // Only a flush makes a notification due.
-        let fires_since = alert.alert.starts_at.at.min(alert.alert.updated_at).min(flush.tick);
-        let not_before = old.map_or(fires_since, |it| it.not_before.max(fires_since));
-        (occasion == Occasion::Flush).then_some(Count { not_before, since: Some(flush.tick) })
+        let starts =
+            occasion == Occasion::Flush && hold.is_none() && !alert.is_stale(now) && !is_over;
+        starts.then(|| {
+            let earlier = End::before(&alert.alert, state.downtime.resumed_at());
+            let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));
+            Count { not_before, ..old }.started(flush.tick)
+        })
     };
     if let Some(count) = new {
-        write(log, now, &key, count);
+        records.write_count(now, source, alert.nflog_hash, count);
     }
 }
 
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
-/// those that a step is due for, and those that it already has, so that it can resolve them.
+/// those that a step is due for, and those that one of its integrations has or is due to get.
 pub(in crate::node) fn select(
-    state: &mut StateRef<'_>,
-    log: &NotificationLog,
+    cx: &mut Context<'_>,
     id: GroupId,
     receiver: &Receiver,
     tick: Timestamp,
 ) -> Vec<AlertId> {
-    let (now, config) = (state.now.wall, state.config);
-    let Some(group) = state.groups.get(id) else { return Vec::new() };
+    let (now, config, schedule) = (cx.state.now.wall, cx.state.config, cx.schedule());
+    let Some(group) = cx.state.groups.get(id) else { return Vec::new() };
     let (route, group_key) = (config.tree.route(group.route), group.key.clone());
-    let schedule = schedule(config, log, now);
-    let unconfirmed =
-        |key: &Key| log.get(key).map(notified::unconfirmed_alerts).unwrap_or_default();
-    let keys: Vec<(Vec<u64>, Key)> =
-        receiver.log_keys(group_key.clone()).map(|it| (unconfirmed(&it), it)).collect();
+    let logged: Vec<_> = receiver
+        .log_keys(group_key.clone())
+        .map(|it| (cx.log.get(&it), cx.log.owed(&it)))
+        .collect();
     let is_selected = |id: &AlertId| {
-        let alert = state.alert(*id);
-        let hash = alert.nflog_hash;
-        let fires = |key: &Key| log.get(key).is_some_and(|it| has(&it.firing, hash));
-        if alert.alert.is_resolved(now) {
-            return keys.iter().any(|(unconfirmed, key)| {
-                fires(key) || has(unconfirmed, hash) || has(log.owed(key), hash)
-            });
-        }
-        // An alert that some integration lacks would be news to it, and must wait for its step.
-        keys.iter().all(|(unconfirmed, key)| fires(key) && !has(unconfirmed, hash))
-            || schedule
-                .last_due(&schedule.steps(&route.receiver, hash, &alert.alert), &receiver.name)
-                .is_some()
+        let alert::Entry { alert, nflog_hash: hash, .. } = cx.state.alert(*id);
+        logged
+            .iter()
+            .any(|(entry, owed)| entry.is_some_and(|it| it.awaits(*hash)) || has(owed, *hash))
+            || !alert.is_resolved(now)
+                && schedule
+                    .last_due(&schedule.steps(&route.receiver, *hash, alert), &receiver.name)
+                    .is_some()
     };
     let mut alerts = group.members.to_vec();
     if receiver.name != route.receiver {
         alerts.retain(is_selected);
     }
-    dispatcher::mute(state, log, (&group_key, Some(receiver)), route, tick, alerts).alerts
+    dispatcher::mute(&mut cx.state, cx.log, (&group_key, Some(receiver)), route, tick, alerts)
+        .alerts
 }

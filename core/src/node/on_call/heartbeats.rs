@@ -1,7 +1,7 @@
 //! The heartbeat monitor: tracks the last beats, stores and shares them, and raises and resolves
 //! `HeartbeatMissing`.
 //!
-//! The last beat is exact in memory. Its record in the notification log follows at a limited rate.
+//! The last beat is exact in memory. Its record follows at a limited rate.
 //! Every member raises the alert itself, with labels and a start that follow from the record, so
 //! the cluster deduplicates it like an alert that Prometheus sends to all members.
 
@@ -12,15 +12,12 @@ use crate::{
     alert::{self, Alert, AlertBatch, Store},
     history::detail::Detail,
     label::Labels,
-    nflog::{Entry, Key, notified::CLOCK_SKEW_MAX},
-    node::{
-        notification_log::{Change, NotificationLog},
-        state::StateRef,
-    },
+    nflog::notified::CLOCK_SKEW_MAX,
+    node::state::StateRef,
     on_call::{
-        Heartbeat, HeartbeatStatus, Heartbeats,
+        Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore,
         heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX, NAME_LABEL, Sign},
-        record::{self, ON_CALL_RETENTION},
+        record::{Id, ON_CALL_RETENTION, Record},
     },
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
     timer::Timers,
@@ -51,7 +48,7 @@ pub(super) struct HeartbeatMonitor {
     /// Shared with views.
     statuses: Arc<Vec<HeartbeatStatus>>,
     schedules: Vec<Schedule>,
-    by_key: BTreeMap<Key, usize>,
+    by_key: BTreeMap<Id, usize>,
     timers: Timers<usize>,
     /// The labels of the alerts whose heartbeats were removed, and when to resolve them.
     orphans: Option<(Instant, Vec<Labels>)>,
@@ -63,7 +60,7 @@ pub(super) struct HeartbeatMonitor {
 /// What a heartbeat's timer has to do besides noticing the timeout.
 #[derive(Clone, Debug)]
 struct Schedule {
-    key: Key,
+    key: Id,
     /// The earliest time for the next write of a beat from an alert post.
     write_at: Instant,
     /// Whether the last beat may be missing from the record.
@@ -91,7 +88,7 @@ fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
 fn gap(status: &HeartbeatStatus, beat: Sign) -> Option<Detail> {
     let (from, heartbeat) = (status.last.at(), &status.heartbeat);
     (beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR)
-        .then(|| Detail::BeatGap(heartbeat.key(), from, beat.at()))
+        .then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
 }
 
 fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Alert> {
@@ -126,24 +123,23 @@ impl HeartbeatMonitor {
     }
 
     /// Starts monitoring after the state was restored.
-    pub(super) fn start(&mut self, state: &StateRef<'_>, log: &mut NotificationLog) {
+    pub(super) fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
         // The configuration of the last run may have had other heartbeats.
-        let records = record::all(log.entries()).filter(|(key, _)| Heartbeat::owns(key));
-        let names: Vec<&str> = records.map(|(key, _)| &*key.receiver).collect();
+
         let is_own = |labels: &&Labels| {
             labels.get("alertname") == Some(ALERT_NAME)
-                && labels.get(NAME_LABEL).is_some_and(|it| names.binary_search(&it).is_ok())
+                && labels.get(NAME_LABEL).is_some_and(|it| records.has_heartbeat(it))
         };
-        if !names.is_empty() {
+        if !records.is_empty() {
             let labels = state.alerts.iter().map(|(_, it)| &it.alert.labels);
             self.orphans = Some((state.now.instant, labels.filter(is_own).cloned().collect()));
         }
-        self.configure(state, log);
+        self.configure(state, records);
     }
 
     /// Follows the active configuration. A heartbeat keeps its state while its name and its
     /// expected labels stay the same.
-    pub(super) fn configure(&mut self, state: &StateRef<'_>, log: &mut NotificationLog) {
+    pub(super) fn configure(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
         if self.is_disabled {
             return;
         }
@@ -151,7 +147,7 @@ impl HeartbeatMonitor {
         let mut statuses = Vec::new();
         for (index, heartbeat) in state.config.extensions().heartbeats.as_slice().iter().enumerate()
         {
-            let (key, heartbeat) = (heartbeat.key(), heartbeat.clone());
+            let (key, heartbeat) = (heartbeat.id(), heartbeat.clone());
             let is_missing = firing(state.alerts, &heartbeat.alert_labels, now.wall).is_some();
             let (last, not_before, schedule) = match old.by_key.get(&key) {
                 Some(&at) => {
@@ -159,7 +155,7 @@ impl HeartbeatMonitor {
                     (last, not_before, old.schedules[at].clone())
                 }
                 None => {
-                    let stored = log.get(&key).and_then(Sign::from_entry);
+                    let stored = records.get(&key).and_then(Sign::of);
                     let schedule = Schedule {
                         key: key.clone(),
                         write_at: now.instant,
@@ -172,7 +168,7 @@ impl HeartbeatMonitor {
                 }
             };
             // At once, because the next sweep would remove a record that has expired.
-            keep_record(log, now.wall, &key, last);
+            keep_record(records, now.wall, &key, last);
             statuses.push(HeartbeatStatus { heartbeat, is_missing, last, not_before });
             self.schedules.push(schedule);
             self.by_key.insert(key, index);
@@ -209,7 +205,7 @@ impl HeartbeatMonitor {
     pub(super) fn on_beat(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         (index, source): (usize, BeatSource),
         posts: &mut AlertBatch,
     ) {
@@ -222,12 +218,12 @@ impl HeartbeatMonitor {
         if source == BeatSource::Request || status.is_missing {
             schedule.write_at = now.instant;
         }
-        self.check(state, log, index, false, posts);
+        self.check(state, records, index, false, posts);
     }
 
     /// Takes the beat of a peer's record, which `has_won` the merge or not.
-    pub(super) fn on_peer_record(&mut self, now: Now, key: &Key, entry: &Entry, has_won: bool) {
-        let Some((&index, theirs)) = self.by_key.get(key).zip(Sign::from_entry(entry)) else {
+    pub(super) fn on_peer_record(&mut self, now: Now, key: &Id, record: &Record, has_won: bool) {
+        let Some((&index, theirs)) = self.by_key.get(key).zip(Sign::of(record)) else {
             return;
         };
         // A beat from the future counts as one that arrives now, but only the first time.
@@ -248,12 +244,12 @@ impl HeartbeatMonitor {
         }
     }
 
-    /// Handles up to `count` timers that are due, and returns the alerts to post. A new alert waits
+    /// Handles up to `count` timers that are due, and returns the alerts to post. A firing one waits
     /// until the cluster `is_settled`, because peers may know a later beat.
     pub(super) fn due(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         is_settled: bool,
         count: usize,
     ) -> AlertBatch {
@@ -269,22 +265,22 @@ impl HeartbeatMonitor {
                 schedule.was_paused = true;
                 status.not_before = grace_end(&status.heartbeat, now.wall);
             }
-            self.check(state, log, index, is_settled, &mut posts);
+            self.check(state, records, index, is_settled, &mut posts);
         }
         posts
     }
 
     /// Writes the beats whose records were delayed, before a shutdown.
-    pub(super) fn write_all(&mut self, now: Now, log: &mut NotificationLog) {
+    pub(super) fn write_all(&mut self, now: Now, records: &mut OnCallStore) {
         let all = self.statuses.iter().zip(&mut self.schedules);
-        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| own.write(now, log, it));
+        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| own.write(now, records, it));
     }
 
     /// Brings a heartbeat's record and alert up to date, and sets its timer.
     fn check(
         &mut self,
         state: &StateRef<'_>,
-        log: &mut NotificationLog,
+        records: &mut OnCallStore,
         index: usize,
         may_raise: bool,
         posts: &mut AlertBatch,
@@ -296,9 +292,9 @@ impl HeartbeatMonitor {
         status.last = status.last.at_most(now.wall);
         status.not_before = status.not_before.min(grace_end(&status.heartbeat, now.wall));
         if schedule.is_unwritten && schedule.write_at <= now.instant {
-            schedule.write(now, log, status);
+            schedule.write(now, records, status);
         }
-        let kept_until = keep_record(log, now.wall, &schedule.key, status.last);
+        let kept_until = keep_record(records, now.wall, &schedule.key, status.last);
         let labels = &status.heartbeat.alert_labels;
         if status.is_missing && now.wall < status.timeout_at() {
             status.is_missing = false;
@@ -306,14 +302,14 @@ impl HeartbeatMonitor {
         } else if !status.is_missing && may_raise && status.due_at() <= now.wall {
             (status.is_missing, schedule.renew_at) = (true, now.instant);
         }
-        if status.is_missing && schedule.renew_at <= now.instant {
+        if status.is_missing && may_raise && schedule.renew_at <= now.instant {
             let (start, end) = (status.timeout_at(), now.wall + HEARTBEAT_ALERT_VALIDITY);
             let times = (Some(Stamp::utc(start)), Some(Stamp::utc(end)));
             posts.push_labels(labels, &status.annotations(), "", times);
             schedule.renew_at = now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
         }
         let next = match status.due_at().min(kept_until).since(now.wall) {
-            _ if status.is_missing => schedule.renew_at,
+            _ if status.is_missing => schedule.renew_at.max(now.instant + HEARTBEAT_SETTLE_RECHECK),
             Duration::ZERO => now.instant + HEARTBEAT_SETTLE_RECHECK,
             left => now.instant + left,
         };
@@ -324,10 +320,10 @@ impl HeartbeatMonitor {
 
 impl Schedule {
     /// Writes the last beat, unless a peer's record already has it.
-    fn write(&mut self, now: Now, log: &mut NotificationLog, status: &HeartbeatStatus) {
-        let old = log.get(&self.key);
-        if old.and_then(Sign::from_entry) != Some(status.last) {
-            log.put(now.wall, &self.key, status.last.to_entry(now.wall, old), Change::Shared);
+    fn write(&mut self, now: Now, records: &mut OnCallStore, status: &HeartbeatStatus) {
+        let old = records.get(&self.key);
+        if old.and_then(Sign::of) != Some(status.last) {
+            records.put(self.key.clone(), status.last.to_record(now.wall, old), true);
         }
         let delay = status.heartbeat.timeout / HEARTBEAT_WRITES_PER_TIMEOUT;
         let at = now.instant + delay.min(HEARTBEAT_WRITE_DELAY_MAX);
@@ -340,19 +336,21 @@ impl Schedule {
 
 /// Makes sure that a heartbeat has a record that does not expire, and that does not lie in the
 /// future, where every restart would count it as a new beat. Returns when to check that again.
-fn keep_record(log: &mut NotificationLog, now: Timestamp, key: &Key, last: Sign) -> Timestamp {
+fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: Sign) -> Timestamp {
     let margin = ON_CALL_RETENTION / 2;
-    let (entry, change) = match log.get(key).map(|it| (it, Sign::from_entry(it))) {
-        None => (last.to_entry(now, None), Change::Shared),
+    let (record, is_shared) = match records.get(key).map(|it| (it, Sign::of(it))) {
+        None => (last.to_record(now, None), true),
         Some((old, Some(sign))) if sign.at() > now + CLOCK_SKEW_MAX => {
-            (last.to_entry(now, Some(old)), Change::Local)
+            (last.to_record(now, Some(old)), false)
         }
         // With its timestamp unchanged, a renewed record replaces no later beat.
         Some((old, _)) if old.expires_at <= now + margin => {
-            (Entry { expires_at: now + ON_CALL_RETENTION, ..old.clone() }, Change::Shared)
+            let mut renewed = old.clone();
+            renewed.expires_at = now + ON_CALL_RETENTION;
+            (renewed, true)
         }
         Some((old, _)) => return old.expires_at - margin,
     };
-    log.put(now, key, entry, change);
+    records.put(key.clone(), record, is_shared);
     now + margin
 }

@@ -37,7 +37,7 @@ pub(super) struct NewGroups {
     /// The groups that were removed, created or rescheduled.
     pub(super) changed: Vec<GroupId>,
     /// The entries to add to the notification log.
-    pub(super) log: Vec<(nflog::Key, nflog::Entry)>,
+    pub(super) log: Vec<(nflog::Key, nflog::Notified)>,
     /// The log events about new groups.
     pub(super) events: Vec<Event>,
 }

@@ -79,7 +79,7 @@ pub(in crate::node) struct RemainingWork {
     pub(in crate::node) is_regrouped: bool,
     /// The index of the first alert whose routes are not recomputed yet.
     routed: u32,
-    log: VecDeque<(nflog::Key, nflog::Entry)>,
+    log: VecDeque<(nflog::Key, nflog::Notified)>,
     changed: VecDeque<GroupId>,
 }
 
@@ -124,7 +124,7 @@ impl Regroup {
         });
         let (table, inhibitor) = state.into_tables();
         let groups = changes.map(|(ended, changed)| {
-            let log = log.entries().news_since(&view.nflog);
+            let log = log.entries().changed_since(&view.nflog);
             let events = fx.outputs().drain(..).map(|output| match output {
                 Output::Log(event) => event,
                 _ => unreachable!("placing alerts in groups only logs"),

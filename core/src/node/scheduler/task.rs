@@ -6,7 +6,7 @@
 use alloc::{boxed::Box, collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
-use crate::{cluster::Source, id::WorkId, nflog, node::Records, silence::Silence};
+use crate::{cluster::Source, id::WorkId, nflog, node::Records, on_call::record, silence::Silence};
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
@@ -48,11 +48,18 @@ pub(in crate::node) enum Task {
         /// The index of the next alert to visit.
         next: u32,
     },
-    /// Removes silences that are past their retention, then sweeps the notification log.
+    /// Removes silences that are past their retention, then sweeps the on-call records.
     SweepSilences {
         /// The index of the next silence to visit.
         next: u32,
         /// The number of silences removed so far.
+        removed: usize,
+    },
+    /// Removes expired on-call records, then sweeps the notification log.
+    SweepRecords {
+        /// The last record visited.
+        after: Option<record::Id>,
+        /// The number of items removed so far.
         removed: usize,
     },
     /// Removes expired notification log entries, then writes a checkpoint.

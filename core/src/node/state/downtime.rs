@@ -5,14 +5,18 @@
 //! an expiry from a real one, the node wakes up when alerts are about to expire. If it is on time,
 //! it records in the journal that it is running; if it is late, it was paused.
 
-use alloc::{collections::BTreeSet, vec::Vec};
-use core::{num::NonZeroU32, time::Duration};
+use alloc::collections::{BTreeMap, BTreeSet};
+use core::{num::NonZeroU32, ops::Range, time::Duration};
 
 use crate::{
-    alert::{Alert, Restored, Store},
+    alert::{
+        Alert, Restored, Store,
+        firing::{End, Update},
+    },
+    hash::Fingerprint,
     id::AlertId,
-    persist::{GroupMark, GroupState},
-    time::{Deadline, Now, Reason, Timestamp},
+    persist::{GroupMark, GroupState, LastRun},
+    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
 };
 
 /// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
@@ -23,15 +27,6 @@ pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
 /// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
 /// while the process was down.
 pub const END_GRACE_MAX: Duration = Duration::from_secs(15 * 60);
-
-/// The last time that the process was running is stored as the timer of this pseudo-group, which
-/// earlier releases ignore: `next_flush` is that time, `flushes` the last resumption in Unix
-/// seconds.
-pub(in crate::node) const RUNNING_MARK: GroupMark = GroupMark(0);
-
-/// Like [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to
-/// `next_flush`.
-pub(in crate::node) const SHUTDOWN_MARK: GroupMark = GroupMark(1);
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -48,11 +43,24 @@ pub(in crate::node) struct Downtime {
     /// The second of the last tracked expiry. The alerts of one post usually share it.
     last_expiry: i64,
     warm_up: Duration,
-    /// When the process started, or its last pause ended.
-    resumed_at: Timestamp,
-    /// Where the stored state ends, if the last run did not store it at a shutdown. That run may
-    /// have gone on with a failed disk, and sent resolutions that the log does not have.
-    unrecorded_since: Option<Timestamp>,
+    /// When the process started, and when its warm-up ends.
+    started_at: Timestamp,
+    warm_up_ends: Instant,
+    /// The last time in which the process did not run: it ends at the start, or after a pause.
+    period: Range<Timestamp>,
+    /// Until when the senders have time to post the alerts from before that.
+    awaits_posts_until: Instant,
+    /// The restored alerts that were posted with a new start, until it is known whether a peer ran
+    /// in between. `None` in a replay, whose history has the result.
+    new_starts: Option<BTreeMap<AlertId, NewStart>>,
+}
+
+/// A restored alert that begins a new firing if, at some time after its last post, no member ran.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::node) struct NewStart {
+    pub(in crate::node) fingerprint: Fingerprint,
+    pub(in crate::node) starts_at: Stamp,
+    pub(in crate::node) end: End,
 }
 
 /// Returns how long an alert is valid without another post, if its sender renews it.
@@ -66,13 +74,16 @@ fn seconds(at: Timestamp) -> Option<NonZeroU32> {
 }
 
 impl Downtime {
-    pub(in crate::node) const fn new(now: Timestamp, warm_up: Duration) -> Self {
+    pub(in crate::node) fn new(now: Now, warm_up: Duration) -> Self {
         Self {
             wake_ups: BTreeSet::new(),
             last_expiry: 0,
             warm_up,
-            resumed_at: now,
-            unrecorded_since: None,
+            started_at: now.wall,
+            warm_up_ends: now.instant + warm_up,
+            period: now.wall..now.wall,
+            awaits_posts_until: now.instant + warm_up,
+            new_starts: Some(BTreeMap::new()),
         }
     }
 
@@ -106,42 +117,11 @@ impl Downtime {
 
     /// Returns the record that the process is running.
     pub(in crate::node) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
-        (
-            RUNNING_MARK,
-            GroupState { next_flush: now, flushes: self.resumed_at.parts().0.unsigned_abs() },
-        )
+        LastRun { resumed_at: self.resumed_at(), until: now }.encode()
     }
 
-    /// Returns the records for a checkpoint, ascending.
-    pub(in crate::node) fn marks(
-        &self,
-        now: Timestamp,
-        is_shutdown: bool,
-    ) -> Vec<(GroupMark, GroupState)> {
-        let running = self.mark(now);
-        [running].into_iter().chain(is_shutdown.then_some((SHUTDOWN_MARK, running.1))).collect()
-    }
-
-    /// Records whether the last run, whose stored state ends at `stopped_at`, shut down there.
-    pub(super) fn note_last_run(
-        &mut self,
-        stopped_at: Timestamp,
-        saved: &[(GroupMark, GroupState)],
-    ) {
-        let has_shut_down =
-            saved.iter().any(|(mark, it)| *mark == SHUTDOWN_MARK && it.next_flush >= stopped_at);
-        self.unrecorded_since = (!has_shut_down).then_some(stopped_at);
-    }
-
-    /// Returns whether the resolution before an episode that began at `starts_at` may have been
-    /// sent without a record.
-    pub(in crate::node) fn may_have_lost_resolution(&self, starts_at: Timestamp) -> bool {
-        self.unrecorded_since.is_some_and(|since| since < starts_at)
-    }
-
-    /// Marks the restored alerts whose ends were extended by the last run, which stored `mark`.
-    pub(super) fn restore(alerts: &mut Store, mark: &GroupState) {
-        let resumed_at = Timestamp::from_parts(mark.flushes.cast_signed(), 0);
+    /// Marks the restored alerts whose ends were extended by the last run.
+    pub(super) fn restore(alerts: &mut Store, LastRun { resumed_at, .. }: LastRun) {
         let latest_end = resumed_at + END_GRACE_MAX + Duration::from_secs(1);
         for id in (0..alerts.end()).map(AlertId) {
             let is_extended = |it: &Alert| {
@@ -155,15 +135,16 @@ impl Downtime {
         }
     }
 
+    /// Records that the process runs again. Returns the end of the warm-up in Unix seconds.
+    pub(super) fn resume(&mut self, now: Now, stopped_at: Timestamp) -> u32 {
+        (self.period, self.awaits_posts_until) = (stopped_at..now.wall, now.instant + self.warm_up);
+        seconds(now.wall + self.warm_up).map_or(0, NonZeroU32::get)
+    }
+
     /// Extends the alerts that were firing when the process stopped running. Returns whether any
     /// end changed.
-    pub(in crate::node) fn resume(
-        &mut self,
-        now: Timestamp,
-        stopped_at: Timestamp,
-        alerts: &mut Store,
-    ) -> bool {
-        self.resumed_at = now;
+    pub(super) fn extend(&mut self, alerts: &mut Store) -> bool {
+        let Range { start: stopped_at, end: now } = self.period;
         let mut has_changed = false;
         for id in (0..alerts.end()).map(AlertId) {
             let Some(entry) = alerts.get(id).filter(|it| !it.alert.is_resolved(stopped_at)) else {
@@ -181,12 +162,10 @@ impl Downtime {
                 .or(seconds(old_end))
                 .filter(|_| end > old_end || old.stale_at.is_some());
             let has_expired = stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0);
-            // It still inhibits during the warm-up, while its sender has time to post it.
-            let stale_at =
-                stale_at.map(|at| seconds(now + self.warm_up).map_or(at, |it| it.max(at)));
+
             alerts.set_end(id, end, now);
             alerts.get_mut(id).expect("just seen").restored =
-                Restored { is_unconfirmed: true, has_expired, stale_at };
+                Restored { is_unconfirmed: true, has_expired, stale_at, ..old };
             has_changed |= end > old_end;
             self.track_expiry(now, end);
         }
@@ -195,16 +174,52 @@ impl Downtime {
 
     /// Returns when the process started, or its last pause ended.
     pub(in crate::node) const fn resumed_at(&self) -> Timestamp {
-        self.resumed_at
+        self.period.end
     }
 
-    /// Returns where the stored state ends, if the last run crashed.
-    pub(in crate::node) const fn unrecorded_since(&self) -> Option<Timestamp> {
-        self.unrecorded_since
+    /// Returns the last time in which the process did not run.
+    pub(in crate::node) fn period(&self) -> Range<Timestamp> {
+        self.period.clone()
     }
 
-    /// Sets [`unrecorded_since`](Self::unrecorded_since), for a replay.
-    pub(super) const fn set_unrecorded_since(&mut self, since: Option<Timestamp>) {
-        self.unrecorded_since = since;
+    pub(in crate::node) const fn started_at(&self) -> Timestamp {
+        self.started_at
+    }
+
+    pub(in crate::node) const fn warm_up_ends(&self) -> Instant {
+        self.warm_up_ends
+    }
+
+    /// Returns the end of the warm-up for restored alerts, which also follows a pause.
+    pub(in crate::node) const fn awaits_posts_until(&self) -> Instant {
+        self.awaits_posts_until
+    }
+
+    /// Notes the start that the sender of a firing alert gave.
+    #[inline]
+    pub(super) fn on_renewed(
+        &mut self,
+        now: Timestamp,
+        update: &Update,
+        fingerprint: Fingerprint,
+        starts_at: Stamp,
+    ) {
+        let Some(all) = &mut self.new_starts else { return };
+        if let Some(end) = update.before.end_during_downtime(starts_at.at, now) {
+            all.insert(update.id, NewStart { fingerprint, starts_at, end });
+        } else if all.get(&update.id).is_some_and(|it| starts_at.at <= it.end.at) {
+            // The other sender of a pair has seen it fire throughout.
+            all.remove(&update.id);
+        }
+    }
+
+    #[inline]
+    pub(super) fn take_new_starts(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
+        self.new_starts.as_mut().filter(|it| !it.is_empty()).map(core::mem::take)
+    }
+
+    /// Prepares the replay of a process that started at this time.
+    pub(super) fn begin_replay(&mut self, started_at: Timestamp) {
+        (self.started_at, self.new_starts) = (started_at, None);
     }
 }

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::State;
 use crate::{
-    alert::RouteLists,
+    alert::{RouteLists, firing},
     config::Config,
     event::Event,
     group::{Change, Group, Groups, Next, Placed, Routed},
@@ -82,6 +82,17 @@ impl State {
         }
     }
 
+    /// Flushes the groups of an alert as soon as new groups for it would flush.
+    pub(in crate::node) fn flush_new_firing(&mut self, now: Now, id: AlertId) {
+        let entry = self.alerts.get(id).expect("the caller has seen it");
+        for route in entry.routes.iter().map(|&route| self.config.tree.route(route)) {
+            if let Some(group) = self.groups.find(route, &entry.alert.labels) {
+                let due_at = firing::start(&entry.alert) + route.group_wait;
+                self.groups.schedule_flush(group, now.instant + due_at.since(now.wall));
+            }
+        }
+    }
+
     /// Returns whether an alert is missing from the group of one of its routes.
     #[inline]
     pub(in crate::node) fn is_incomplete(&self, id: AlertId) -> bool {
@@ -89,8 +100,7 @@ impl State {
     }
 
     /// Returns whether a posted alert must return to the groups that it left: it fires again, or a
-    /// receiver was not notified of its resolution. In the steady state this is one comparison.
-    #[inline]
+    /// receiver was not notified of its resolution.
     pub(in crate::node) fn must_rejoin(
         &self,
         now: Now,
@@ -98,10 +108,9 @@ impl State {
         log: &NotificationLog,
     ) -> bool {
         let entry = self.alerts.get(id).expect("it was just posted");
-        entry.is_missing_from_a_group()
-            && (entry.is_unheard
-                || !entry.alert.is_resolved(now.wall)
-                || log.is_open_anywhere(&self.config, entry))
+        entry.is_unheard
+            || !entry.alert.is_resolved(now.wall)
+            || log.is_open_anywhere(&self.config, entry)
     }
 
     /// Records that an alert rejoins its groups, which will send its resolution.

@@ -7,7 +7,7 @@ use alloc::{
 
 use super::State;
 use crate::{
-    alert::{Alert, Mark, Restored},
+    alert::{Alert, AtStop, Mark, Restored},
     history::detail::{AlertState, Timer},
     id::{AlertId, GroupId},
     map::Map,
@@ -29,8 +29,11 @@ impl State {
         let muted: BTreeSet<u64> =
             states.iter().filter(|it| it.is_muted).map(|it| it.hash).collect();
         let config = self.config.clone();
+        let restored = states.iter().filter(|it| it.restored.is_unconfirmed);
+        let restored: BTreeSet<u64> = restored.map(|it| it.hash).collect();
         for id in (0..self.alerts.end()).map(AlertId) {
-            self.alerts.get_mut(id).into_iter().for_each(|it| it.restored = Restored::default());
+            let posted = self.alerts.get_mut(id).filter(|it| !restored.contains(&it.nflog_hash));
+            posted.into_iter().for_each(|it| it.restored = Restored::default());
         }
         let is_renewed =
             |it: &&AlertState| it.ends_at > now.wall && it.restored == Restored::default();
@@ -42,9 +45,11 @@ impl State {
         for id in (0..self.alerts.end()).map(AlertId) {
             let Some(entry) = self.alerts.get_mut(id) else { continue };
             entry.groups = 0;
-            if muted.contains(&entry.nflog_hash) {
-                entry.mark = Mark::Suppressed;
-            }
+            entry.mark = if muted.contains(&entry.nflog_hash) {
+                Mark::Suppressed
+            } else {
+                Mark::Unprocessed
+            };
             let alert = &entry.alert;
             for route in entry.routes.iter().map(|route| config.tree.route(*route)) {
                 let timer = timers.get(&resume::mark(route, &route.group_labels(&alert.labels)));
@@ -112,7 +117,13 @@ impl State {
             self.alerts.set_end(id, state.ends_at, now.wall);
             let entry = self.alerts.get_mut(id).expect("just listed");
             (entry.alert.updated_at, entry.alert.timeout) = (state.updated_at, state.timeout);
-            entry.restored = state.restored;
+            let Restored { inhibits_until, at_stop, .. } = entry.restored;
+            let at_stop = if state.is_muted && state.restored.is_unconfirmed {
+                AtStop::Muted
+            } else {
+                at_stop
+            };
+            entry.restored = Restored { inhibits_until, at_stop, ..state.restored };
         }
     }
 }

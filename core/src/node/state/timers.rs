@@ -32,6 +32,11 @@ impl State {
         }
     }
 
+    /// Flushes every group now, even one in its `group_wait`.
+    pub(in crate::node) fn flush_all(&mut self, now: Now) {
+        (0..self.groups.end()).for_each(|id| self.groups.force_flush(GroupId(id), now.instant));
+    }
+
     /// Returns the persistent state of every group under a configuration, ascending.
     pub(in crate::node) fn group_states(
         &self,

@@ -102,7 +102,7 @@ impl Rig {
     fn covering(&self, labels: &Labels) -> Vec<String> {
         let silences = self.node.state.silences().table();
         let silences = silences.iter().filter(|it| it.matches(labels)).map(|it| format!("{it:?}"));
-        let all = self.node.nflog.acknowledgements().iter();
+        let all = self.node.records.acknowledgements().iter();
         let covering = all.filter(|it| it.alerts.contains(&labels.nflog_hash()));
         let mut all: Vec<String> = silences.chain(covering.map(|it| format!("{it:?}"))).collect();
         all.sort();
@@ -149,7 +149,7 @@ proptest! {
             let pick = |ids: Vec<Arc<str>>| ids.get(choice % ids.len().max(1)).cloned();
             let table = rig.node.state.silences().table();
             let silence = pick(table.iter().map(|it| it.id.0.clone()).collect());
-            let all = rig.node.nflog.acknowledgements().iter();
+            let all = rig.node.records.acknowledgements().iter();
             let acknowledgement = pick(all.map(|it| it.id.clone()).collect());
             let call = match kind {
                 0 | 1 => Call::PutSilence(Box::new(draft(None, sets))),
@@ -196,7 +196,7 @@ fn a_user_acts_within_the_scope_under_the_own_name() {
     let Reply::SilencePut(Ok(id)) = rig.call_as("ann", acknowledge(vec![ops()])) else {
         panic!("it is within a scope")
     };
-    assert_eq!(&*rig.node.nflog.acknowledgements().get(&id.0).expect("stored").created_by, "ann");
+    assert_eq!(&*rig.node.records.acknowledgements().get(&id.0).expect("stored").created_by, "ann");
     for user in ["bob", "ann", "ann"] {
         rig.call_as(user, Call::from(Request::ExpireAcknowledgement(id.0.clone())));
     }
@@ -270,7 +270,7 @@ fn the_acknowledge_form_offers_only_the_alerts_within_a_scope() {
         crate::ui::parse_matcher_sets(crate::label::Mode::Utf8, texts.iter().map(|it| &**it));
     let reply = rig.call_as("ann", acknowledge(sets.expect("valid")));
     assert!(matches!(reply, Reply::SilencePut(Ok(_))), "{reply:?}");
-    assert!(rig.node.nflog.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));
+    assert!(rig.node.records.acknowledgements().iter().map(|it| it.alerts.len()).eq([2]));
     for (user, expected) in [("ann", [false, true]), ("sam", [true, true]), ("eve", [false, false])]
     {
         let page = page(&mut rig, user, "/acknowledge");

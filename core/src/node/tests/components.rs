@@ -8,7 +8,10 @@ use core::time::Duration;
 
 use super::CONFIG;
 use crate::{
-    alert::{self, AlertBatch, Upserted},
+    alert::{
+        self, AlertBatch,
+        firing::{Transition, Update},
+    },
     call::{ReceiverTest, ReceiverTestError, Reply, WhatIfRequest},
     cli::Options,
     config::Config,
@@ -68,7 +71,9 @@ fn post(state: &mut State, name: &str, job: &str) -> (AlertId, usize) {
     batch.push_labels(&labels, &Labels::empty(), "", (None, None));
     let times = alert::times(None, None, Duration::from_secs(300), now.wall).expect("valid");
     let posted = batch.iter().next().expect("one alert");
-    let Ok(Upserted::New(id)) = state.upsert(now.wall, None, &posted, times) else {
+    let Ok(Update { id, transition: Transition::New, .. }) =
+        state.upsert(now.wall, None, &posted, times)
+    else {
         panic!("the alert is new");
     };
     state.index_alert(id);
@@ -127,7 +132,7 @@ fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
 
 #[test]
 fn downtime_wakes_up_around_an_expiry_and_takes_a_late_wake_up_for_a_pause() {
-    let mut downtime = Downtime::new(at(0).wall, Duration::ZERO);
+    let mut downtime = Downtime::new(at(0), Duration::ZERO);
     downtime.track_expiry(at(0).wall, at(300).wall);
     let deadline = |downtime: &Downtime| downtime.deadline(at(0)).map(|it| it.at);
     assert_eq!(deadline(&downtime), Some(at(297).instant));
@@ -141,11 +146,10 @@ fn downtime_wakes_up_around_an_expiry_and_takes_a_late_wake_up_for_a_pause() {
 fn downtime_gives_a_firing_alert_its_validity_period_again() {
     // The alert is valid for 300 seconds, so it has resolved before the second stop.
     let ends = [10, 310].map(|stopped_at| {
-        let (mut state, mut downtime) = (state(), Downtime::new(at(0).wall, Duration::ZERO));
+        let mut state = state();
         let (id, _) = post(&mut state, "A", "x");
-        let alerts = state.lend(at(400)).alerts;
-        let is_extended = downtime.resume(at(400).wall, at(stopped_at).wall, alerts);
-        (is_extended, alerts.get(id).expect("stored").alert.ends_at.at)
+        state.resume(at(400), at(stopped_at).wall, &log());
+        (state.extend_restored(), state.alerts().get(id).expect("stored").alert.ends_at.at)
     });
     assert_eq!(ends, [(true, at(700).wall), (false, at(300).wall)]);
 }
@@ -197,7 +201,8 @@ fn replication_contacts_its_peer_after_joining() {
         replication.join(at(0).instant, &mut metrics);
         while replication.poll(&mut metrics, &mut fx).is_some() {}
         assert_eq!(drain(&mut fx).iter().any(|it| matches!(it, Output::Stream(..))), is_enabled);
-        assert!(replication.is_alone() && replication.has_peers() == is_enabled);
+        assert!(replication.cluster().is_none_or(|it| it.member_count() == 1));
+        assert_eq!(replication.has_peers(), is_enabled);
     }
 }
 

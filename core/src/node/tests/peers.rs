@@ -44,7 +44,7 @@ fn an_alert_is_resent_if_a_peer_resolved_it_at_the_same_instant() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(3000);
-    let (key, ours) = rig.node.nflog().iter().next().expect("delivered");
+    let (key, ours) = rig.node.nflog().all().next().expect("delivered");
     // It expires earlier, so ours wins the merge at the peer, too.
     let (key, mut theirs) = (key.clone(), ours.clone());
     theirs.expires_at = at(20_000).wall;

@@ -61,7 +61,7 @@ type Versions = BTreeMap<Key, Vec<(Timestamp, Arc<Heartbeat>)>>;
 pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, ReplayError> {
     let (recorded, mut changes) = (versions(script)?, Changes::default());
     let new = candidate.extensions().heartbeats.as_slice();
-    let new: BTreeMap<Key, &Heartbeat> = new.iter().map(|it| (it.key(), &**it)).collect();
+    let new: BTreeMap<Key, &Heartbeat> = new.iter().map(|it| (it.id().encode(), &**it)).collect();
     for (key, it) in &new {
         let why = unknown(it, recorded.get(key).map_or(&[], Vec::as_slice), script);
         let of = if it.expect.is_empty() { String::new() } else { format!(" of {}", it.expect) };
@@ -100,7 +100,7 @@ fn versions(script: &Script) -> Result<Versions, ReplayError> {
     for (at, text) in texts.filter(|(_, text)| text.contains("heartbeats")) {
         let config = read_recorded_config(text, &script.first.flags)?;
         for it in config.extensions().heartbeats.as_slice() {
-            all.entry(it.key()).or_default().push((at, it.clone()));
+            all.entry(it.id().encode()).or_default().push((at, it.clone()));
         }
     }
     Ok(all)
@@ -165,6 +165,7 @@ fn alert_of(action: &Action) -> Option<&Alert> {
         | Action::Expire(it)
         | Action::Rejoin(it)
         | Action::Annotate(it)
+        | Action::NewStart(it, _)
         | Action::Repeat(it) => Some(it),
         Action::Repost(repost) => Some(&repost.0),
         _ => None,

@@ -6,14 +6,19 @@ use super::listed;
 use crate::{
     config::Config,
     history::script::{Action, Script},
-    on_call::Acknowledgements,
+    on_call::record::Id,
     simulation::tally::Tally,
 };
 
 /// Returns a note if people acknowledged alerts, since they might have reacted differently.
 pub(super) fn acknowledgements(script: &Script) -> Option<String> {
     let has_any = script.steps.iter().any(|it| matches!(it.action, Action::Acknowledge(_)))
-        || script.first.saved.nflog.iter().any(|(key, _)| Acknowledgements::owns(key));
+        || script
+            .first
+            .saved
+            .nflog
+            .iter()
+            .any(|(key, _)| matches!(Id::decode(key), Some(Id::Acknowledgement(_))));
     let text = "both runs have the recorded acknowledgements, with their times and durations; \
                 with other notifications, people might have acknowledged later or not at all";
     has_any.then(|| text.into())

@@ -108,6 +108,18 @@ impl Timeline<'_> {
         match event {
             AnyEvent::Event(event) => self.describe(event),
             AnyEvent::Acknowledgement(event) => ("ack", self.acknowledgement(event)),
+            AnyEvent::Coverage(event) => {
+                let alerts: Vec<_> = event.alerts.iter().map(|it| self.alert(*it)).collect();
+                (
+                    "ack",
+                    format!(
+                        "{} ({}, acknowledged by {})",
+                        event.reason().1,
+                        alerts.join("; "),
+                        event.created_by
+                    ),
+                )
+            }
             _ => ("unknown", String::new()),
         }
     }

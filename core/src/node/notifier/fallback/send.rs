@@ -12,11 +12,11 @@ use super::{CHECK_INTERVAL, Digest, STARTUP_GRACE, labels_of};
 use crate::{
     config::{Config, Receiver},
     label::Labels,
-    nflog::{Key, notified},
+    nflog::{Key, hashes::has},
     node::{
+        context::Context,
         digest::PREFIX,
-        notification_log::has,
-        notifier::{Notifier, context::Context},
+        notifier::Notifier,
         submission::{NO_FLUSH, Submission, hashes},
     },
     notify::Notification,
@@ -124,9 +124,9 @@ impl Notifier {
         for key in &keys {
             hashes.extend(cx.log.owed(key));
             if let Some(entry) = cx.log.get(key) {
-                hashes.extend(
-                    entry.firing.iter().copied().chain(notified::unconfirmed_alerts(entry)),
-                );
+                let deferred = entry.notes().deferred.iter();
+                hashes.extend(entry.open());
+                hashes.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
                 // A peer, or the last run, forwarded these.
                 digest.forwarded.extend(&*entry.resolved);
             }
@@ -182,9 +182,8 @@ impl Notifier {
         let send_time = |since| self.position_due_at(cx, since).unwrap_or(now.instant);
         let peer_wait = send_time(now.instant).since(now.instant);
         // After a start, the receiver itself is tried first.
-        let warm_up = Some(self.warm_up_ends).filter(|_| !cx.state.config.inhibit_rules.is_empty());
-        let first_due = send_time(Instant::default()).max(warm_up.unwrap_or_default())
-            + after.min(STARTUP_GRACE);
+        let first_due = send_time(Instant::default()) + after.min(STARTUP_GRACE);
+        let warm_due = cx.state.downtime.warm_up_ends() + after.min(STARTUP_GRACE);
         let mut all = BTreeMap::new();
         for (key, first) in cx.log.all_pending().filter(|(key, _)| key.receiver == receiver.name) {
             let keys =
@@ -198,6 +197,7 @@ impl Notifier {
             for &hash in
                 first.owed.iter().filter(|hash| pending.iter().all(|it| has(&it.owed, **hash)))
             {
+                let due = if self.withheld.is_warming(hash) { due.max(warm_due) } else { due };
                 all.entry(hash).and_modify(|old: &mut Instant| *old = due.min(*old)).or_insert(due);
             }
         }

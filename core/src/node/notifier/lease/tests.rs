@@ -102,7 +102,7 @@ fn a_lease_is_over_once_its_notification_is_logged() {
 
     // A first notification that was cut off does not count as delivered.
     let mut data = BTreeMap::new();
-    notified::set_never_notified(&mut data);
+    nflog::notified::set_never_notified(&mut data);
     let mut log = nflog::Log::default();
     log.record(now, key.clone(), Arc::from([]), Arc::from([]), data, hour);
     assert!(!lease(None).is_over(&log));

@@ -19,10 +19,11 @@ use crate::{
     nflog::{Decision, Key, Reason, SkipReason},
     node::{
         Output,
+        context::Context,
         dispatcher::{self, Dispatcher},
         effects::Effects,
         notification_log::NotificationLog,
-        notifier::{Context, Notifier, Report, Wait},
+        notifier::{Notifier, Report, Wait},
         observation::{Observation, ObserverContext},
         observers::Observers,
         state::State,
@@ -89,7 +90,14 @@ impl Rig {
         let dispatcher = Dispatcher::new(Arc::default(), false);
         let submission = dispatcher.notification(&mut state, id, &flush, &mut Vec::new());
         let health = self.observers.health();
-        let mut cx = Context { state, log: &mut self.log, health, cluster: None };
+        let mut cx = Context {
+            state,
+            log: &mut self.log,
+            records: &mut Default::default(),
+            health,
+            cluster: None,
+            is_synced: true,
+        };
         let integration = &config.receivers[0].integrations[0];
         let has_begun = self.notifier.submit(&mut cx, &submission, integration);
         self.poll();
@@ -100,7 +108,14 @@ impl Rig {
     fn poll(&mut self) {
         loop {
             let (state, health) = (self.state.lend(self.now), self.observers.health());
-            let mut cx = Context { state, log: &mut self.log, health, cluster: None };
+            let mut cx = Context {
+                state,
+                log: &mut self.log,
+                records: &mut Default::default(),
+                health,
+                cluster: None,
+                is_synced: true,
+            };
             let Some(report) = self.notifier.poll(&mut cx, self.fx.ids()) else { return };
             match report {
                 Report::LookedUp(is_known) => self.observe(&Observation::LookedUp { is_known }),
@@ -146,6 +161,7 @@ impl Rig {
 
     fn observe(&mut self, observation: &Observation<'_>) {
         let cx = ObserverContext {
+            records: &Default::default(),
             now: self.now,
             options: &self.options,
             config: self.state.config(),

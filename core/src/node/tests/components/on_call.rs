@@ -12,12 +12,13 @@ use crate::{
     label::Labels,
     node::{
         access::Auditor,
+        context::Context,
         dispatcher::{self, Dispatcher},
         load_config,
-        notification_log::NotificationLog,
         on_call::{BeatSource, OnCall},
         state::State,
     },
+    on_call::OnCallStore,
     rng::Seed,
     silence::Draft,
 };
@@ -36,18 +37,19 @@ fn state(extensions: &str) -> State {
 
 /// Evaluates the escalations of a group. Returns the number of alerts for each selected receiver.
 fn evaluate(
-    (on_call, state, log): &mut (OnCall, State, NotificationLog),
+    (on_call, state, records): &mut (OnCall, State, OnCallStore),
     seconds: u64,
     id: GroupId,
     is_flush: bool,
 ) -> Vec<usize> {
     let config = state.config().clone();
-    let mut state = state.lend(at(seconds));
-    let flush = dispatcher::select(&mut state, log, &config, id, at(seconds).wall);
+    let (state, log, health) = (state.lend(at(seconds)), &mut log(), &Default::default());
+    let mut cx = Context { state, log, records, health, cluster: None, is_synced: true };
+    let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, at(seconds).wall);
     let steps = if is_flush {
-        on_call.on_flush(&mut state, log, &config, (id, &flush), &[])
+        on_call.on_flush(&mut cx, &config, (id, &flush), &[])
     } else {
-        on_call.overdue_steps(&mut state, log, &config, (id, &flush))
+        on_call.overdue_steps(&mut cx, &config, (id, &flush))
     };
     steps.iter().map(|(_, alerts)| alerts.len()).collect()
 }
@@ -60,27 +62,31 @@ escalations: [{receiver: hook, steps: [{after: 1m, receiver: lead}]}]",
     );
     post(&mut state, "A", "x");
     let (id, _) = state.pop_due(at(2).instant).expect("a tick");
-    let mut rig = (OnCall::default(), state, log());
+    let mut rig = (OnCall::default(), state, OnCallStore::default());
     assert_eq!(evaluate(&mut rig, 2, id, true), [0]);
-    assert_eq!(rig.0.deadline().map(|it| it.at), Some(at(62).instant));
+    assert_eq!(rig.0.deadline(at(0)).map(|it| it.at), Some(at(62).instant));
     assert_eq!([61, 62].map(|now| rig.0.pop_due(&rig.1.lend(at(now)))), [None, Some(id)]);
     assert_eq!(evaluate(&mut rig, 62, id, false), [1]);
-    assert!(rig.0.deadline().is_none());
+    assert!(rig.0.deadline(at(0)).is_none());
 }
 
 #[test]
 fn the_heartbeat_monitor_raises_an_alert_one_timeout_after_the_last_beat() {
-    let (mut state, mut log) = (state("heartbeats: [{name: job, timeout: 1m}]"), log());
+    let (mut state, mut records) =
+        (state("heartbeats: [{name: job, timeout: 1m}]"), OnCallStore::default());
     let mut on_call = OnCall::default();
-    on_call.start(&state.lend(at(0)), &mut log);
-    let posts = on_call.on_beats(&state.lend(at(30)), &mut log, &[0], BeatSource::Request);
+    on_call.start(&state.lend(at(0)), &mut records);
+    let posts = on_call.on_beats(&state.lend(at(30)), &mut records, &[0], BeatSource::Request);
     assert!(posts.is_empty());
-    assert_eq!(on_call.deadline().map(|it| it.at), Some(at(90).instant));
+    assert_eq!(on_call.deadline(at(0)).map(|it| it.at), Some(at(90).instant));
     // Peers may know a later beat until the cluster has settled.
     assert!(
-        on_call.check_heartbeats(&state.lend(at(90)), &mut log, false, 10).expect("due").is_empty()
+        on_call
+            .check_heartbeats(&state.lend(at(90)), &mut records, false, 10)
+            .expect("due")
+            .is_empty()
     );
-    let posts = on_call.check_heartbeats(&state.lend(at(91)), &mut log, true, 10).expect("due");
+    let posts = on_call.check_heartbeats(&state.lend(at(91)), &mut records, true, 10).expect("due");
     let [alert] = &Vec::from_iter(posts.iter())[..] else { panic!("one alert") };
     assert_eq!(Labels::from_packed(alert.labels).get("alertname"), Some("HeartbeatMissing"));
     assert_eq!(alert.starts_at.map(|it| it.at), Some(at(90).wall));
@@ -121,7 +127,8 @@ fn the_auditor_sets_the_author_and_records_a_refusal() {
             annotations: Default::default(),
         }));
         let actor = Arc::new(rules.identify(&Peer::default(), Some(user)));
-        let result = auditor.begin(at(0).instant, &actor, &mut call, &state, &log());
+        let result =
+            auditor.begin(at(0).instant, &actor, &mut call, &state, &OnCallStore::default());
         let Call::PutSilence(draft) = call else { panic!("the call keeps its kind") };
         (result.map(|()| draft.created_by).map_err(|it| it.to_string()), auditor.end().len())
     };

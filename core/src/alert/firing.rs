@@ -1,0 +1,207 @@
+//! The definition of a firing: one uninterrupted period in which an alert fires.
+//!
+//! A firing ends on evidence: a posted resolution, an expiry while a server ran, or a peer's record
+//! of either. A changed `startsAt` is no evidence, because the senders of a pair disagree about it
+//! and a restart of a sender resets it. The exception is a time in which no server ran.
+//!
+//! Whatever lasts for one firing, such as an acknowledgement, knows when it began and keeps an
+//! [`End`]. [`Evidence::apply`] is the only function that changes that.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Alert, Change, Entry, PostedRef};
+use crate::{
+    id::AlertId,
+    time::{Stamp, Timestamp},
+};
+
+/// The effect of a post on an alert's firing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transition {
+    /// The alert was not known. It may be firing or resolved.
+    New,
+    /// It keeps firing.
+    Renewed,
+    /// It fires again after this end.
+    Refired(End),
+    /// It is resolved, and may have been before.
+    Resolved(Option<End>),
+}
+
+/// The result of a post.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Update {
+    pub(crate) id: AlertId,
+    pub(crate) transition: Transition,
+    pub(crate) change: Change,
+    pub(crate) before: LastPost,
+}
+
+/// A stored alert before a post. It has default values for a new one.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LastPost {
+    pub(crate) at: Timestamp,
+    pub(crate) starts_at: Timestamp,
+    /// Whether the process has been stopped or paused since.
+    pub(crate) is_restored: bool,
+}
+
+/// The end of a firing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct End {
+    /// When the alert stopped firing.
+    pub(crate) at: Timestamp,
+    /// The time of the newest evidence for or against it.
+    pub(crate) seen_at: Timestamp,
+    pub(crate) status: Status,
+    pub(crate) cause: Cause,
+}
+
+/// Why a firing ended. History stores it, so variants are only ever appended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Cause {
+    /// A sender resolved the alert.
+    Resolved,
+    /// No sender renewed it.
+    Expired,
+    /// It started again after a time in which no server ran.
+    Restarted,
+}
+
+/// How certain an end is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Status {
+    /// No receiver has got the resolution.
+    Unsent,
+    /// A post has shown that the firing never ended.
+    Revoked,
+    /// A receiver has got the resolution, which makes the end final.
+    Sent,
+}
+
+/// A fact about an alert's firing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Evidence {
+    /// The alert was found resolved.
+    Ended(End),
+    /// It was posted as firing after this end, with this start if the sender gave one.
+    Refired(End, Option<Timestamp>),
+    /// It was posted as firing since this time.
+    FiresSince(Timestamp),
+    /// A receiver has got a notification from this time, in which the alert is resolved.
+    ResolutionSent(Timestamp),
+}
+
+impl Transition {
+    /// Classifies a post of a known alert, after which the alert `fires` or not.
+    #[inline]
+    pub(super) fn of(old: &Alert, fires: bool, now: Timestamp) -> Self {
+        match (End::of(old, now), fires) {
+            (None, true) => Self::Renewed,
+            (Some(end), true) => Self::Refired(end),
+            (end, false) => Self::Resolved(end),
+        }
+    }
+}
+
+impl LastPost {
+    #[inline]
+    pub(super) const fn of(entry: &Entry) -> Self {
+        let (at, starts_at) = (entry.alert.updated_at, entry.alert.starts_at.at);
+        Self { at, starts_at, is_restored: entry.restored.is_unconfirmed }
+    }
+
+    /// Returns the end that a post with this start shows, provided that no server ran at some time
+    /// after this post.
+    pub(crate) fn end_during_downtime(self, start: Timestamp, now: Timestamp) -> Option<End> {
+        // A sender's clock may be ahead, so that an unchanged start is later than the post.
+        (self.is_restored && start > self.at.max(self.starts_at))
+            .then(|| End::new(self.at, start.min(now), Cause::Restarted))
+    }
+}
+
+impl End {
+    pub(crate) const fn new(at: Timestamp, seen_at: Timestamp, cause: Cause) -> Self {
+        Self { at, seen_at, status: Status::Unsent, cause }
+    }
+
+    /// Returns the end of an alert that is resolved.
+    #[inline]
+    pub(crate) fn of(alert: &Alert, now: Timestamp) -> Option<Self> {
+        alert.is_resolved(now).then(|| {
+            let cause = if is_posted_resolved(alert) { Cause::Resolved } else { Cause::Expired };
+            Self::new(alert.ends_at.at, alert.ends_at.at.max(alert.updated_at), cause)
+        })
+    }
+
+    /// Returns the end of any earlier firing of an alert that was unknown here. It has expired if
+    /// this server has been running for a whole validity period before the start.
+    pub(crate) fn before(alert: &Alert, running_since: Timestamp) -> Option<Self> {
+        let at = start(alert) - alert.ends_at.at.since(alert.updated_at);
+        (at >= running_since).then_some(Self::new(at, at, Cause::Expired))
+    }
+
+    /// Returns whether the firing is over.
+    pub(crate) fn holds(self) -> bool {
+        self.status != Status::Revoked
+    }
+
+    /// Orders two members' records of the same end: the greater one wins.
+    pub(crate) fn rank(self) -> impl Ord {
+        (self.status == Status::Sent, self.seen_at, self.status, self)
+    }
+}
+
+impl Evidence {
+    /// Returns the new end of the firing that was in progress at `began`, if this evidence changes
+    /// the `known` one.
+    pub(crate) fn apply(self, known: Option<End>, began: Timestamp, now: Timestamp) -> Option<End> {
+        match (self, known) {
+            (_, Some(End { status: Status::Sent, .. })) => None,
+            (Self::Ended(end), _) => {
+                let is_news = known.is_none_or(|it| !it.holds() && it.seen_at <= end.seen_at);
+                // A resolution with an earlier time is backdated, or about an earlier firing. In
+                // the second case the next post revokes it.
+                (is_news && began <= end.seen_at).then(|| End { at: end.at.max(began), ..end })
+            }
+            (Self::Refired(end, start), _) => {
+                let new = Self::Ended(end).apply(known, began, now);
+                let new = new.map(|it| End { seen_at: now, ..it });
+                match start.and_then(|at| Self::FiresSince(at).apply(new.or(known), began, now)) {
+                    // The end was never recorded, so there is nothing to revoke.
+                    Some(_) if new.is_some() => None,
+                    revoked => revoked.or(new),
+                }
+            }
+            (Self::FiresSince(start), Some(end)) => (end.holds() && start < end.at.max(began))
+                .then(|| End { status: Status::Revoked, seen_at: now.max(end.seen_at), ..end }),
+            (Self::ResolutionSent(at), Some(end)) => {
+                (began < end.at && end.at <= at).then_some(End { status: Status::Sent, ..end })
+            }
+            (Self::FiresSince(_) | Self::ResolutionSent(_), None) => None,
+        }
+    }
+}
+
+/// Returns the start that the sender of a post gave.
+#[inline]
+pub(crate) fn posted_start(posted: &PostedRef<'_>) -> Option<Stamp> {
+    posted.starts_at.filter(|it| !it.at.is_zero())
+}
+
+/// Returns the latest time at which an alert's firing can have started. An alert that is posted
+/// with only an end gets that as its start, which lies in the future.
+pub(crate) fn start(alert: &Alert) -> Timestamp {
+    alert.starts_at.at.min(alert.updated_at)
+}
+
+/// Returns the time of the newest fact about a resolved alert. One that merely expired is known
+/// only up to its last post.
+pub(crate) fn known_until(alert: &Alert) -> Timestamp {
+    alert.ends_at.at.min(alert.updated_at)
+}
+
+/// Returns whether a resolved alert was posted as resolved, and did not merely expire.
+pub(crate) fn is_posted_resolved(alert: &Alert) -> bool {
+    alert.ends_at.at <= alert.updated_at
+}

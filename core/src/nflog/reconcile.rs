@@ -1,0 +1,131 @@
+//! Detects and merges entries that two members wrote concurrently.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::{
+    Notified,
+    hashes::{has, sorted},
+    notified::{ANCESTORS_MAX, CLOCK_SKEW_MAX, is_same, lineage, next},
+};
+
+/// An alert's state according to an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AlertState {
+    Firing,
+    Resolved,
+    Unconfirmed,
+    Absent,
+}
+
+/// Returns whether `later` was written without knowledge of `earlier`, as far as its lineage shows.
+pub(crate) fn ignores(later: &Notified, earlier: &Notified) -> bool {
+    if later.is_never_notified() {
+        return !earlier.is_never_notified();
+    }
+    let Some(times) = later.lineage() else { return false };
+    // Two different entries may have the same timestamp.
+    let is_same_entry =
+        is_same(later.timestamp, earlier.timestamp) && earlier.lineage() == Some(times);
+    let is_known = is_same_entry || times.iter().skip(1).any(|at| is_same(*at, earlier.timestamp));
+    // A full lineage says nothing about entries older than its last timestamp.
+    let is_covered = times.len() <= ANCESTORS_MAX || times.last() < Some(&earlier.timestamp);
+    !is_known && is_covered
+}
+
+/// Merges two concurrent entries, neither written with knowledge of the other; returns `None` if
+/// the result equals `later`. The receiver got both notifications. An entry's timestamp is that of
+/// the state it describes, and its notification may have arrived up to `max_delay` later. The order
+/// of arrival is certain only if the timestamps are further apart than that plus the clock skew.
+pub(crate) fn reconciled(
+    later: &Notified,
+    earlier: &Notified,
+    max_delay: Duration,
+) -> Option<Notified> {
+    let is_clear = later.timestamp.since(earlier.timestamp) > CLOCK_SKEW_MAX + max_delay;
+    // An entry lists only the resolutions of its own notification; one in between may have sent
+    // more.
+    let before = later.lineage().unwrap_or_default();
+    let is_last = !before.iter().skip(1).any(|at| *at > earlier.timestamp);
+    let all = later.open().chain(earlier.open()).chain(later.resolved.iter().copied());
+    let (mut firing, mut resolved, mut unconfirmed) = (Vec::new(), Vec::new(), Vec::new());
+    for hash in sorted(all.collect()) {
+        let states = (alert_state(later, hash), alert_state(earlier, hash));
+        let merged = match states {
+            (AlertState::Firing, AlertState::Resolved)
+            | (AlertState::Resolved, AlertState::Firing)
+                if !is_clear =>
+            {
+                AlertState::Unconfirmed
+            }
+            // An unconfirmed alert may have been sent in the opposite state, which may have arrived
+            // last.
+            (AlertState::Firing | AlertState::Resolved, AlertState::Unconfirmed)
+                if !is_clear && !earlier.is_never_notified() =>
+            {
+                AlertState::Unconfirmed
+            }
+            // Both notifications had the alert as firing, whether or not the interrupted one
+            // arrived.
+            (AlertState::Unconfirmed, AlertState::Firing) if later.is_never_notified() => {
+                AlertState::Firing
+            }
+            (AlertState::Absent, AlertState::Firing) if !is_last => AlertState::Unconfirmed,
+            (AlertState::Absent, alert_state) | (alert_state, _) => alert_state,
+        };
+        match merged {
+            AlertState::Firing => firing.push(hash),
+            AlertState::Resolved => resolved.push(hash),
+            AlertState::Unconfirmed => unconfirmed.push(hash),
+            AlertState::Absent => {}
+        }
+    }
+    if *firing == *later.firing
+        && *resolved == *later.resolved
+        && unconfirmed == later.notes().unconfirmed
+    {
+        return with_ancestor(later, earlier);
+    }
+
+    let kept = firing.iter().chain(&unconfirmed).filter_map(|&hash| {
+        Some((hash, later.last_fired(hash).or_else(|| earlier.last_fired(hash))?))
+    });
+    let kept = sorted(kept.collect());
+    let mut known = later.known();
+    known.extend(earlier.known().into_iter().take(1));
+    known.sort_unstable_by(|one, other| other.cmp(one));
+    let (mut both, at) = (later.clone(), next(later.timestamp));
+    (both.timestamp, both.firing, both.resolved) = (at, firing.into(), resolved.into());
+    let notes = both.notes_mut();
+    (notes.unconfirmed, notes.kept, notes.lineage) = (unconfirmed, kept, lineage(at, &known));
+    Some(both)
+}
+
+fn alert_state(entry: &Notified, hash: u64) -> AlertState {
+    if entry.fires(hash) {
+        AlertState::Firing
+    } else if has(&entry.resolved, hash) {
+        AlertState::Resolved
+    } else if entry.is_unconfirmed(hash) {
+        AlertState::Unconfirmed
+    } else {
+        AlertState::Absent
+    }
+}
+
+/// Returns `later` with `earlier` added to its lineage, if that changes it, so that subsequent
+/// entries count as knowing both. Of two such entries with the same timestamp, the one that knows
+/// more wins.
+fn with_ancestor(later: &Notified, earlier: &Notified) -> Option<Notified> {
+    let times = later.lineage()?;
+    if times.iter().any(|at| is_same(*at, earlier.timestamp)) {
+        return None;
+    }
+    let (own, known) = times.split_first()?;
+    let mut known = known.to_vec();
+    known.push(earlier.timestamp);
+    known.sort_unstable_by(|one, other| other.cmp(one));
+    let mut both = later.clone();
+    both.notes_mut().lineage = lineage(*own, &known);
+    (both != *later).then_some(both)
+}

@@ -1,0 +1,133 @@
+//! The entry that follows a notification, with the alerts that it carries over from the last one.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::{cmp::Reverse, time::Duration};
+
+use super::{Departed, UNCONFIRMED_DEPARTED_MAX};
+use crate::{
+    alert::{self, Mark, firing},
+    delivery::Plan,
+    nflog::{
+        Notified,
+        hashes::{has, with},
+        notified::{Notes, Resolution},
+    },
+    time::Timestamp,
+};
+
+/// The maximum age and number of resolutions that are carried over from earlier notifications. A
+/// peer that misses them may send a duplicate.
+const RESOLUTIONS_AGE_MAX: Duration = Duration::from_secs(30 * 60);
+const RESOLUTIONS_MAX: usize = 64;
+
+/// The inputs of the entry for a delivered notification.
+pub(super) struct Successor<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) old: Option<&'a Notified>,
+    pub(super) departed: Option<&'a Departed>,
+    /// The timestamp of the new entry.
+    pub(super) at: Timestamp,
+    pub(super) has_peers: bool,
+}
+
+impl Successor<'_> {
+    /// Returns the alerts that the receiver considers firing now, and the notes about them.
+    /// `members` are the alerts of the group.
+    pub(super) fn build<'a>(
+        &self,
+        members: impl Iterator<Item = &'a alert::Entry>,
+    ) -> (Arc<[u64]>, Notes) {
+        let Self { plan, old, at, has_peers, .. } = *self;
+        let (sent, mut notes) = (&plan.hashes, Notes::default());
+        let is_left_out = |hash: &u64| !has(&sent.firing, *hash) && !has(&sent.resolved, *hash);
+        let left_out: Vec<u64> =
+            old.into_iter().flat_map(Notified::open).filter(is_left_out).collect();
+        if !has_peers && left_out.is_empty() {
+            return (sent.firing.clone(), notes);
+        }
+        let mut marks = BTreeMap::new();
+        for entry in members {
+            if !has(&sent.firing, entry.nflog_hash) {
+                marks.insert(entry.nflog_hash, entry.mark);
+            } else if has_peers {
+                let time = self.last_fired(entry);
+                notes.kept.extend((time < at).then_some((entry.nflog_hash, time)));
+            }
+        }
+        let (mut carried, mut ended) = (Vec::new(), Vec::new());
+        let mut room = 0..UNCONFIRMED_DEPARTED_MAX;
+        for hash in left_out {
+            let fired_at = old.filter(|it| it.fires(hash)).and_then(|it| it.last_fired(hash));
+            let departed = self.departed.and_then(|it| it.get(&hash));
+            match (marks.get(&hash), fired_at) {
+                (Some(Mark::Suppressed), _) | (Some(_), None) => notes.unconfirmed.push(hash),
+                // An alert that is gone from here may be known to a peer, or come back.
+                (None, None) => notes.unconfirmed.extend(room.next().map(|_| hash)),
+                (None, Some(_)) if !has_peers => {}
+                (None, Some(fired_at)) if departed.is_some_and(|it| it.seen_at >= fired_at) => {
+                    ended.extend(departed.map(|it| Resolution {
+                        hash,
+                        at: it.known_until,
+                        was_delivered: true,
+                    }));
+                }
+                (mark, Some(fired_at)) => {
+                    notes.kept.push((hash, fired_at));
+                    // A peer that had the alert would have repeated it by now.
+                    let is_forgotten = mark.is_none()
+                        && at.since(fired_at)
+                            > plan
+                                .repeat_interval
+                                .saturating_add(plan.deadline.since(plan.due))
+                                .saturating_mul(2);
+                    // A notification without firing alerts closes the whole group.
+                    let stays = !sent.firing.is_empty() && !is_forgotten;
+                    if stays { &mut carried } else { &mut notes.unconfirmed }.push(hash);
+                }
+            }
+        }
+        notes.unconfirmed.sort_unstable();
+        notes.kept.sort_unstable();
+        if let Some(old) = old.filter(|_| has_peers) {
+            notes.resolutions = self.resolutions(old, ended);
+        }
+        (with(&sent.firing, &carried), notes)
+    }
+
+    /// Returns when an alert that was sent as firing was last known to fire. Peers must not take
+    /// the time of sending for evidence of that.
+    fn last_fired(&self, entry: &alert::Entry) -> Timestamp {
+        let (alert, as_of) = (&entry.alert, self.plan.as_of);
+        let last_post = firing::known_until(alert).max(alert.starts_at.at);
+        if alert.is_resolved(as_of) {
+            last_post
+        } else if entry.restored.is_unconfirmed {
+            self.old
+                .and_then(|it| it.last_fired(entry.nflog_hash))
+                .unwrap_or_default()
+                .max(last_post)
+        } else {
+            as_of.max(alert.starts_at.at)
+        }
+    }
+
+    /// Returns the resolutions of the notification, and the recent ones among those of the `old`
+    /// entry and `all`.
+    fn resolutions(&self, old: &Notified, mut all: Vec<Resolution>) -> Vec<Resolution> {
+        let earlier = old.notes().resolutions.iter();
+        all.extend(
+            earlier.filter(|it| !old.is_open(it.hash) && !has(&self.plan.hashes.firing, it.hash)),
+        );
+        all.retain(|it| self.plan.as_of.since(it.at) < RESOLUTIONS_AGE_MAX);
+        all.sort_unstable_by_key(|it| (Reverse(it.at), it.hash));
+        all.truncate(RESOLUTIONS_MAX);
+        let alerts = self.plan.notification.alerts.iter();
+        all.extend(alerts.filter(|it| it.resolved && old.is_open(it.hash)).map(|it| Resolution {
+            hash: it.hash,
+            at: firing::known_until(&it.alert),
+            was_delivered: old.fires(it.hash),
+        }));
+        all.sort_unstable();
+        all
+    }
+}

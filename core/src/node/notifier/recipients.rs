@@ -1,0 +1,120 @@
+//! The pending state of single mailboxes and phone numbers.
+//!
+//! If some recipients of an integration accept a notification, it counts as delivered, and its log
+//! entry lists what the others lack. They get follow-ups of their own. One that lacks an alert
+//! which has resolved is left out of other notifications until it has got that alert as firing.
+
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
+
+use campana_integrations::nflog::{DEFERRED, SKIPPED};
+
+use crate::{
+    delivery::Plan,
+    nflog::{
+        Notified, Reason, Value,
+        hashes::{has, sorted},
+        notified::Deferred,
+    },
+};
+
+/// The recipients of one attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Audience {
+    AllBut(Vec<String>),
+    /// A follow-up, which has these resolved alerts as firing.
+    Only(Vec<String>, Vec<u64>),
+}
+
+/// Returns whether a deferred recipient lacks one of a plan's alerts.
+pub(super) fn are_behind(plan: &Plan, entry: &Notified) -> bool {
+    entry
+        .notes()
+        .deferred
+        .iter()
+        .any(|it| plan.notification.alerts.iter().any(|copy| it.lacks(copy.hash)))
+}
+
+/// Returns the attempts that are due, the one for everybody first if the plan `has_news`.
+pub(super) fn audiences(
+    plan: &Plan,
+    deferred: &[Deferred],
+    has_news: bool,
+    may_repeat: bool,
+) -> Vec<Audience> {
+    let (firing, resolved) = (&*plan.hashes.firing, &*plan.hashes.resolved);
+    let (mut skipped, mut follow_ups) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for Deferred { recipient, pending, outdated } in deferred {
+        let revived: Vec<u64> = pending.iter().copied().filter(|it| has(resolved, *it)).collect();
+        let lacks_state = pending.iter().any(|it| has(firing, *it))
+            || outdated.iter().any(|it| {
+                has(resolved, *it) && plan.integration.send_resolved
+                    || has(firing, *it) && may_repeat
+            });
+        skipped.extend((!revived.is_empty()).then(|| recipient.clone()));
+        if !revived.is_empty() || lacks_state && !has_news {
+            follow_ups.entry(revived).or_default().push(recipient.clone());
+        }
+    }
+    let follow_ups = follow_ups.into_iter().map(|(revived, to)| Audience::Only(to, revived));
+    has_news.then_some(Audience::AllBut(skipped)).into_iter().chain(follow_ups).collect()
+}
+
+/// Takes the recipients that an attempt has not reached out of the integration's data.
+pub(super) fn take_failed(store: &mut BTreeMap<String, Value>) -> Vec<String> {
+    store.remove(SKIPPED);
+    match store.remove(DEFERRED) {
+        Some(Value::Str(lines)) => lines.lines().map(String::from).collect(),
+        _ => Vec::new(),
+    }
+}
+
+impl Audience {
+    /// Passes the recipients to the integration.
+    pub(super) fn write(&self, store: &mut BTreeMap<String, Value>) {
+        let (key, recipients) = match self {
+            Self::AllBut(skipped) => (SKIPPED, skipped),
+            Self::Only(recipients, _) => (DEFERRED, recipients),
+        };
+        store.insert(key.into(), Value::Str(recipients.join("\n")));
+    }
+
+    /// Returns the deferred recipients after an attempt that reached all but those that `failed`.
+    /// `news` are its alerts that the integration had not got as firing.
+    pub(super) fn deferred_after(
+        &self,
+        (plan, reason): (&Plan, Reason),
+        mut all: Vec<Deferred>,
+        failed: &[String],
+        news: &[u64],
+    ) -> Vec<Deferred> {
+        let (firing, resolved) = (&*plan.hashes.firing, &*plan.hashes.resolved);
+        for recipient in failed {
+            if all.iter().all(|it| it.recipient != *recipient) {
+                all.push(Deferred { recipient: recipient.clone(), ..Deferred::default() });
+            }
+        }
+        let if_sent = |resolved| if plan.integration.send_resolved { resolved } else { &[][..] };
+        for Deferred { recipient, pending, outdated } in &mut all {
+            let revived = match self {
+                Self::AllBut(skipped)
+                    if skipped.contains(recipient) || failed.contains(recipient) =>
+                {
+                    let repeated =
+                        if reason == Reason::RepeatIntervalElapsed { firing } else { &[] };
+                    *pending = sorted([pending, news].concat());
+                    *outdated = sorted([outdated, repeated, if_sent(resolved)].concat());
+                    continue;
+                }
+                Self::Only(to, _) if !to.contains(recipient) || failed.contains(recipient) => {
+                    continue;
+                }
+                Self::AllBut(_) => &[][..],
+                Self::Only(_, revived) => revived,
+            };
+            pending.retain(|it| !has(firing, *it));
+            outdated.retain(|it| !has(firing, *it) && !has(resolved, *it));
+            *outdated = sorted([outdated, if_sent(revived)].concat());
+        }
+        all
+    }
+}

@@ -1,0 +1,241 @@
+//! The store of on-call records, and the rules for merging those of peers.
+
+use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
+use core::{cell::Cell, ops::Range};
+
+use super::{
+    Acknowledgement, Acknowledgements,
+    escalation::Count,
+    record::{Content, Id, ON_CALL_RETENTION, Record},
+};
+use crate::{
+    alert::firing::Evidence,
+    cow::Sorted,
+    nflog::{Entry, Key, notified::next},
+    time::Timestamp,
+};
+
+/// All on-call records, and the changes to journal and gossip. Clones are cheap (copy-on-write).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OnCallStore {
+    records: Sorted<Id, Record>,
+    /// An index of the records of acknowledgements.
+    acknowledgements: Acknowledgements,
+    changes: VecDeque<Changed>,
+}
+
+/// A record that was written.
+#[derive(Clone, Debug)]
+pub(crate) struct Changed {
+    pub(crate) id: Id,
+    /// Whether it is to be gossiped.
+    pub(crate) is_shared: bool,
+    pub(crate) old: Option<Content>,
+}
+
+impl OnCallStore {
+    /// Takes the records out of the stored entries of the notification log.
+    pub(crate) fn extract(entries: &mut Vec<(Key, Entry)>) -> Self {
+        let mut store = Self::default();
+        entries.retain(|(key, entry)| {
+            let Some(id) = Id::decode(key) else { return true };
+            let record = Record::decode(&id, entry);
+            store.records.put(id, record, Record::wins_over);
+            false
+        });
+        store.index();
+        store
+    }
+
+    /// Returns all records as entries of the notification log.
+    pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
+        self.records.iter().map(|(id, record)| (id.encode(), record.encode()))
+    }
+
+    pub(crate) const fn acknowledgements(&self) -> &Acknowledgements {
+        &self.acknowledgements
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.records.len()
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.records.is_empty()
+    }
+
+    pub(crate) fn get(&self, id: &Id) -> Option<&Record> {
+        self.records.get(id)
+    }
+
+    /// Returns the counts of an alert, each with its first receiver and its expiry.
+    pub(crate) fn counts(&self, hash: u64) -> impl Iterator<Item = (&Arc<str>, Count, Timestamp)> {
+        let all = self.records.iter_from(&Id::Count(hash, Arc::default()));
+        let own = all.take_while(move |(id, _)| matches!(id, Id::Count(it, _) if *it == hash));
+        own.filter_map(|(id, record)| match (id, &record.content) {
+            (Id::Count(_, receiver), Content::Count(count)) => {
+                Some((receiver, *count, record.expires_at))
+            }
+            _ => None,
+        })
+    }
+
+    pub(crate) fn count(&self, receiver: &str, hash: u64) -> Option<Count> {
+        self.counts(hash).find(|it| **it.0 == *receiver).map(|it| it.1)
+    }
+
+    /// Returns whether a heartbeat of this name has a record.
+    pub(crate) fn has_heartbeat(&self, name: &str) -> bool {
+        let next = self.records.iter_from(&Id::Heartbeat(name.into(), None)).next();
+        matches!(next, Some((Id::Heartbeat(it, _), _)) if **it == *name)
+    }
+
+    /// Returns the number of changes that wait to be polled.
+    pub(crate) fn unpublished(&self) -> usize {
+        self.changes.len()
+    }
+
+    /// Takes the next change.
+    #[inline]
+    pub(crate) fn poll(&mut self) -> Option<Changed> {
+        self.changes.pop_front()
+    }
+
+    /// Writes an acknowledgement. One that ends early is kept as long as its earlier version, which
+    /// a peer could otherwise bring back.
+    pub(crate) fn write_acknowledgement(&mut self, now: Timestamp, new: &Acknowledgement) {
+        let id = Id::Acknowledgement(new.id.clone());
+        let expires_at = self.get(&id).map_or(new.ends_at + ON_CALL_RETENTION, |it| it.expires_at);
+        self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
+    }
+
+    pub(crate) fn write_count(
+        &mut self,
+        now: Timestamp,
+        receiver: &Arc<str>,
+        hash: u64,
+        count: Count,
+    ) {
+        let id = Id::Count(hash, receiver.clone());
+        self.write(now, id, now + ON_CALL_RETENTION, Content::Count(count));
+    }
+
+    /// Writes a record that replaces the stored one, even if a faster clock wrote that.
+    pub(crate) fn write(&mut self, at: Timestamp, id: Id, expires_at: Timestamp, content: Content) {
+        let timestamp = self.get(&id).map_or(at, |old| at.max(next(old.timestamp)));
+        self.put(id, Record::new(timestamp, expires_at, content), true);
+    }
+
+    /// Stores a record if it wins over the stored one, and returns whether it did.
+    pub(crate) fn put(&mut self, id: Id, record: Record, is_shared: bool) -> bool {
+        let old = self.get(&id);
+        if old.is_some_and(|old| !record.wins_over(old)) {
+            return false;
+        }
+        let old = old.map(|it| it.content.clone());
+        self.acknowledgements.insert(&id, &record.content);
+        self.records.put(id.clone(), record, |_, _| true);
+        self.changes.push_back(Changed { id, is_shared, old });
+        true
+    }
+
+    /// Applies evidence to the acknowledgements of an alert, except those given at a time that the
+    /// evidence `misses`.
+    pub(crate) fn update_acknowledgements(
+        &mut self,
+        now: Timestamp,
+        hash: u64,
+        evidence: Evidence,
+        misses: &Range<Timestamp>,
+    ) {
+        let all = self.acknowledgements.naming(hash);
+        let all = all.filter(|it| now < it.ends_at && !misses.contains(&it.starts_at));
+        let changed = all.filter_map(|it| {
+            let end = evidence.apply(self.acknowledgements.end(it, hash), it.starts_at, now)?;
+            Some((Id::AcknowledgedFiring(hash, it.id.clone()), it.ends_at, end))
+        });
+        for (id, ends_at, end) in changed.collect::<Vec<_>>() {
+            self.write(now, id, ends_at + ON_CALL_RETENTION, Content::AcknowledgedFiring(end));
+        }
+    }
+
+    /// As [`update_acknowledgements`](Self::update_acknowledgements), for the counts of an alert.
+    pub(crate) fn update_counts(
+        &mut self,
+        now: Timestamp,
+        hash: u64,
+        evidence: Evidence,
+        misses: &Range<Timestamp>,
+    ) {
+        let all = self.counts(hash).filter(|it| !it.1.since.is_some_and(|at| misses.contains(&at)));
+        let changed = all.filter_map(|it| Some((it.0.clone(), it.1.apply(evidence, now)?)));
+        for (receiver, count) in changed.collect::<Vec<_>>() {
+            self.write_count(now, &receiver, hash, count);
+        }
+    }
+
+    /// Merges a peer's record. `downtime` is the last time in which this member did not run.
+    /// Returns whether the record was stored as it is, and so is to be relayed.
+    pub(crate) fn merge(
+        &mut self,
+        now: Timestamp,
+        id: &Id,
+        theirs: Record,
+        downtime: &Range<Timestamp>,
+    ) -> bool {
+        if theirs.expires_at < now {
+            return false;
+        }
+        let Some(own) = self.get(id).filter(|it| it.expires_at > now) else {
+            return self.put(id.clone(), theirs, false);
+        };
+        let (merged, corrects_peer) = match (&own.content, &theirs.content) {
+            (Content::Count(own), Content::Count(other)) => {
+                let merged = own.merge(*other, now, downtime);
+                let is_earlier = other.since.is_some() && other.adopts(merged);
+                let corrects = is_earlier || merged.end_rank() > other.end_rank();
+                (Content::Count(merged), corrects)
+            }
+            (Content::Count(_), _) => return false,
+            (Content::AcknowledgedFiring(own), Content::AcknowledgedFiring(other)) => {
+                let merged = core::cmp::max_by_key(*own, *other, |it| it.rank());
+                (Content::AcknowledgedFiring(merged), merged != *other)
+            }
+            _ => return self.put(id.clone(), theirs, false),
+        };
+        let is_newer = theirs.wins_over(own);
+        if merged == theirs.content && is_newer {
+            return self.put(id.clone(), theirs, false);
+        }
+        // The peer's version would otherwise win wherever records are merely passed on.
+        if merged != own.content || corrects_peer && is_newer {
+            let at = next(own.timestamp.max(theirs.timestamp));
+            self.write(at, id.clone(), own.expires_at.max(theirs.expires_at), merged);
+        }
+        false
+    }
+
+    /// Removes the expired records among about `count` after an ID. Returns where to continue.
+    pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
+        let is_index_stale = Cell::new(false);
+        let next = self.records.retain_some(after, count, |id, record| {
+            let stays = record.expires_at > now;
+            if !stays && matches!(id, Id::Acknowledgement(_) | Id::AcknowledgedFiring(..)) {
+                is_index_stale.set(true);
+            }
+            stays
+        });
+        if is_index_stale.get() {
+            self.index();
+        }
+        next
+    }
+
+    fn index(&mut self) {
+        self.acknowledgements = Acknowledgements::default();
+        for (id, record) in self.records.iter().take_while(|it| !matches!(it.0, Id::Count(..))) {
+            self.acknowledgements.insert(id, &record.content);
+        }
+    }
+}
