@@ -1,6 +1,7 @@
 //! An acknowledgement: its validation and its record.
 
 use alloc::{
+    collections::BTreeSet,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -15,6 +16,7 @@ use super::{
 };
 use crate::{
     alert,
+    hash::Fingerprint,
     label::{Labels, Matchers, Mode, parse},
     nflog::{Entry, Key, Value, notified},
     time::{Timestamp, duration::format_prometheus},
@@ -72,6 +74,10 @@ pub struct AcknowledgementDraft {
     pub comment: Arc<str>,
     /// How long it lasts; `None` selects the configured duration.
     pub duration: Option<Duration>,
+    /// The alerts that the author saw. If set, no other alert is covered.
+    pub(crate) fingerprints: Option<BTreeSet<Fingerprint>>,
+    /// When the author saw the alerts. If set, no firing that started later is covered.
+    pub(crate) seen_at: Option<Timestamp>,
 }
 
 /// Why an acknowledgement is rejected.
@@ -119,7 +125,7 @@ impl AcknowledgementDraft {
         comment: Arc<str>,
         duration: Option<Duration>,
     ) -> Self {
-        Self { matcher_sets, created_by, comment, duration }
+        Self { matcher_sets, created_by, comment, duration, fingerprints: None, seen_at: None }
     }
 
     /// Returns whether the labels satisfy one of the matcher sets.
@@ -140,6 +146,10 @@ impl AcknowledgementDraft {
         if duration.is_zero() || duration > settings.max_duration {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }
+        let alerts = alerts.filter(|it| {
+            self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&it.fingerprint))
+                && self.seen_at.is_none_or(|at| started_by(it, at))
+        });
         let (mut hashes, mut covers_until) = (Vec::new(), now);
         for entry in
             alerts.filter(|it| !it.alert.is_resolved(now) && self.matches(&it.alert.labels))
@@ -182,6 +192,11 @@ impl AcknowledgementDraft {
             None => Ok(()),
         }
     }
+}
+
+/// Returns whether an alert's current firing started at or before `at`, or at an unknown time.
+pub(crate) fn started_by(entry: &alert::Entry, at: Timestamp) -> bool {
+    record::known_start(&entry.alert).is_none_or(|start| start <= at)
 }
 
 /// Formats matcher sets, one per line. Line breaks in values are escaped.
