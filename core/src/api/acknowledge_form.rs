@@ -6,7 +6,9 @@ use alloc::{
     string::{String, ToString as _},
 };
 
-use super::{Head, Reply, Request, Response, Site, head::parse_query, route::Endpoint};
+use super::{
+    Head, Reply, Request, Response, Site, decode::limit_to_seen, head::parse_query, route::Endpoint,
+};
 use crate::{
     label::Mode,
     on_call::{AcknowledgementDraft, AcknowledgementError},
@@ -29,6 +31,9 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
         duration.transpose().map_err(|why| refuse(&format!("{why}; use a duration such as 2h")))?;
     let draft =
         AcknowledgementDraft::new(sets, last("author").into(), last("comment").into(), duration);
+    let fingerprints = all("fingerprints").next_back().map(|it| it.split(','));
+    let draft = limit_to_seen(draft, fingerprints, all("seenAt").next_back())
+        .map_err(|why| refuse(&why))?;
     Ok(Request::Acknowledge(Box::new(draft)))
 }
 

@@ -13,7 +13,7 @@ mod tests;
 use alloc::{borrow::Cow, format, string::String};
 
 pub(super) use self::{
-    acknowledgement::acknowledgement,
+    acknowledgement::{acknowledgement, limit_to_seen},
     alerts::alerts,
     silence::{silence, silences},
 };

@@ -1,6 +1,6 @@
 //! `POST /api/v2/acknowledgements`.
 
-use alloc::{borrow::Cow, format, vec::Vec};
+use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
 use super::{
     ParseError, Parser, Refusal, malformed, required,
@@ -9,10 +9,11 @@ use super::{
 };
 use crate::{
     api::json::{key_matches, lossy},
+    hash::Fingerprint,
     label::{Mode, quote::quote},
     on_call::AcknowledgementDraft,
     silence::MATCHERS_PER_SILENCE_MAX,
-    time::duration::parse_prometheus,
+    time::{duration::parse_prometheus, rfc3339::parse_rfc3339},
 };
 
 /// An acknowledgement as posted.
@@ -21,6 +22,8 @@ struct Raw<'a> {
     comment: Cow<'a, str>,
     created_by: Cow<'a, str>,
     duration: Cow<'a, str>,
+    fingerprints: Option<Vec<Cow<'a, str>>>,
+    seen_at: Option<Cow<'a, str>>,
     matchers: Option<Vec<RawMatcher<'a>>>,
     matcher_sets: Vec<Vec<RawMatcher<'a>>>,
 }
@@ -55,7 +58,30 @@ pub(in crate::api) fn acknowledgement(
     let duration = duration.transpose().map_err(|error| {
         Refusal::Refused(format!("invalid acknowledgement: {error}; use a duration such as 2h"))
     })?;
-    Ok(AcknowledgementDraft::new(sets, raw.created_by.into(), raw.comment.into(), duration))
+    let draft =
+        AcknowledgementDraft::new(sets, raw.created_by.into(), raw.comment.into(), duration);
+    let fingerprints = raw.fingerprints.as_ref().map(|all| all.iter().map(|it| &**it));
+    limit_to_seen(draft, fingerprints, raw.seen_at.as_deref())
+        .map_err(|why| Refusal::Refused(format!("invalid acknowledgement: {why}")))
+}
+
+/// Applies the fields `fingerprints` and `seenAt` of a request or a form to a draft.
+pub(in crate::api) fn limit_to_seen<'a>(
+    mut draft: AcknowledgementDraft,
+    fingerprints: Option<impl Iterator<Item = &'a str>>,
+    seen_at: Option<&str>,
+) -> Result<AcknowledgementDraft, String> {
+    let fingerprint = |text: &str| match u64::from_str_radix(text, 16) {
+        Ok(number) if text.len() == 16 && !text.starts_with('+') => Ok(Fingerprint(number)),
+        _ => Err(format!("{} is not a valid fingerprint; use 16 hex digits", quote(text))),
+    };
+    let time = |text| match parse_rfc3339(text) {
+        Ok(stamp) => Ok(stamp.at),
+        Err(_) => Err(format!("seenAt {} is not an RFC 3339 timestamp", quote(text))),
+    };
+    draft.fingerprints = fingerprints.map(|all| all.map(fingerprint).collect()).transpose()?;
+    draft.seen_at = seen_at.map(time).transpose()?;
+    Ok(draft)
 }
 
 fn read<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
@@ -67,6 +93,15 @@ fn read<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
             text_or_keep(parser, TEXT, &mut raw.created_by)
         } else if key_matches(&key, "duration") {
             text_or_keep(parser, TEXT, &mut raw.duration)
+        } else if key_matches(&key, "fingerprints") {
+            let mut all = Vec::new();
+            let is_array = parser.array("value of type []string", |parser, _| {
+                parser.text(TEXT).map(|text| all.push(text.unwrap_or_default()))
+            })?;
+            raw.fingerprints = is_array.then_some(all);
+            Ok(())
+        } else if key_matches(&key, "seenAt") {
+            parser.text(TEXT).map(|text| raw.seen_at = text)
         } else if key_matches(&key, "matchers") {
             read_matchers(parser).map(|matchers| raw.matchers = matchers)
         } else if key_matches(&key, "matcherSets") {
