@@ -24,6 +24,8 @@ mod on_call;
 pub(crate) mod paging;
 mod problems;
 mod rendered;
+mod row_silence;
+mod seen;
 mod settings;
 pub(crate) mod silences;
 pub(crate) mod status;

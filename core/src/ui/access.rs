@@ -26,6 +26,13 @@ impl<'a> Context<'a> {
         self.actor.is_none_or(|actor| actor.check_scope(permission, "", sets).is_ok())
     }
 
+    /// Returns the labels of a permission's scopes. The access rules accept only matcher sets that
+    /// name them.
+    pub(super) fn scope_labels(self, permission: Permission) -> Vec<&'a str> {
+        let scopes = self.actor.into_iter().flat_map(|it| it.scopes(permission));
+        scopes.flat_map(|it| &it.0).map(|(name, _)| &**name).collect()
+    }
+
     /// Returns whether an alert is within one of the scopes of a permission, or there are none.
     pub(super) fn is_in_scope(self, permission: Permission, labels: &Labels) -> bool {
         let mut scopes = self.actor.into_iter().flat_map(|it| it.scopes(permission)).peekable();

@@ -21,6 +21,7 @@ use super::{
     on_call,
     paging::PREVIEW_ALERTS_MAX,
     problems::{headline, short_name, worst_first},
+    seen,
 };
 use crate::{
     access::Permission,
@@ -114,7 +115,7 @@ fn reaches(cx: Context<'_>, id: AlertId, entry: &Entry, receiver: &str) -> bool 
 /// Renders the page for some alerts, all of which satisfy `filter`.
 pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[AlertId]) -> Markup {
     let entries = ids.iter().filter_map(|id| cx.view.alerts.get(id.0));
-    let (resolved, firing): (Vec<&Entry>, Vec<&Entry>) =
+    let (resolved, mut firing): (Vec<&Entry>, Vec<&Entry>) =
         entries.partition(|it| it.alert.is_resolved(cx.now));
     if firing.is_empty() {
         let main = html! {
@@ -130,6 +131,14 @@ pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[Al
             }
         };
         return frame(cx, &main);
+    }
+    let last = |name| query.iter().rfind(|(key, _)| key == name).map(|(_, it)| &**it);
+    // The script names the alerts of the row or page whose button was clicked.
+    if let Some((token, at)) = last("seen").zip(last("seenAt")) {
+        seen::retain(&mut firing, token, at);
+        if firing.is_empty() {
+            return frame(cx, &html! { p #verdict data-changed { "The alerts have changed." } });
+        }
     }
     let action = acknowledge_link(cx.about, query, false);
     let mut allowed = firing.clone();
@@ -172,6 +181,7 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
     let known = cx.view.acknowledgements();
     let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, &it.alert, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
+    let shown = firing.iter().map(|it| it.nflog_hash).collect();
     html! {
         @for it in all.values().take(PREVIEW_ALERTS_MAX) {
             form.card method="post" action=(action) {
@@ -180,6 +190,10 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
                     p.text { bdi { (linked(&short(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
                 @if cx.may_change(Permission::Acknowledge, &it.matcher_sets) {
+                    @let others = on_call::other_alerts(it, &shown).count();
+                    @if others > 0 {
+                        p { "Unacknowledge also ends it for " (plural(others, "other alert")) "." }
+                    }
                     p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
                 }
             }
@@ -230,9 +244,7 @@ fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) ->
     let others =
         others.filter(|it| !it.alert.is_resolved(cx.now) && !shown.contains(&it.nflog_hash));
     let selected = firing.iter().map(|it| &it.alert.labels).collect();
-    // The access rules accept only matcher sets that name the labels of a scope.
-    let scopes = cx.actor.into_iter().flat_map(|it| it.scopes(Permission::Acknowledge));
-    let required: Vec<&str> = scopes.flat_map(|it| &it.0).map(|(name, _)| &**name).collect();
+    let required = cx.scope_labels(Permission::Acknowledge);
     let Some(sets) =
         cover(filter, &required, selected, others.map(|it| &it.alert.labels).collect())
     else {
@@ -252,6 +264,8 @@ fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) ->
     html! {
         form.card #acknowledge method="post" action=(action) data-covers=(json.text) {
             @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
+            input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
+            input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));
             div.field {
                 label for="author" { "Your name" }
                 input.in #author name="author" required autocomplete="name"

@@ -237,7 +237,8 @@ fn actions(cx: Context<'_>, entry: &Entry, print: &str, ack: &Acknowledged<'_>) 
                 (external_link(runbook, &html! { "Open the runbook" }, "btn main"))
             }
             @if !is_over {
-                (ack.buttons(&cx.link(acknowledge::PATH, &[("alert", print)]), runbook.is_none()))
+                @let link = cx.link(acknowledge::PATH, &[("alert", print)]);
+                (ack.buttons(cx, &[entry], &link, runbook.is_none()))
                 button.only-script type="button" data-hush=(print) { "Silence 1h" }
                 a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
             }

@@ -26,6 +26,7 @@ use super::{
         Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
         location_labels, short_name,
     },
+    row_silence::{RowSilence, Search},
     warnings,
 };
 use crate::{
@@ -214,6 +215,12 @@ impl ListData<'_> {
         let worst = self.cx.view.alerts.get(problem.worst.0);
         let mark = worst.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
         Acknowledged::of(self.cx, &problem.alerts, mark)
+    }
+
+    fn silences(&self, problems: &[Problem<'_>]) -> Vec<RowSilence> {
+        let has_receiver = !self.choice.receiver.is_empty();
+        let search = Search { filters: &self.filters, rows: &self.choice.rows, has_receiver };
+        search.silences(self.cx, problems)
     }
 
     fn pairs<'a>(
@@ -488,13 +495,21 @@ fn rows_of(
         .zip(&shared)
         .map(|((problem, to), shared)| summary(data, problem, to, shared))
         .collect();
-    // Each row links to the acknowledge page with the query of this one.
-    let link_bytes = 2 * data.link(&[]).len() + 100;
-    let taken: usize = heads.iter().map(|head| head.0.len() + 700 + link_bytes).sum();
+    let silences = data.silences(problems);
+    let controls: Vec<Controls> = (problems.iter().zip(&shared).zip(&silences))
+        .map(|((problem, shared), silence)| controls(data, problem, shared, silence))
+        .collect();
+    // A row also has its enclosing tags, and may link to all its alerts.
+    let frame_bytes = data.link(&[]).len() + 200;
+    let taken: usize = (heads.iter().zip(&controls))
+        .map(|(head, it)| head.0.len() + it.checkbox.0.len() + it.buttons.0.len() + frame_bytes)
+        .sum();
     let mut bytes_left = PAGE_LIST_BYTES_MAX.saturating_sub(taken);
     let mut alerts_left = 2 * PAGE_ALERTS_MAX;
     let mut rows = Vec::new();
-    for ((problem, head), shared) in problems.iter_mut().zip(heads).zip(&shared) {
+    for (((problem, head), shared), controls) in
+        problems.iter_mut().zip(heads).zip(&shared).zip(&controls)
+    {
         let most = if is_open { PAGE_ALERTS_MAX } else { PAGE_GROUP_ALERTS_MAX };
         let room = problem.alerts.len().min(most).min(alerts_left);
         problem.sort(data.cx.view, room);
@@ -525,7 +540,7 @@ fn rows_of(
                 data,
                 problem,
                 &head,
-                shared,
+                controls,
                 &html! { @for it in &shown { (it) } (more) },
                 is_open,
             ),
@@ -549,10 +564,12 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
         }
     };
     let id = problem.id(data.cx.view);
+    let silences = data.silences(core::slice::from_ref(problem));
+    let controls = controls(data, problem, &shared, &silences[0]);
     html! {
         form.pickable #chosen method="get" action=(data.cx.link("/silences/new", &[])) {
             div.list #list tabindex="-1" {
-                ul { (row(data, problem, &head, &shared, &lines, true)) }
+                ul { (row(data, problem, &head, &controls, &lines, true)) }
             }
             (bulk())
         }
@@ -564,50 +581,57 @@ fn row(
     data: &ListData<'_>,
     problem: &Problem<'_>,
     head: &Markup,
-    shared: &Labels,
+    controls: &Controls,
     lines: &Markup,
     is_open: bool,
 ) -> Markup {
+    html! {
+        li.row data-key=(problem.id(data.cx.view)) {
+            (controls.checkbox)
+            details open[is_open] { (head) ul.inner { (lines) li.do { (controls.buttons) } } }
+        }
+    }
+}
+
+/// The elements that act on the alerts of a row.
+struct Controls {
+    checkbox: Markup,
+    buttons: Markup,
+}
+
+fn controls(
+    data: &ListData<'_>,
+    problem: &Problem<'_>,
+    shared: &Labels,
+    silence: &RowSilence,
+) -> Controls {
     let cx = data.cx;
     let id = problem.id(cx.view);
     let condition = all_equal(&problem.labels);
-    let is_short = condition.len() <= CHIP_LINK_MAX;
     let worst = cx.view.alerts.get(problem.worst.0);
     let runbook =
         worst.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
     let acknowledge = data.link_to(acknowledge::PATH, &[("open", &id)]);
-    html! {
-        li.row data-key=(id) {
-            // If the matchers are too long for a URL, the alert is silenced from its own page.
-            input type="checkbox" name="filter" value=[is_short.then_some(&condition)]
-                disabled[!is_short]
-                data-labels=[is_short.then(|| notified::ack_json(&problem.labels))]
-                aria-label=(format!("Select {}", name(data, problem, shared)));
-            details open[is_open] {
-                (head)
-                ul.inner {
-                    (lines)
-                    li.do {
-                        @if let Some(runbook) = runbook {
-                            (external_link(runbook, &html! { "Runbook" }, "btn"))
-                        }
-                        (data.acknowledged(problem).buttons(&acknowledge, false))
-                        @if is_short {
-                            a.btn href=(cx.link("/silences/new", &[("filter", &condition)])) {
-                                "Silence…"
-                            }
-                            @if cx.has_history {
-                                a.btn.wideonly
-                                    href=(cx.link("/history", &[("filter", &condition)])) {
-                                    "History"
-                                }
-                            }
-                        }
-                    }
-                }
-            }
+    let prefill = silence.prefill.as_ref().map(|(name, text)| (*name, &**text));
+    let alerts = cx.entries(&problem.alerts);
+    // With autocompletion, the browser restores the selection by position, although rows move.
+    let checkbox = html! {
+        input type="checkbox" name=[prefill.map(|it| it.0)] value=[prefill.map(|it| it.1)]
+            autocomplete="off" data-labels=[&silence.json] data-seen=(silence.seen)
+            aria-label=(format!("Select {}", name(data, problem, shared)));
+    };
+    let buttons = html! {
+        @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
+        (data.acknowledged(problem).buttons(cx, &alerts, &acknowledge, false))
+        // If the matchers are too long for a URL, the alert is silenced from its own page.
+        @if let Some(pair) = prefill {
+            a.btn href=(cx.link("/silences/new", &[pair])) { "Silence…" }
         }
-    }
+        @if cx.has_history && condition.len() <= CHIP_LINK_MAX {
+            a.btn.wideonly href=(cx.link("/history", &[("filter", &condition)])) { "History" }
+        }
+    };
+    Controls { checkbox, buttons }
 }
 
 fn name(data: &ListData<'_>, problem: &Problem<'_>, shared: &Labels) -> String {

@@ -37,7 +37,8 @@ pub(super) fn to_words(matcher: &Matcher) -> (&'static str, String) {
                 return ("starts with", start);
             }
             let parts: Option<Vec<String>> = value.split('|').map(literal).collect();
-            match parts.filter(|parts| parts.len() > 1) {
+            // `read` trims the values of "one of".
+            match parts.filter(|parts| parts.len() > 1 && parts.iter().all(|it| it.trim() == *it)) {
                 Some(parts) => ("one of", parts.join("|")),
                 None => ("matches", value.to_string()),
             }
@@ -147,6 +148,7 @@ mod tests {
             (Op::Regex, "pg-eu-.*", "starts with", "pg-eu-"),
             (Op::Regex, "a\\.b|c", "one of", "a.b|c"),
             (Op::Regex, "a.*|b", "matches", "a.*|b"),
+            (Op::Regex, "a |b", "matches", "a |b"),
             (Op::Regex, ".*", "matches", ".*"),
             (Op::NotRegex, "x|y", "does not match", "x|y"),
         ] {

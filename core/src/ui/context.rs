@@ -1,10 +1,14 @@
 //! The context that all parts of a page are rendered in, and links to other pages.
 
-use alloc::string::{String, ToString as _};
+use alloc::{
+    string::{String, ToString as _},
+    vec::Vec,
+};
 
 use super::filter::Filters;
 use crate::{
     access::Actor,
+    alert::Entry,
     id::AlertId,
     label::Mode,
     metrics::Build,
@@ -36,7 +40,12 @@ pub(super) struct Context<'a> {
     pub(super) actor: Option<&'a Actor>,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    /// Returns the alerts with these IDs.
+    pub(super) fn entries(self, ids: &[AlertId]) -> Vec<&'a Entry> {
+        ids.iter().filter_map(|id| self.view.alerts.get(id.0)).collect()
+    }
+
     /// Returns a link to `path` with `pairs` as its encoded query.
     pub(super) fn link(self, path: &str, pairs: &[(&str, &str)]) -> String {
         link(self.about, path, pairs)

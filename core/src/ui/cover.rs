@@ -1,15 +1,30 @@
 //! Finds matcher sets that select some alerts and no others.
 //!
-//! An acknowledgement is requested by matchers, but a page selects alerts by their receiver, their
-//! state or a search too. It must not stop the escalation of an alert that the user did not see.
+//! Acknowledgements and silences are requested by matchers, but a page selects alerts by their
+//! receiver, their state or a search too. They must not cover an alert that the user did not see.
 
-use alloc::{collections::BTreeMap, string::ToString as _, vec, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::ToString as _,
+    vec,
+    vec::Vec,
+};
 
 use crate::{
     label::{Labels, Matcher, Matchers, Op},
+    notify::data::quote_meta,
     on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
     silence::MATCHERS_PER_SILENCE_MAX,
+    view::View,
 };
+
+/// The maximum length of the values that one generated matcher lists. A label with more gets no
+/// such matcher.
+const VALUE_LIST_BYTES_MAX: usize = 400;
+
+/// The maximum number of labels that [`compact_cover`] tries in each step, because each takes a
+/// pass over the alerts. The others are left to [`cover`].
+const COMPACT_LABELS_MAX: usize = 64;
 
 /// The alerts that satisfy some matchers, as those to select and the others.
 #[derive(Default)]
@@ -62,6 +77,60 @@ pub(super) fn cover(
     Some(sets)
 }
 
+/// Like [`cover`], but extends `set` with matchers that list values, because each further set
+/// becomes a silence of its own. The `pinned` labels are limited to their values in `selected`,
+/// even if that excludes none of `others`.
+pub(super) fn compact_cover(
+    mut set: Vec<Matcher>,
+    pinned: &BTreeSet<&str>,
+    required: &[&str],
+    selected: Vec<&Labels>,
+    mut others: Vec<&Labels>,
+) -> Option<Vec<Matchers>> {
+    let own = |name| selected.iter().map(|it| value(it, name)).collect::<BTreeSet<_>>();
+    for &name in pinned.iter().take(COMPACT_LABELS_MAX) {
+        set.extend(one_of(name, true, &own(name)).filter(|it| !set.contains(it)));
+    }
+    others.retain(|labels| set.iter().all(|it| it.matches(labels)));
+    let all =
+        others.iter().copied().chain(selected.first().copied().filter(|_| !others.is_empty()));
+    let names: BTreeSet<&str> = all.flat_map(Labels::iter).map(|(name, _)| name).collect();
+    let mut labels: Vec<_> =
+        names.into_iter().take(COMPACT_LABELS_MAX).map(|name| (name, own(name))).collect();
+    labels.sort_by_key(|(_, own)| own.len());
+    for (name, own) in labels {
+        let foreign: BTreeSet<_> =
+            others.iter().map(|it| value(it, name)).filter(|it| !own.contains(it)).collect();
+        let accepts = own.len() <= foreign.len();
+        if let Some(matcher) = one_of(name, accepts, if accepts { &own } else { &foreign }) {
+            others.retain(|it| matcher.matches(it));
+            set.push(matcher);
+        }
+    }
+    cover(&set, required, selected, others)
+}
+
+/// Returns the labels that decide which receivers get an alert.
+pub(super) fn routing_labels(view: &View) -> impl Iterator<Item = &str> {
+    let routes = view.config.tree.iter().map(|it| &it.matchers);
+    let escalations = view.config.extensions().escalations.iter().map(|it| &it.matchers);
+    routes.chain(escalations).flat_map(Matchers::iter).map(Matcher::name)
+}
+
+/// Returns the matcher that accepts, or rejects, exactly `values`; `None` if there are none or
+/// they are too long.
+fn one_of(name: &str, accepts: bool, values: &BTreeSet<&str>) -> Option<Matcher> {
+    if values.iter().map(|it| it.len() + 1).sum::<usize>() > VALUE_LIST_BYTES_MAX {
+        return None;
+    }
+    if values.len() <= 1 {
+        return Matcher::new(name, if accepts { Op::Equal } else { Op::NotEqual }, values.first()?)
+            .ok();
+    }
+    let pattern = values.iter().map(|it| quote_meta(it)).collect::<Vec<_>>().join("|");
+    Matcher::new(name, if accepts { Op::Regex } else { Op::NotRegex }, &pattern).ok()
+}
+
 impl<'a> Split<'a> {
     /// Returns a label in which the first selected alert differs from the first other one.
     fn differing_label(&self) -> Option<&'a str> {
@@ -101,14 +170,19 @@ mod tests {
         #[test]
         fn the_sets_match_exactly_the_selected_alerts(
             alerts in collection::btree_map(
-                collection::btree_map("[a-d]", "[xy]", 1..4), any::<bool>(), 1..20,
+                collection::btree_map("[a-d]", "[xy.|]", 1..4), any::<bool>(), 1..20,
             ),
             required in proptest::sample::subsequence(vec!["b", "d"], 0..=2),
+            pinned in proptest::option::of(proptest::sample::subsequence(vec!["a", "b"], 0..=2)),
         ) {
             let alerts: Vec<_> =
                 alerts.into_iter().map(|(it, is_in)| (Labels::from_pairs(it), is_in)).collect();
             let part = |side| alerts.iter().filter(|it| it.1 == side).map(|it| &it.0).collect();
-            let sets = cover(&[], &required, part(true), part(false)).unwrap_or_default();
+            let sets = match pinned.map(BTreeSet::from_iter) {
+                Some(pinned) => compact_cover(vec![], &pinned, &required, part(true), part(false)),
+                None => cover(&[], &required, part(true), part(false)),
+            };
+            let sets = sets.unwrap_or_default();
             prop_assert!(!sets.iter().any(Matchers::is_empty));
             for name in required {
                 prop_assert!(sets.iter().all(|set| set.iter().any(|it| it.name() == name)));

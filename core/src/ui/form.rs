@@ -14,6 +14,7 @@ use super::{
     access,
     conditions::{self, OPERATORS},
     context::Context,
+    cover::{cover, routing_labels},
     filter::Filters,
     formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, datetime_local, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
@@ -21,10 +22,12 @@ use super::{
     paging::PREVIEW_ALERTS_MAX,
     problems::{GroupingLabels, short_name, worst_first},
     rendered::Rendered,
+    seen,
 };
 use crate::{
     access::Permission,
     alert::Entry,
+    id::AlertId,
     label::{Labels, Matcher},
     silence::State,
     time::Timestamp,
@@ -47,6 +50,10 @@ const ENDS: [(&str, &str); 7] = [
 /// The form shows a warning if a silence matches more alerts than this.
 const MANY_ALERTS: usize = 50;
 
+/// The maximum number of query parameters and matcher sets. More are an error, because a silence
+/// without some of its matchers would mute other alerts.
+const PARAMETERS_MAX: usize = 10 * FILTERS_MAX;
+
 /// The initial contents of the silence form.
 #[derive(Clone, Debug, Default)]
 pub struct Prefill {
@@ -54,8 +61,10 @@ pub struct Prefill {
     sets: Vec<RawSet>,
     /// The fingerprint of the alert to silence.
     alert: Option<String>,
-    /// Whether to match all labels of that alert.
+    /// Whether to match that alert and no other.
     is_exact: bool,
+    /// Whether the query exceeds [`PARAMETERS_MAX`].
+    is_truncated: bool,
     creator: String,
     comment: String,
     /// Annotations, each `name=value`.
@@ -79,11 +88,12 @@ struct RawSet {
 
 impl Prefill {
     /// Parses the query parameters in order. `set` starts a matcher set, followed by the `name`,
-    /// `way` and `value` of each matcher. Without `set`, each `filter` is a separate set.
+    /// `way` and `value` of each matcher. Without `set`, each `filter` is a separate set, as
+    /// is each line of `filters`.
     pub(super) fn read(pairs: &[(String, String)]) -> Self {
         let mut prefill = Self::default();
         let mut is_grouped = false;
-        for (name, value) in pairs.iter().take(10 * FILTERS_MAX) {
+        for (name, value) in pairs.iter().take(PARAMETERS_MAX) {
             let value = value.clone();
             match &**name {
                 "set" => {
@@ -106,6 +116,10 @@ impl Prefill {
                 "filter" => {
                     prefill.sets.push(RawSet { filters: Vec::from([value]), ..RawSet::default() });
                 }
+                "filters" => prefill.sets.extend(value.lines().map(|line| RawSet {
+                    filters: Vec::from([line.to_owned()]),
+                    ..RawSet::default()
+                })),
                 "alert" => prefill.alert = Some(value).filter(|value| !value.is_empty()),
                 "exact" => prefill.is_exact = true,
                 "creator" => prefill.creator = value,
@@ -122,6 +136,8 @@ impl Prefill {
                 _ => {}
             }
         }
+        prefill.is_truncated = pairs.len().max(prefill.sets.len()) > PARAMETERS_MAX;
+        prefill.sets.truncate(PARAMETERS_MAX);
         prefill
     }
 
@@ -144,6 +160,9 @@ impl Sets {
         let entry = prefill.alert.as_ref().and_then(|wanted| cx.view.alert_by_print(wanted));
         let labels = entry.map(|(_, entry)| &entry.alert.labels);
         let mut errors = Vec::new();
+        if prefill.is_truncated {
+            errors.push(("…".to_owned(), "the form has too many matchers; use fewer".to_owned()));
+        }
         let mut sets: Vec<Vec<Matcher>> = Vec::new();
         for typed in &prefill.sets {
             let mut set = Vec::new();
@@ -170,19 +189,7 @@ impl Sets {
             set.remove(at);
         }
         if let Some((id, entry)) = entry.filter(|_| sets.is_empty()) {
-            // Alerts that are notified together are usually meant to be silenced together.
-            let mut packed = entry.alert.labels.as_bytes().to_vec();
-            if !prefill.is_exact {
-                let routes = cx.view.routes(id, entry);
-                GroupingLabels::default().pack(cx.view, &routes, &entry.alert.labels, &mut packed);
-            }
-            let labels = Labels::from_packed(&packed);
-            sets.push(
-                labels
-                    .iter()
-                    .filter_map(|(name, value)| conditions::read(name, "is", value).ok())
-                    .collect(),
-            );
+            sets.push(of_alert(cx, id, entry, prefill.is_exact));
         }
         if let (Some(name), Some(labels)) = (&prefill.with, labels)
             && let Some(value) = labels.get(name)
@@ -215,6 +222,26 @@ impl Sets {
         json.list(sets, |json, set| conditions::write_set(json, set));
         self.errors.is_empty().then_some(json.text)
     }
+}
+
+/// Returns the matchers for one alert alone, or with the alerts that are notified together with it.
+fn of_alert(cx: Context<'_>, id: AlertId, entry: &Entry, is_exact: bool) -> Vec<Matcher> {
+    let labels = &entry.alert.labels;
+    let mut packed = Vec::new();
+    GroupingLabels::default().pack(cx.view, &cx.view.routes(id, entry), labels, &mut packed);
+    let grouping = Labels::from_packed(&packed);
+    let mut names = cx.scope_labels(Permission::Silence);
+    names.extend(routing_labels(cx.view).chain(grouping.iter().map(|(name, _)| name)));
+    let own = labels.iter().filter(|(name, _)| is_exact || names.contains(name));
+    let set: Vec<_> = own.flat_map(|(name, value)| conditions::read(name, "is", value)).collect();
+    if !is_exact {
+        return set;
+    }
+    // Alerts with additional labels match too.
+    let others = cx.view.alerts_where(cx.now, |it| it != labels && selects(&set, it));
+    let others = others.iter().map(|it| &it.alert.labels).collect();
+    let exact = cover(&set, &[], Vec::from([labels]), others).and_then(|mut sets| sets.pop());
+    exact.map_or(set, |it| it.as_slice().to_vec())
 }
 
 /// The values of the form's other fields.
@@ -470,7 +497,8 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
     let history_link = history_link.filter(|link| link.len() <= 4 * CHIP_LINK_MAX);
     html! {
         (errors(&sets.errors))
-        div data-sets=[sets.json()] data-count=(affected.len()) data-history_link=[history_link] {
+        div data-sets=[sets.json()] data-count=(affected.len()) data-history_link=[history_link]
+            data-seen=(seen::token(&affected)) {
             @if is_empty {
                 section.card {
                     h2 { "No matchers yet" }

@@ -11,7 +11,7 @@ use crate::{
     group::Group,
     health::{IntegrationKey, State},
     id::AlertId,
-    label::{Labels, Matcher, Op},
+    label::{Matcher, Op},
     silence::{Silence, State as Phase},
     time::Timestamp,
     view::View,
@@ -224,18 +224,4 @@ pub(super) fn find_ack<'a>(acks: &[Ack<'a>], alert: &Alert) -> Option<Ack<'a>> {
             && set.iter().all(|it| it.name() == ACK_LABEL || it.matches(&alert.labels))
     };
     acks.iter().filter(fits).max_by_key(|ack| ack.silence.starts_at).copied()
-}
-
-/// Returns the matchers that select `labels`, as JSON for the script.
-pub(super) fn ack_json(labels: &Labels) -> String {
-    let mut json = crate::wire::json::Json::default();
-    json.list(labels.iter(), |json, (name, value)| {
-        json.object(|json| {
-            json.text("name", name);
-            json.text("value", value);
-            json.truth("isRegex", false);
-            json.truth("isEqual", true);
-        });
-    });
-    json.text
 }

@@ -10,8 +10,10 @@ use super::{
     formatting::{grouped, short},
     notified::Ack,
     paging::PAGE_ALERTS_MAX,
+    seen,
 };
 use crate::{
+    alert::Entry,
     id::AlertId,
     label::Labels,
     on_call::{Acknowledgement, DueStep, EscalationStep},
@@ -74,7 +76,13 @@ impl<'a> Acknowledged<'a> {
 
     /// Renders the buttons. `link` leads to the acknowledge page of the alerts; the script reads
     /// their matchers from it.
-    pub(super) fn buttons(&self, link: &str, is_main: bool) -> Markup {
+    pub(super) fn buttons(
+        &self,
+        cx: Context<'_>,
+        alerts: &[&Entry],
+        link: &str,
+        is_main: bool,
+    ) -> Markup {
         let path = |kind: &str, id: &str| {
             let mut path = format!("{kind}/");
             encode(&mut path, id);
@@ -86,15 +94,32 @@ impl<'a> Acknowledged<'a> {
         html! {
             @if self.covered < self.total {
                 button.only-script.main[is_main] type="button" data-take { "Acknowledge" }
-                a.btn.no-script.main[is_main] data-acknowledge href=(link) { "Acknowledge…" }
+                a.btn.no-script.main[is_main] data-acknowledge=(seen::token(alerts))
+                    data-at=(seen::time(alerts, cx.now)) href=(link) { "Acknowledge…" }
             } @else {
                 a.btn.no-script href=(link) { "Unacknowledge…" }
             }
             @if !paths.is_empty() {
-                button.only-script type="button" data-leave=(paths.join(" ")) { "Unacknowledge" }
+                button.only-script type="button" data-leave=(paths.join(" "))
+                    data-others[self.covers_others(cx, alerts)] { "Unacknowledge" }
             }
         }
     }
+
+    /// Returns whether one of the acknowledgements was also given for an alert not in `alerts`.
+    fn covers_others(&self, cx: Context<'_>, alerts: &[&Entry]) -> bool {
+        let shown = alerts.iter().map(|it| it.nflog_hash).collect();
+        let mut all = self.ids.iter().filter_map(|id| cx.view.acknowledgements().get(id));
+        all.any(|it| other_alerts(it, &shown).next().is_some())
+    }
+}
+
+/// Returns the hashes of an acknowledgement's alerts that are not `shown`.
+pub(super) fn other_alerts(
+    it: &Acknowledgement,
+    shown: &BTreeSet<u64>,
+) -> impl Iterator<Item = u64> {
+    it.alerts.iter().copied().filter(|hash| !shown.contains(hash))
 }
 
 /// Says who acknowledged, and until when.

@@ -221,7 +221,7 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
     html! {
         li.row.sil data-key=(id) data-silence=(as_json(silence)) {
             @if state == State::Expired { span {} } @else {
-                input type="checkbox" name="id" value=(id)
+                input type="checkbox" name="id" value=(id) autocomplete="off"
                     aria-label=(format!("Select the silence “{title}”"));
             }
             div.silrow {
@@ -277,24 +277,14 @@ fn recreate_link(cx: Context<'_>, silence: &Silence) -> String {
     cx.link("/silences/new", &pairs)
 }
 
-/// Serializes a silence in the format that the script posts back to the API.
+/// Serializes the fields by which the script detects that a silence has changed. A change of its
+/// matchers ends a silence.
 fn as_json(silence: &Silence) -> String {
     let mut json = Json::default();
     json.object(|json| {
         json.text("id", &silence.id.0);
-        json.text("startsAt", &crate::time::rfc3339::utc_millis(silence.starts_at));
         json.text("endsAt", &crate::time::rfc3339::utc_millis(silence.ends_at));
-        json.text("createdBy", &silence.created_by);
         json.text("comment", &silence.comment);
-        if !silence.annotations.is_empty() {
-            json.map(
-                "annotations",
-                silence.annotations.iter().map(|(name, value)| (&**name, &**value)),
-            );
-        }
-        json.key("matchers");
-        let first = silence.matcher_sets.first();
-        conditions::write_set(json, first.map_or(&[][..], |set| set.as_slice()));
     });
     json.text
 }

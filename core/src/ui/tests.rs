@@ -292,3 +292,60 @@ fn the_receiver_filter_uses_the_new_routes_during_a_regrouping() {
     view.groups = self::view(&[], Vec::new()).groups.clone();
     assert!(render(&view, "/", "q=@receiver=new").contains("Slow"));
 }
+
+/// Returns the matchers with which the rows of a list fill the silence form, sorted.
+fn proposals(view: &View, query: &str) -> Vec<String> {
+    let page = render(view, "/", query);
+    let boxes = page.split("type=\"checkbox\"").skip(1);
+    let values = boxes.filter_map(|it| it.split_once("value=\"")?.1.split('"').next());
+    let mut all: Vec<_> = values.map(|it| it.replace("&quot;", "").replace(", ", ",")).collect();
+    all.sort();
+    all
+}
+
+#[test]
+fn the_silence_of_a_row_keeps_later_alerts_outside_the_search_unmuted() {
+    let all = ["pg1", "pg2"].map(|host| [("alertname", "A"), ("host", host), ("team", "web")]);
+    let view = view(&all.each_ref().map(|it| (&it[..], "full")), Vec::new());
+    for (query, expected) in [
+        ("", "{alertname=A}"),
+        ("q=a", "{alertname=A}"),
+        ("q=team!=db", "{alertname=A,team!=db}"),
+        ("receiver=web", "{alertname=A,team=web}"),
+        ("receiver=pager&rows=group", "{alertname=A,team=web}"),
+        ("q=full", "{alertname=A,host=~pg1|pg2,team=web}"),
+        ("q=@age>1s", "{alertname=A,host=~pg1|pg2,team=web}"),
+        ("rows=labels&group=team,zone", "{team=web,zone=}"),
+        ("rows=labels", "{alertname=A,host=~pg1|pg2,team=web}"),
+    ] {
+        assert_eq!(proposals(&view, query), [expected], "{query}");
+    }
+}
+
+#[test]
+fn the_silence_of_a_row_leaves_out_other_rows_and_tabs() {
+    let hosts: Vec<String> = (0..500).map(|n| alloc::format!("h{n}")).collect();
+    let all: Vec<_> = hosts.iter().map(|it| [("alertname", "A"), ("host", it)]).collect();
+    let mut alerts: Vec<_> = all.iter().map(|it| (&it[..], "")).collect();
+    alerts.push((&[("alertname", "A"), ("host", "h1"), ("service", "s")], ""));
+    let view = view(&alerts, vec![silence("a", &[("host", Op::Equal, "h7")])]);
+    assert_eq!(
+        proposals(&view, ""),
+        ["{alertname=A,service=,host!=h7}", "{alertname=A,service=s}"]
+    );
+    assert_eq!(proposals(&view, "state=silenced"), ["{alertname=A,host=h7}"]);
+}
+
+#[test]
+fn the_form_for_an_alert_stays_within_its_route() {
+    let all = ["web", "db"].map(|team| [("alertname", "A"), ("team", team)]);
+    let view = view(&all.each_ref().map(|it| (&it[..], "")), Vec::new());
+    let query = alloc::format!("alert={}", view.alerts.get(0).expect("there").fingerprint);
+    assert!(render(&view, "/silences/new", &query).contains("Silences 1 alert now"));
+}
+
+#[test]
+fn a_form_with_too_many_matchers_is_refused_instead_of_truncated() {
+    let query = String::from("set=0") + &"&name=a&way=is&value=b".repeat(400);
+    assert!(!render(&view(&[], Vec::new()), "/silences/preview", &query).contains("data-sets"));
+}

@@ -204,6 +204,10 @@ fn an_invalid_acknowledgement_is_refused_with_the_reason() {
         ("matchers", regex, 400, "invalid regular expression"),
         ("matcherSets", json!([[]]), 422, "matcherSets.0 in body should have at least 1 items"),
         ("matcherSets", json!(alloc::vec![[equal("a", "b")]; 1001]), 400, "the limit is 1000"),
+        ("fingerprints", json!([]), 400, "no firing alert matches"),
+        ("fingerprints", json!(["abc"]), 400, "is not a valid fingerprint"),
+        ("seenAt", json!("2027-01-15T07:59:59Z"), 400, "no firing alert matches"),
+        ("seenAt", json!("soon"), 400, "is not an RFC 3339 timestamp"),
         ("createdBy", json!(" "), 400, "needs an author"),
         ("createdBy", json!("a".repeat(257)), 400, "the limit is 256"),
         ("duration", json!("soon"), 400, "use a duration such as 2h"),
@@ -252,9 +256,9 @@ impl Server {
     /// Returns the body with which a browser submits the form of an acknowledge page.
     fn form(&mut self, target: &str) -> String {
         let mut body = String::from("author=ann&duration=1h");
-        for field in self.get(target).split("name=\"matchers\" value=\"").skip(1) {
-            let value = field.split('"').next().expect("a value");
-            body += &format!("&matchers={}", value.replace("&quot;", "%22"));
+        for field in self.get(target).split("type=\"hidden\" name=\"").skip(1) {
+            let parts: Vec<&str> = field.splitn(4, '"').collect();
+            body += &format!("&{}={}", parts[0], parts[2].replace("&quot;", "%22"));
         }
         body
     }
@@ -349,7 +353,7 @@ fn the_form_acknowledges_only_the_alerts_that_its_page_shows() {
     assert!(page.contains("1 firing alertDisk") && page.contains("Next: phone at 08:16"), "{page}");
     let form = server.form(link);
     assert_eq!(server.submit(link, "https://other.example", &form).status, 403);
-    for bad in ["author=+", "duration=soon", "matchers=%7Ba"] {
+    for bad in ["author=+", "duration=soon", "matchers=%7Ba", "fingerprints=x", "seenAt=x"] {
         let response = server.submit(link, OWN, &format!("{form}&{bad}"));
         assert!(response.status == 400 && text(&response).starts_with("Nothing was"), "{bad}");
     }
@@ -370,6 +374,28 @@ fn the_form_acknowledges_only_the_alerts_that_its_page_shows() {
     assert_eq!(server.json(LIST), json!([]));
     let damaged = server.get("/acknowledge?filter=%7Ba");
     assert!(damaged.contains("The link is damaged") && !damaged.contains("<form"), "{damaged}");
+}
+
+#[test]
+fn a_form_covers_the_same_firings_on_another_member() {
+    let link = "/acknowledge?filter=alertname%3D%22Disk%22";
+    let form = Server::start().form(link);
+    let mut other = Server::start();
+    other.post_alert("Disk", "c", "2030-01-01T00:00:00Z");
+    other.post_alert("Disk", "b", "2027-01-15T08:01:30Z");
+    other.play_until(3);
+    let labels = json!({"alertname": "Disk", "instance": "b", "severity": "page"});
+    other.post("/api/v2/alerts", &json!([{"labels": labels}]));
+    assert_eq!(other.submit(link, OWN, &form).status, 303);
+    assert_eq!(other.json(LIST)[0]["alerts"], json!([other.fingerprint("Disk", "a")]));
+}
+
+#[test]
+fn the_page_counts_the_other_alerts_of_an_acknowledgement() {
+    let mut server = Server::start();
+    server.acknowledge("alertname", "Disk");
+    assert!(server.read("/acknowledge?filter=instance%3Db").contains("for 1 other alert"));
+    assert!(!server.read("/acknowledge").contains("other alert"));
 }
 
 #[test]

@@ -15,15 +15,17 @@ function silence(matchers, createdBy, comment, ms) {
 
 const remove = (id) => json("DELETE", `/api/v2/silence/${encodeURIComponent(id)}`);
 
-// Applies `act` to each item. Returns the results and a summary of the failures.
+// Applies `act` to each item. Returns the results, a summary of the failures, and a URL to review the first.
 async function each(items, act) {
   const done = [];
   const failed = new Map();
+  let review;
   for (const item of items) {
     try {
       done.push(await act(item));
     } catch (error) {
       const why = error.status === 404 ? "The silence no longer exists" : error.message;
+      review ??= error.review;
       failed.set(why, (failed.get(why) ?? 0) + 1);
     }
   }
@@ -31,38 +33,55 @@ async function each(items, act) {
   const text = [...failed]
     .map(([why, count]) => `${many ? `${count} of ${items.length} failed. ` : "Action failed. "}${why}.`)
     .join(" ");
-  return { done, text };
+  return { done, text, review };
 }
 
 // Applies `act` to each item, refreshes the page and offers to undo the change.
 async function carryOut(items, act, said, undo) {
-  const { done, text } = await each(items, act);
+  const { done, text, review } = await each(items, act);
   for (const box of every(".row > input:checked")) box.checked = false;
   await refresh(true);
-  if (text) return notice(text);
-  notice(said, "Undo", async () => {
-    const back = await each(done, undo);
+  if (!done.length) return notice(text, review ? "Review" : "", () => location.assign(review));
+  notice(text || said, "Undo", async () => {
+    const back = await each(done.flat(), undo);
     await refresh(true);
     notice(back.text);
   });
+  // A failure stays visible.
+  if (text) clearTimeout(shutting);
 }
 
-// Returns the matcher sets that a button applies to: those of all selected problems, or of one alert.
-async function meant(word) {
-  if (word === "chosen") return every(".row > input:checked").map((box) => JSON.parse(box.dataset.labels));
-  const piece = await page(`${prefix}/silences/preview?alert=${word}&exact=1`, "#hits");
-  const sets = JSON.parse(one("[data-count]", piece).dataset.sets ?? "[]");
+const previewOf = async (query) =>
+  one("[data-count]", await page(`${prefix}/silences/preview?${new URLSearchParams(query)}`, "#hits"));
+
+async function setsOfAlert(alert) {
+  const sets = JSON.parse((await previewOf({ alert, exact: 1 })).dataset.sets ?? "[]");
   if (!sets.length) throw new Error("The alert no longer exists");
   return sets;
 }
 
-async function hush(_button, word) {
+// Returns the matcher sets of a row's checkbox, unless they now match an alert that the row did not have.
+async function setsOfRow({ name, value, dataset: { labels, seen } }) {
+  if (!seen) throw new Error("The alerts are outside your scope");
+  if (!labels) throw new Error("These alerts need too many matchers. Narrow the search, or use the silence form");
+  if (!wasSeen(await previewOf({ [name]: value }), seen)) throw new Error(CHANGED);
+  const sets = JSON.parse(labels);
+  return Array.isArray(sets[0]) ? sets : [sets];
+}
+
+// Silences all selected problems, the problem of the button's row, or the alert with a fingerprint.
+async function hush(button, word) {
+  const items = word === "chosen" ? every(".row > input:checked") : [word || one("input", button.closest(".row"))];
   const name = await myName("Silence for one hour", "Silence");
   if (!name) return;
-  const sets = await meant(word);
+  const { done, text } = await each(items, (it) => (typeof it === "string" ? setsOfAlert(it) : setsOfRow(it)));
+  if (text) {
+    await refresh(true);
+    return notice(`${text} Nothing was silenced.`);
+  }
   const post = async (matchers) =>
     (await json("POST", "/api/v2/silences", silence(matchers, name, "Silenced for an hour", HOUR))).silenceID;
-  await carryOut(sets, post, "Silenced for one hour.", remove);
+  await carryOut(done.flat(), post, "Silenced for one hour.", remove);
 }
 
 // Acknowledges the alerts of a problem, of all selected problems, or of an alert's page. The acknowledge page has the
@@ -74,11 +93,14 @@ async function take(button, word) {
   const createdBy = await myName("Acknowledge", "Acknowledge");
   if (!createdBy) return;
   const post = async (link) => {
-    const read = await page(link.href, "#main");
+    const seen = new URLSearchParams({ seen: link.dataset.acknowledge, seenAt: link.dataset.at });
+    const read = await page(`${link.href}&${seen}`, "#main");
+    if (one("[data-changed]", read)) throw Object.assign(new Error(CHANGED), { review: link.href });
     const covers = one("[data-covers]", read)?.dataset.covers;
     const why = one("#verdict, #limits.error", read)?.textContent.replace(/\.$/, "");
     if (!covers) throw new Error(why ?? "Somebody else has just acknowledged this");
-    const body = { matcherSets: JSON.parse(covers), createdBy };
+    const fingerprints = one("[name=fingerprints]", read).value.split(",");
+    const body = { matcherSets: JSON.parse(covers), fingerprints, seenAt: link.dataset.at, createdBy };
     return (await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID;
   };
   const undo = (id) => json("DELETE", `/api/v2/acknowledgements/${id}`);
@@ -90,28 +112,48 @@ const silencesOf = (button, word) =>
     JSON.parse(place.dataset.silence),
   );
 
+// Returns the stored version of a silence, or null if it has expired. Fails if somebody has edited it.
+async function current({ id, endsAt, comment }) {
+  const { status, ...stored } = await json("GET", `/api/v2/silence/${encodeURIComponent(id)}`);
+  if (status.state === "expired") return null;
+  if (stored.endsAt === endsAt && stored.comment === comment) return stored;
+  throw new Error("The silence has changed. Check it, and try again");
+}
+
+// Posts a silence, and returns the saved silences: the API takes one matcher set for each.
+async function save({ id, matcherSets, ...rest }) {
+  const saved = [];
+  // The original is replaced last, so that no alert is unmuted in between.
+  for (const [i, matchers] of [...(matcherSets ?? [rest.matchers]).entries()].reverse()) {
+    const { silenceID } = await json("POST", "/api/v2/silences", { ...rest, matchers, id: i ? undefined : id });
+    saved.push({ ...rest, id: silenceID });
+  }
+  return saved;
+}
+
 async function longer(button, word) {
-  const all = silencesOf(button, word);
-  const later = async (old) => {
-    const endsAt = new Date(Date.parse(old.endsAt) + HOUR).toISOString();
-    return { ...old, endsAt: old.endsAt, id: (await json("POST", "/api/v2/silences", { ...old, endsAt })).silenceID };
+  const move = (ms) => async (shown) => {
+    const old = await current(shown);
+    if (!old) throw new Error("The silence has expired or was replaced");
+    return save({ ...old, endsAt: new Date(Date.parse(old.endsAt) + ms).toISOString() });
   };
-  await carryOut(all, later, "Extended by one hour.", (old) => json("POST", "/api/v2/silences", old));
+  await carryOut(silencesOf(button, word), move(HOUR), "Extended by one hour.", move(-HOUR));
 }
 
 async function end(button, word) {
   const all = silencesOf(button, word);
   if (all.length > 1 && !(await ask(`Expire ${all.length} silences?`, "Expire"))) return;
-  const stop = async (old) => {
-    await remove(old.id);
+  const stop = async (shown) => {
+    const old = await current(shown);
+    if (old) await remove(old.id);
     return old;
   };
-  const again = ({ id: _, ...old }) => json("POST", "/api/v2/silences", old);
+  const again = (old) => old && save({ ...old, id: undefined });
   await carryOut(all, stop, all.length > 1 ? "Silences expired." : "Silence expired.", again);
 }
 
 async function copy(button, word) {
-  const rows = word === "chosen" ? every(".row:has(> input:checked)") : [];
+  const rows = word === "chosen" ? every(".row:has(> input:checked)") : word ? [] : [button.closest(".row")];
   const line = (row) => `${one(".name", row).textContent}: ${one(".sum", row)?.textContent ?? ""}`.replace(/: $/, "");
   const text = rows.length ? rows.map(line).join("\n") : `${one("h1").textContent}\n${location.href}`;
   await navigator.clipboard.writeText(text);
@@ -125,7 +167,9 @@ const ACTIONS = {
   longer,
   end,
   copy,
-  leave: async (_button, paths) => {
+  leave: async (button, paths) => {
+    const question = "The acknowledgement also covers other alerts. Remove it for all of them?";
+    if ("others" in button.dataset && !(await ask(question, "Unacknowledge all"))) return;
     for (const path of paths.split(" ")) await json("DELETE", `/api/v2/${path}`);
     await refresh(true);
     notice("Acknowledgement removed.");

@@ -115,6 +115,11 @@ async function myName(title, ok) {
   return name;
 }
 
+const CHANGED = "The alerts have changed. Check them, and try again";
+
+// Returns whether a silence preview has only alerts that are in `seen`, a list of fingerprints or a digest.
+const wasSeen = (preview, seen) => preview.dataset.seen.split(",").every((it) => seen.includes(it));
+
 const two = (number) => String(number).padStart(2, "0");
 
 // Returns the date, time of day and weekday in the user's chosen time zone.

@@ -13,7 +13,7 @@ function isReading() {
       scrollY > 200 ||
       one(".row > input:checked, .row > details[open]", main) ||
       (field && (field === document.activeElement || field.value !== field.defaultValue)) ||
-      one("li.row :focus", main),
+      one("li.row :focus, li.row button:hover", main),
   );
 }
 
@@ -44,24 +44,37 @@ async function refresh(force = false) {
   else replace(news);
 }
 
-// Updates the text of existing rows in place.
+// Identifies the alerts that the actions of a row cover.
+const alertsOf = (row) => one("[data-acknowledge]", row)?.dataset.acknowledge ?? one("input", row)?.dataset.seen;
+
+// Updates existing rows in place. A row that is selected, expanded or focused keeps its alerts.
 function renew(news) {
   for (const selector of ["#tabs", ".trouble"]) {
     const [old, other] = [one(selector), one(selector, news)];
     if (old && other && !old.contains(document.activeElement)) old.replaceChildren(...other.childNodes);
   }
   const there = new Map(every("li.row[data-key]", news).map((row) => [row.dataset.key, row]));
+  let changed = 0;
   for (const row of every("#main li.row[data-key]")) {
     const other = there.get(row.dataset.key);
     row.classList.toggle("over", !other);
     there.delete(row.dataset.key);
+    if (other && alertsOf(row) !== alertsOf(other)) {
+      if (one(":checked, details[open], :focus", row)) changed += 1;
+      else {
+        one("details", other).open = false;
+        row.replaceWith(other);
+      }
+      continue;
+    }
     const [old, now] = [one("summary", row), other && one("summary", other)];
     if (old && now && old.innerHTML !== now.innerHTML) old.replaceChildren(...now.childNodes);
   }
   showTimes(one("#main"));
   one(".news")?.remove();
-  if (!there.size) return;
-  const text = there.size === 1 ? "1 new problem" : `${there.size} new problems`;
+  const count = (number, kind) => (number ? [`${number} ${kind} problem${number === 1 ? "" : "s"}`] : []);
+  const text = [...count(there.size, "new"), ...count(changed, "changed")].join(", ");
+  if (!text) return;
   const button = make("button", { type: "button", textContent: text, onclick: () => refresh(true) });
   one("#list")?.before(make("div", { className: "news" }, button));
 }

@@ -19,10 +19,11 @@ async function showKeys() {
 function choose(row, isRange) {
   const boxes = every(".row > input");
   const box = one("input", row);
+  if (!box) return;
   box.checked = !box.checked;
-  if (isRange && lastChosen) {
+  if (isRange && lastChosen?.isConnected) {
     const [from, to] = [boxes.indexOf(lastChosen), boxes.indexOf(box)].sort((a, b) => a - b);
-    for (const it of boxes.slice(Math.max(from, 0), to + 1)) it.checked = true;
+    for (const it of boxes.slice(from, to + 1)) it.checked = true;
   }
   lastChosen = box;
 }
@@ -39,19 +40,21 @@ function onKey(event) {
   const rows = every("li.row").map((row) => one("summary, .name", row));
   const row = target.closest("li.row");
   const at = rows.indexOf(row && one("summary, .name", row));
-  const press = (selector) => one(selector, row ?? one("#main"))?.click();
+  const line = target.closest("[data-alert]");
+  // In a list, an action needs a focused row.
+  const press = (selector, within = row ?? one(".acts")) => within && one(selector, within)?.click();
   const keys = {
     "/": () => one("#filter")?.focus(),
     "?": () => showKeys().catch((error) => notice(`${error.message}.`)),
     j: () => rows[Math.min(at + 1, rows.length - 1)]?.focus(),
     k: () => rows[Math.max(at - 1, 0)]?.focus(),
-    o: () => press("[data-alert] a, .silrow .name"),
+    o: () => press("[data-alert] a, .silrow .name", line ?? row ?? one("#main")),
     x: () => row && choose(row, false),
     X: () => row && choose(row, true),
-    i: () => press("[data-take]:not([data-take=chosen])"),
-    s: () => hushRow(row),
+    i: () => press("[data-take]"),
+    s: () => (row?.matches(":not(.sil)") && !line ? actOnRow(row, "hush") : press("[data-hush]", line ?? one(".acts"))),
     S: () => press("a[href*='/silences/new?']"),
-    c: () => press("[data-copy]"),
+    c: () => (row ? actOnRow(row, "copy") : press("[data-copy]", one("#main"))),
     g: () => {
       began = "g";
     },
@@ -65,18 +68,16 @@ function onKey(event) {
     return;
   }
   const key = keys[event.key];
-  if (key) {
+  if (key && !(event.repeat && "is".includes(event.key))) {
     if (event.key !== "Escape") event.preventDefault();
     key();
   }
 }
 
-// Silences the problem of a row, or the alert of the page.
-function hushRow(row) {
-  const button = row ? make("button") : one(".acts [data-hush]");
-  if (!button) return;
-  if (!row) return button.click();
-  button.dataset.hush = "";
+// Runs an action for which a row has no button.
+function actOnRow(row, action) {
+  const button = make("button");
+  button.dataset[action] = "";
   button.hidden = true;
   row.append(button);
   act(button);

@@ -152,6 +152,8 @@ function dressSilenceForm(form) {
     }
     return found;
   }
+  // Only one warning is given, so that a stream of new alerts cannot block the form.
+  let hasWarned = false;
   async function submit() {
     say("");
     send.disabled = true;
@@ -164,10 +166,16 @@ function dressSilenceForm(form) {
       if (span.to.getTime() - span.from.getTime() > MANY_MS && !(await ask("Silence for over a year?", "Silence")))
         return;
       const found = notes();
+      const shown = one("#hits [data-count]").dataset;
       await read();
-      const { sets } = one("[data-count]", one("#hits")).dataset;
+      const preview = one("#hits [data-count]");
+      const { sets } = preview.dataset;
       if (!sets) throw new Error("A matcher is invalid; see the error above");
       if (sets === "[]") throw new Error("Add at least one matcher");
+      if (!hasWarned && sets === shown.sets && !wasSeen(preview, shown.seen)) {
+        hasWarned = true;
+        throw new Error(CHANGED);
+      }
       remember("defaultCreator", creator.value.trim());
       let id;
       for (const [i, matchers] of JSON.parse(sets).entries()) {
