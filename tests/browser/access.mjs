@@ -28,6 +28,12 @@ try {
     await page.locator("[data-hush]").first().click();
     await see(page, 'it needs the matcher team="db" or team="storage"');
 
+    // The silence of a row names the label of the scope, and leaves out the other team.
+    await page.goto(`${url}/?state=all&rows=labels&group=none`);
+    await page.click("li.do >> text=Silence…");
+    assert.equal(await text(page, "#hit"), "Silences 1 alert now");
+    assert.equal(await page.inputValue("[aria-label='Value of team']"), "db");
+
     await page.click("#user");
     await see(page, "You may not reload the configuration");
     await inspect(page);

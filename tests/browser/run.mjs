@@ -5,6 +5,7 @@
 // prefix, one with very many alerts, and one with a peer. The argument is a regular expression that
 // selects tests by `BINARY VARIANT: TITLE`.
 
+import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
 import { LOOKS, launch } from "./lib.mjs";
@@ -15,14 +16,15 @@ import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
 // The tests of each variant: all flows in the first three, and the page checks in all.
-const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks };
+const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage };
+const unscripted = { ...noscript, ...formCoverage };
 const TESTS = {
   light: scripted,
   dark: scripted,
   narrow: scripted,
   "dark-narrow": looks,
-  noscript,
-  "noscript-narrow": noscript,
+  noscript: unscripted,
+  "noscript-narrow": unscripted,
 };
 // The number of servers tested concurrently; tests mostly wait. The six that run all flows come
 // first, so that none of them waits for another.
