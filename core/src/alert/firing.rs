@@ -7,6 +7,8 @@
 //! Whatever lasts for one firing, such as an acknowledgement, knows when it began and keeps an
 //! [`End`]. [`Evidence::apply`] is the only function that changes that.
 
+use core::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Alert, Change, Entry, PostedRef};
@@ -14,6 +16,9 @@ use crate::{
     id::AlertId,
     time::{Stamp, Timestamp},
 };
+
+/// How far apart the times can be at which members record the same post.
+const POST_SPREAD: Duration = Duration::from_secs(2);
 
 /// The effect of a post on an alert's firing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -193,6 +198,26 @@ pub(crate) fn posted_start(posted: &PostedRef<'_>) -> Option<Stamp> {
 /// with only an end gets that as its start, which lies in the future.
 pub(crate) fn start(alert: &Alert) -> Timestamp {
     alert.starts_at.at.min(alert.updated_at)
+}
+
+/// As [`start`], for the earliest time. If that is the time of a post, other members got the same
+/// post a little earlier or later.
+pub(crate) fn earliest_start(alert: &Alert) -> Timestamp {
+    if alert.starts_at.at < alert.updated_at {
+        alert.starts_at.at
+    } else {
+        alert.updated_at - POST_SPREAD
+    }
+}
+
+/// Returns whether an alert's current firing started at or before `at`, or at an unknown time.
+pub(crate) fn started_by(entry: &Entry, at: Timestamp) -> bool {
+    !started_after(&entry.alert, at)
+}
+
+/// Returns whether an alert's current firing is known to have started after `at`.
+pub(crate) fn started_after(alert: &Alert, at: Timestamp) -> bool {
+    at < alert.starts_at.at && alert.starts_at.at <= alert.updated_at
 }
 
 /// Returns the time of the newest fact about a resolved alert. One that merely expired is known

@@ -1,6 +1,7 @@
 //! An acknowledgement: its fields and its validation.
 
 use alloc::{
+    collections::BTreeSet,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -11,7 +12,8 @@ use thiserror::Error;
 
 use super::settings::AcknowledgementSettings;
 use crate::{
-    alert,
+    alert::{self, firing::started_by},
+    hash::Fingerprint,
     label::{Labels, Matchers},
     time::{Timestamp, duration::format_prometheus},
 };
@@ -65,6 +67,10 @@ pub struct AcknowledgementDraft {
     pub comment: Arc<str>,
     /// How long it lasts; `None` selects the configured duration.
     pub duration: Option<Duration>,
+    /// The alerts that the author saw. If set, no other alert is covered.
+    pub(crate) fingerprints: Option<BTreeSet<Fingerprint>>,
+    /// When the author saw the alerts. If set, no firing that started later is covered.
+    pub(crate) seen_at: Option<Timestamp>,
 }
 
 /// Why an acknowledgement is rejected.
@@ -112,7 +118,7 @@ impl AcknowledgementDraft {
         comment: Arc<str>,
         duration: Option<Duration>,
     ) -> Self {
-        Self { matcher_sets, created_by, comment, duration }
+        Self { matcher_sets, created_by, comment, duration, fingerprints: None, seen_at: None }
     }
 
     /// Returns whether the labels satisfy one of the matcher sets.
@@ -133,6 +139,10 @@ impl AcknowledgementDraft {
         if duration.is_zero() || duration > settings.max_duration {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }
+        let alerts = alerts.filter(|it| {
+            self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&it.fingerprint))
+                && self.seen_at.is_none_or(|at| started_by(it, at))
+        });
         let (mut hashes, mut covers_until) = (Vec::new(), now);
         for entry in
             alerts.filter(|it| !it.alert.is_resolved(now) && self.matches(&it.alert.labels))
