@@ -67,8 +67,9 @@ pub(crate) enum AtStop {
     #[default]
     Undelivered,
     Delivered,
-    /// It was muted, or has been since.
     Muted,
+    /// It was unmuted, and has been muted since.
+    MutedLater,
 }
 
 impl Entry {
@@ -410,7 +411,14 @@ impl Store {
         let before = LastPost::of(entry);
         let transition = Transition::of(&entry.alert, ends_at.at > now, now);
         let old = &mut entry.alert;
-        let (starts_at, ends_at) = merged_times(old, starts_at, ends_at, now);
+        let (starts_at, merged_end) = merged_times(old, starts_at, ends_at, now);
+        let ends_at = match entry.restored.stale_at {
+            // The post replaces the extension, but not a later end that a sender gave.
+            Some(own) if merged_end.at > ends_at.at.max(now) => {
+                Stamp { at: ends_at.at.max(Timestamp::from_parts(own.get().into(), 0)), ..ends_at }
+            }
+            _ => merged_end,
+        };
         if self.limit.max() > 0 {
             let labels = &old.labels;
             let fingerprint = entry.fingerprint;

@@ -118,7 +118,7 @@ pub(crate) fn decode_stored(
         }
         let owed = without(&sorted(owed.to_vec()).into(), &entry.firing);
         let (sent, follow_up) = (Arc::default(), Default::default());
-        (!owed.is_empty()).then_some(Pending { since, owed, sent, follow_up })
+        (!owed.is_empty()).then_some(Pending { since, oldest: owed.clone(), owed, sent, follow_up })
     });
     ((entry.timestamp != NO_ENTRY).then_some(entry), pending)
 }

@@ -255,7 +255,7 @@ pub(crate) const fn next(at: Timestamp) -> Timestamp {
 }
 
 /// Returns whether two timestamps belong to revisions of the same entry.
-pub(super) fn is_same(one: Timestamp, other: Timestamp) -> bool {
+pub(crate) fn is_same(one: Timestamp, other: Timestamp) -> bool {
     one.max(other).since(one.min(other)) < SAME_WITHIN
 }
 

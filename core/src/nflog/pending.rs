@@ -9,6 +9,8 @@ use crate::time::Timestamp;
 pub(crate) struct Pending {
     /// When it became due.
     pub(crate) since: Timestamp,
+    /// The alerts that were owed then. The time starts again when a peer has delivered them.
+    pub(crate) oldest: Arc<[u64]>,
     /// The alerts that are owed as firing.
     pub(crate) owed: Arc<[u64]>,
     /// The alerts whose state an attempt may have changed at the receiver.

@@ -124,16 +124,9 @@ impl Node {
             if fires && transition != Transition::Renewed {
                 repeated.drain(..).for_each(|id| self.rejoin(now, id));
             }
-            let has_revoked = fires && !self.records.is_empty() && {
-                let entry = self.state.alerts().get(id).expect("it was just posted");
-                evidence::on_posted(
-                    &mut self.records,
-                    now.wall,
-                    (entry, transition),
-                    start,
-                    self.state.downtime(),
-                )
-            };
+            let has_revoked = fires
+                && !self.records.is_empty()
+                && evidence::on_posted(&mut self.parts(now).cx, &update, start);
             if change == Change::Life
                 || has_revoked
                 || before.at < self.state.downtime().resumed_at()
@@ -832,6 +825,10 @@ impl Node {
         let (count, is_regrouping) =
             (self.scheduler.batch_size().items(), self.reloader.is_regrouping());
         let ended = self.dispatcher.take_expired(now.wall, &self.state, count, is_regrouping);
+        if !ended.is_empty() {
+            // After a kill, their alerts must not count as muted at the stop.
+            self.note_running(now);
+        }
         if !ended.is_empty()
             && !self.state.config().extensions().escalations.is_empty()
             && !is_regrouping

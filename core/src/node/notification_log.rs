@@ -189,9 +189,11 @@ impl NotificationLog {
         let is_same = old
             .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
         if !is_same {
-            let since = old.filter(|old| !old.owed.is_empty()).map_or(now, |old| old.since);
+            let (since, oldest) = old
+                .filter(|old| !old.owed.is_empty())
+                .map_or_else(|| (now, owed.clone()), |old| (old.since, old.oldest.clone()));
             let follow_up = old.map(|old| old.follow_up).unwrap_or_default();
-            self.put_pending(key, Pending { since, owed, sent, follow_up });
+            self.put_pending(key, Pending { since, oldest, owed, sent, follow_up });
             self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
         }
     }
@@ -285,7 +287,13 @@ impl NotificationLog {
         // The new entry must be later than the one that the decision saw, even if a clock that was
         // far ahead stamped it. Otherwise that entry could not be replaced until then.
         let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
-        let is_seen = old_at == plan.basis.entry;
+        // A renewal of the entry, or a doubt about other alerts, does not concern this notification.
+        let is_revision = |(old, basis): (&Notified, Timestamp)| {
+            notified::is_same(old.timestamp, basis)
+                && !plan.notification.alerts.iter().any(|it| old.is_unconfirmed(it.hash))
+        };
+        let is_seen =
+            old_at == plan.basis.entry || old.zip(plan.basis.entry).is_some_and(is_revision);
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let departed = self.departed.remove(key);
         let successor = Successor { plan, old, departed: departed.as_ref(), at, has_peers };
@@ -306,7 +314,13 @@ impl NotificationLog {
             let owed = without(&pending.owed, &plan.hashes.firing);
             self.put_pending(
                 key,
-                Pending { since: now, owed, sent: Arc::default(), follow_up: FollowUp::default() },
+                Pending {
+                    since: now,
+                    oldest: owed.clone(),
+                    owed,
+                    sent: Arc::default(),
+                    follow_up: FollowUp::default(),
+                },
             );
         }
         self.changes.push_back((key.clone(), Change::Shared));
@@ -439,10 +453,13 @@ impl NotificationLog {
 
         if let Some(old) = self.pending.get(key) {
             let owed = without(&old.owed, &firing);
-            let since = if owed.len() == old.owed.len() { old.since } else { now };
+            let is_as_old =
+                owed.len() == old.owed.len() || old.oldest.iter().any(|it| has(&owed, *it));
+            let (since, oldest) =
+                if is_as_old { (old.since, old.oldest.clone()) } else { (now, owed.clone()) };
             self.put_pending(
                 key,
-                Pending { since, owed, sent: without(&old.sent, &firing), ..*old },
+                Pending { since, oldest, owed, sent: without(&old.sent, &firing), ..*old },
             );
         }
         self.changes.push_back((key.clone(), change));

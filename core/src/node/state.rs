@@ -256,8 +256,11 @@ impl StateRef<'_> {
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
                 let entry = self.alerts.get_mut(id).expect("just seen");
                 entry.mark = mark;
-                if entry.restored.is_unconfirmed && mark == Mark::Suppressed {
-                    entry.restored.at_stop = AtStop::Muted;
+                if entry.restored.is_unconfirmed
+                    && mark == Mark::Suppressed
+                    && entry.restored.at_stop != AtStop::Muted
+                {
+                    entry.restored.at_stop = AtStop::MutedLater;
                 }
             }
         }

@@ -497,7 +497,7 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
     let history_link = history_link.filter(|link| link.len() <= 4 * CHIP_LINK_MAX);
     html! {
         (errors(&sets.errors))
-        div data-sets=[sets.json()] data-count=(affected.len()) data-history_link=[history_link]
+        div data-sets=[sets.json()] data-count=(affected.len()) data-past=[history_link]
             data-seen=(seen::token(&affected)) {
             @if is_empty {
                 section.card {

@@ -6,7 +6,7 @@ use core::{cmp::Reverse, time::Duration};
 use super::{Departed, UNCONFIRMED_DEPARTED_MAX};
 use crate::{
     alert::{self, Mark, firing},
-    delivery::Plan,
+    delivery::{DeliveryPurpose, Plan},
     nflog::{
         Notified,
         hashes::{has, with},
@@ -42,7 +42,9 @@ impl Successor<'_> {
         let is_left_out = |hash: &u64| !has(&sent.firing, *hash) && !has(&sent.resolved, *hash);
         let left_out: Vec<u64> =
             old.into_iter().flat_map(Notified::open).filter(is_left_out).collect();
-        if !has_peers && left_out.is_empty() {
+        // A digest needs them so that it does not forward a resolved alert again.
+        let has_resolutions = has_peers || plan.errand == DeliveryPurpose::StandIn;
+        if !has_resolutions && left_out.is_empty() {
             return (sent.firing.clone(), notes);
         }
         let mut marks = BTreeMap::new();
@@ -88,7 +90,7 @@ impl Successor<'_> {
         }
         notes.unconfirmed.sort_unstable();
         notes.kept.sort_unstable();
-        if let Some(old) = old.filter(|_| has_peers) {
+        if let Some(old) = old.filter(|_| has_resolutions) {
             notes.resolutions = self.resolutions(old, ended);
         }
         (with(&sent.firing, &carried), notes)
@@ -98,7 +100,7 @@ impl Successor<'_> {
     /// the time of sending for evidence of that.
     fn last_fired(&self, entry: &alert::Entry) -> Timestamp {
         let (alert, as_of) = (&entry.alert, self.plan.as_of);
-        let last_post = firing::known_until(alert).max(alert.starts_at.at);
+        let last_post = firing::known_until(alert);
         if alert.is_resolved(as_of) {
             last_post
         } else if entry.restored.is_unconfirmed {

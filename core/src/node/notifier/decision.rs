@@ -351,10 +351,7 @@ impl Notifier {
         let on_call = self.on_call(cx, open.group, plan);
         open.is_step = !on_call.escalated.is_empty();
         open.no_repeat = on_call.no_repeat(plan);
-        if !on_call.quiet.is_empty() {
-            // No repeat renews the entry, and a new member would notify again without it.
-            cx.log.keep_alive(now.wall, plan);
-        }
+
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
         let rules = Rules {
             cx,
@@ -372,6 +369,12 @@ impl Notifier {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
             self.fallbacks.on_owed(now.instant, &plan.log_key.receiver);
+        }
+        if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len()
+            || !on_call.quiet.is_empty()
+        {
+            // No repeat renews the entry, and a new member would notify again without it.
+            cx.log.keep_alive(now.wall, plan);
         }
         if draft.keeps_resolved {
             cx.state.groups.hold(plan.flight);

@@ -138,7 +138,12 @@ impl Rules<'_> {
         let (state, hash) = (&self.cx.state, copy.hash);
         let (memory, is_owed) =
             (restored.map(|it| it.restored).unwrap_or_default(), has(self.owed, hash));
-        if self.peers.as_ref().is_some_and(|it| it.overrules_firing(copy, memory, is_owed)) {
+        // The entry of a step lacks the alerts that had not reached it.
+        let is_expected = !is_owed && !self.on_call.is_step_receiver;
+        if self.peers.as_ref().is_some_and(|it| {
+            it.overrules_firing(copy, memory, is_owed)
+                || is_expected && it.has_dropped(copy, memory)
+        }) {
             return Treatment::LeftOut;
         }
         let held = || {
@@ -154,8 +159,16 @@ impl Rules<'_> {
             return Treatment::Withheld;
         }
         if !self.is_delivered(copy) {
-            draft.awaits_post |= hold == Some(Hold::Stale);
-            let waits = hold == Some(Hold::Stale) || has(&self.on_call.waiting, hash);
+            // It was undelivered at the stop, but the receiver has had it since.
+            let was_delivered = || {
+                self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
+            };
+            let is_stale = hold == Some(Hold::Stale)
+                || !is_owed
+                    && restored.is_some_and(|it| it.is_stale(state.now.wall))
+                    && was_delivered();
+            draft.awaits_post |= is_stale;
+            let waits = is_stale || has(&self.on_call.waiting, hash);
             return if waits { held() } else { Treatment::Due };
         }
         let is_in_doubt = restored.is_some_and(|it| {
@@ -167,7 +180,7 @@ impl Rules<'_> {
                     .is_some_and(|it| awaits_posts || it.is_left_to_peer(copy, memory))
         });
         if !is_in_doubt && self.cx.is_synced && !has(&self.on_call.quiet, hash) {
-            // A restored alert that was unmuted has its inhibiting alerts restored with it.
+            // It may be inhibited by now. The alerts that inhibit a restored one were restored too.
             if is_repeat_due && restored.is_none() && state.awaits_source(&copy.alert) {
                 draft.warm_until(state.downtime.warm_up_ends());
             } else {
@@ -233,7 +246,11 @@ impl Rules<'_> {
             sorted(state.members(group).iter().map(|id| state.alert(*id).nflog_hash).collect());
         let is_unknown =
             |hash: &u64| !has(&members, *hash) && !self.cx.log.has_departed(&plan.log_key, *hash);
-        let awaits = self.peers.is_some() && entry.firing.iter().any(is_unknown);
+        // The senders post an older resolution and the firing alerts in any order.
+        let mut starts = plan.notification.alerts.iter().map(|it| it.alert.starts_at.at);
+        let awaits = self.peers.is_some()
+            && starts.any(|at| at < state.downtime.started_at())
+            && entry.firing.iter().any(is_unknown);
         if awaits {
             draft.warm_until(warm_up_ends);
         }

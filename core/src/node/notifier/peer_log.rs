@@ -37,19 +37,18 @@ impl<'a> PeerLog<'a> {
 
     /// Returns whether the entry only carries the alert over from before it started to fire again.
     pub(super) fn is_earlier_firing(&self, copy: &NotificationAlert) -> bool {
-        let starts_at = copy.alert.starts_at.at;
-        starts_at <= self.now.wall && self.entry.kept(copy.hash).is_some_and(|at| at < starts_at)
+        self.entry.kept(copy.hash).is_some_and(|at| firing::started_after(&copy.alert, at))
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
     pub(super) fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
         self.entry
             .resolution(copy.hash)
-            .is_some_and(|it| it.was_delivered && it.at >= copy.alert.starts_at.at)
+            .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved
-    /// after its last post here, or it was restored and a newer entry does not have it. For an owed
+    /// after its last post here, or it was restored and a newer entry has it as resolved. For an owed
     /// alert, only a resolution that followed its delivery counts.
     pub(super) fn overrules_firing(
         &self,
@@ -58,26 +57,23 @@ impl<'a> PeerLog<'a> {
         is_owed: bool,
     ) -> bool {
         let resolution = self.entry.resolution(copy.hash);
-        let (resolved_at, starts_at) = (resolution.map(|it| it.at), firing::start(&copy.alert));
-        let has_refired = !restored.has_expired && resolved_at.is_some_and(|at| at < starts_at);
+        let (resolved_at, starts_at) =
+            (resolution.map(|it| it.at), firing::earliest_start(&copy.alert));
+        let has_refired = resolved_at.is_some_and(|at| at < starts_at);
         if has_refired || has(&self.entry.firing, copy.hash) {
             return false;
         }
         let is_resolved = resolved_at.is_some_and(|at| at > copy.alert.updated_at)
             && (!is_owed || resolution.is_some_and(|it| it.was_delivered));
         let is_named = has(&self.entry.resolved, copy.hash) || self.has_resolved_firing(copy);
-        is_resolved
-            || is_named && self.is_newer(copy, restored)
-            || !is_owed
-                && (restored.has_expired && self.is_newer(copy, restored)
-                    || self.has_dropped(copy, restored))
+        is_resolved || is_named && self.is_newer(copy, restored)
     }
 
     /// Returns whether an entry that is newer than a restored alert does not have it as open.
-    fn has_dropped(&self, copy: &NotificationAlert, restored: Restored) -> bool {
-        // Peers leave a muted alert out too, so its absence proves nothing.
+    pub(super) fn has_dropped(&self, copy: &NotificationAlert, restored: Restored) -> bool {
+        // Peers leave out an alert that is muted, or that they have never got.
         self.is_newer(copy, restored)
-            && restored.at_stop != AtStop::Muted
+            && restored.at_stop == AtStop::Delivered
             && !self.entry.awaits(copy.hash)
     }
 

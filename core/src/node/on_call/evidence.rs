@@ -6,11 +6,11 @@ use core::ops::Range;
 use crate::{
     alert::{
         self,
-        firing::{Cause, End, Evidence, Transition},
+        firing::{Cause, End, Evidence, Transition, Update},
     },
     config::Config,
     nflog::{Key, Notified},
-    node::state::Downtime,
+    node::{context::Context, state::Downtime},
     on_call::OnCallStore,
     time::Timestamp,
 };
@@ -32,23 +32,32 @@ pub(in crate::node) fn apply(
 /// Handles the post of a firing alert, with the `start` that its sender gave. Returns whether
 /// that changed a record.
 pub(in crate::node) fn on_posted(
-    records: &mut OnCallStore,
-    now: Timestamp,
-    (entry, transition): (&alert::Entry, Transition),
+    cx: &mut Context<'_>,
+    update: &Update,
     start: Option<Timestamp>,
-    downtime: &Downtime,
 ) -> bool {
+    let (now, entry, records) = (cx.state.now.wall, cx.state.alert(update.id), &mut *cx.records);
     let (hash, unpublished) = (entry.nflog_hash, records.unpublished());
-    let end = match transition {
-        Transition::New => End::before(&entry.alert, downtime.resumed_at()),
-        Transition::Refired(end) => Some(end),
-        Transition::Renewed | Transition::Resolved(_) => None,
+    let (end, misses) = match update.transition {
+        Transition::New => {
+            // A peer that has stayed knows how the firings ended that began in the meantime.
+            let since = cx.state.downtime.resumed_at();
+            let have_stayed = cx
+                .cluster
+                .is_some_and(|it| it.have_stayed(cx.state.now.instant.before(now.since(since))));
+            (
+                End::before(&entry.alert, since),
+                if have_stayed { since..Timestamp::MAX } else { NOTHING },
+            )
+        }
+        Transition::Refired(end) => (Some(end), NOTHING),
+        Transition::Renewed | Transition::Resolved(_) => (None, NOTHING),
     };
     if let Some(evidence) = end.map(|end| Evidence::Refired(end, start)) {
-        records.update_acknowledgements(now, hash, evidence, &NOTHING);
+        records.update_acknowledgements(now, hash, evidence, &misses);
         // An alert that flaps between two flushes keeps its count, or it would never escalate.
         if entry.groups == 0 {
-            records.update_counts(now, hash, evidence, &NOTHING);
+            records.update_counts(now, hash, evidence, &misses);
         }
     }
     if let Some(start) = start {

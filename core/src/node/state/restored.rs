@@ -35,7 +35,11 @@ impl StateRef<'_> {
             AtStop::Muted if self.now.instant < self.downtime.awaits_posts_until() => {
                 Some(Hold::Muted)
             }
-            AtStop::Muted | AtStop::Delivered if entry.is_stale(self.now.wall) => Some(Hold::Stale),
+            AtStop::Muted | AtStop::MutedLater | AtStop::Delivered
+                if entry.is_stale(self.now.wall) =>
+            {
+                Some(Hold::Stale)
+            }
             _ => self.awaits_source(&entry.alert).then_some(Hold::WarmUp),
         }
     }

@@ -10,6 +10,7 @@ use core::time::Duration;
 
 use super::{CHECK_INTERVAL, Digest, STARTUP_GRACE, labels_of};
 use crate::{
+    alert::firing,
     config::{Config, Receiver},
     label::Labels,
     nflog::{Key, hashes::has},
@@ -127,8 +128,6 @@ impl Notifier {
                 let deferred = entry.notes().deferred.iter();
                 hashes.extend(entry.open());
                 hashes.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
-                // A peer, or the last run, forwarded these.
-                digest.forwarded.extend(&*entry.resolved);
             }
         }
         digest.forwarded.extend(&hashes);
@@ -143,11 +142,18 @@ impl Notifier {
         if !hashes.is_empty() || owed.keys().any(overdue) {
             for (id, entry) in cx.state.alerts.iter() {
                 let hash = entry.nflog_hash;
-                let is_new =
-                    !entry.alert.is_resolved(now.wall) || !digest.forwarded.contains(&hash);
+                // A peer, or the last run, may have forwarded it.
+                let was_resolved = |key: &Key| {
+                    let resolution = cx.log.get(key).and_then(|it| it.resolution(hash));
+                    resolution.is_some_and(|it| it.at >= firing::earliest_start(&entry.alert))
+                };
+                let is_new = || {
+                    !entry.alert.is_resolved(now.wall)
+                        || !digest.forwarded.contains(&hash) && !keys.iter().any(was_resolved)
+                };
                 if hashes.contains(&hash) {
                     digest.members.push(id);
-                } else if is_new && overdue(&hash) {
+                } else if overdue(&hash) && is_new() {
                     digest.members.push(id);
                     joined.push(hash);
                 }
