@@ -331,6 +331,8 @@ impl Fleet {
         let silences = view.silences.iter().filter(|silence| silence.ends_at > soon);
         let silences = silences.map(|silence| (silence.id.to_string(), format!("{silence:?}")));
         let log = node.nflog().iter().filter(|(_, entry)| entry.expires_at > soon);
+        // Each member keeps its own escalation counts.
+        let log = log.filter(|(key, _)| *key.group_key != *"campana/escalation");
         let log = log.map(|(key, entry)| (key.to_string(), format!("{entry:?}")));
         Some(silences.chain(log).collect())
     }

@@ -197,8 +197,8 @@ pub(crate) struct Host {
     pub(crate) traffic: Traffic,
     pub(crate) inbox: VecDeque<Input>,
     pub(crate) replies: BTreeMap<CallId, Reply>,
-    /// The requests in flight that were not cancelled.
-    pub(crate) sends: BTreeSet<SendId>,
+    /// The requests in flight that were not cancelled, each with its index at the receivers.
+    pub(crate) sends: BTreeMap<SendId, Option<usize>>,
     pub(crate) log: Vec<(Timestamp, Event)>,
     /// When the node wants its next turn.
     pub(crate) wake_at: Option<Instant>,
@@ -248,7 +248,7 @@ impl Host {
             site,
             inbox: VecDeque::new(),
             replies: BTreeMap::new(),
-            sends: BTreeSet::new(),
+            sends: BTreeMap::new(),
             log: Vec::new(),
             wake_at: None,
             armed_at: None,

@@ -19,38 +19,41 @@
 //! world.run_for(std::time::Duration::from_secs(31));
 //! assert_eq!(world.receivers().received("pager").len(), 1);
 //! ```
+//!
+//! Random testing is one pipeline: [`generate`] turns a profile and a seed into a [`schedule`],
+//! [`play`] turns that into a [`run`], and [`check`] returns the violations of the invariants.
 
+pub mod check;
 mod clock;
-pub mod compare;
-pub mod delivery;
 mod disk;
-pub mod fault_scenarios;
+mod facts;
 pub mod fleet;
+pub mod generate;
 mod heap;
 mod host;
 mod mail;
 pub mod model;
 mod network;
 mod notification;
-pub mod on_call;
 pub mod parallel;
+pub mod play;
 mod receivers;
 mod rng;
 pub mod rules;
+pub mod run;
 pub mod scenario;
 pub mod schedule;
 mod sender;
+pub mod shrink;
 mod streams;
-pub mod swarm;
-pub mod timing;
 mod trace;
-pub mod workload;
 mod world;
 
 pub use self::{
     clock::Clock,
     disk::Disk,
     fleet::Fleet,
+    generate::workload,
     heap::Heap,
     host::{HostId, HostSpec},
     network::{Fault, FaultId, Link, Network, Verdict},

@@ -1,265 +1,164 @@
 //! `campana-sim`: runs seeded simulations, one in detail or many with a summary.
 
 mod membership;
+mod report;
 
 use std::{
     io::{self, Write as _},
     process::ExitCode,
-    sync::Mutex,
     time::Duration,
 };
 
-use campana_core::time::duration;
-use campana_sim::{
-    delivery::{self, Detail},
-    fault_scenarios, on_call,
-    parallel::{self, attempt},
-    swarm::{Kinds, Plan, Table, run},
-};
+use campana_core::time::duration::parse_prometheus;
+use campana_sim::generate::{Bounds, FaultKind, Profile, generate_within, grid};
 
 const USAGE: &str = "\
-usage: campana-sim run --seed N [options]      the runs of one seed
-       campana-sim many --seeds N [options]    the runs of many seeds, and a table
+usage: campana-sim run --seed N [options]      one seed
+       campana-sim many --seeds N [options]    many seeds, and a summary
+       campana-sim courses [--count N] [--seed N] [options]
+                                               the profile flushes; --seed shows one run
+       campana-sim on-call [--seeds N] [--seed N] [options]
+                                               the profile on-call; --seed shows one run
+       campana-sim grid [--only NAME] [options]
+                                               one fault in every setting; --only shows one run
        campana-sim membership [--nodes N]... [--seeds N] [--jobs N] [--write]
                                                membership against SWIM and Lifeguard
-       campana-sim courses [--count N] [--from SEED] [--seed N [--trace]] [--jobs N]
-                                               short runs around flushes; --seed shows one
-       campana-sim grid [--only NAME [--trace]] [--jobs N]
-                                               one fault in every setting; --only shows one
-       campana-sim on-call [--seeds N] [--from SEED] [--seed N] [--jobs N]
-                                               escalations and heartbeats under faults
 
-Each seed has a swarm run and a delivery schedule. Both are compared with a model of Alertmanager.
-
-options: --only KIND        swarm or delivery: play only that run of each seed
-         --nodes K          swarm: hosts in the cluster (otherwise random)
-         --settings WORD    swarm: drawn for random flags and configuration, plain for the
-                            defaults (drawn)
-         --duration SPAN    how long faults act (30m)
-         --faults LIST      swarm: all, none, or some of
+options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes or workload;
+                            --only is another name for this option
+         --nodes K          the number of members (random)
+         --settings WORD    drawn for random flags, plain for the defaults (drawn)
+         --duration TIME    how long alerts and faults begin at most (30m)
+         --faults LIST      all, none, or some of
                             network,partitions,crashes,clocks,receivers,disks,prometheus,posts
-         --timeline         run: show the timeline
-         --trace            run: with every packet, log line and file in it
+         --invariant TEXT   report only the violations whose name contains the text
+         --timeline         one run: show the timeline
+         --trace            one run: with every packet, log line and file in it
+         --shrink           one run: first remove the events that its first violation does not need
          --from N           many: the first seed (1)
-         --within SPAN      many: begin no run after this much real time
+         --within TIME      many: begin no run after this much real time
          --jobs N           many and membership: runs at the same time (2)
+
+The profiles flushes and workload ignore --nodes, --settings, --duration and --faults.
 ";
 
-/// One seed in this many is played twice, to check that runs are deterministic.
-const TWICE_EVERY: u64 = 50;
-/// The most violations that `many` prints in full. Further ones get one line each.
-const DESCRIBED_MAX: usize = 10;
-
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Arguments {
-    plan: Plan,
+    /// The profile, or the name of a schedule of the grid.
+    only: Option<String>,
+    bounds: Bounds,
+    /// The options that set the bounds, as they were given.
+    bound_options: String,
+    first: u64,
     seeds: u64,
+    has_seed: bool,
     jobs: u64,
-    timeline: bool,
     within: Option<Duration>,
-    has_swarm: bool,
-    has_delivery: bool,
+    invariant: String,
+    timeline: bool,
+    traces: bool,
+    shrinks: bool,
 }
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let Some((verb, rest)) = args.split_first() else { return usage("say `run` or `many`") };
+    // A failure to write to stdout or stderr cannot be reported.
+    match execute(&args) {
+        Ok((text, has_passed)) => {
+            let _ = write!(io::stdout(), "{text}");
+            ExitCode::from(u8::from(!has_passed))
+        }
+        Err(error) => {
+            let _ = writeln!(io::stderr(), "campana-sim: {error}\n\n{USAGE}");
+            ExitCode::from(2)
+        }
+    }
+}
+
+/// Returns the output of a command, and whether all its runs passed.
+fn execute(args: &[String]) -> Result<(String, bool), String> {
+    let (verb, rest) = args.split_first().ok_or("a command is missing")?;
     if args.iter().any(|arg| matches!(arg.as_str(), "--help" | "-h" | "help")) {
-        // A failure to write to stdout cannot be reported.
-        let _ = writeln!(io::stdout(), "{USAGE}");
-        return ExitCode::SUCCESS;
+        return Ok((USAGE.to_owned(), true));
     }
-    if verb == "membership" {
-        return membership::command(rest)
-            .map_or_else(|error| usage(&error), |()| ExitCode::SUCCESS);
-    }
-    let courses = match verb.as_str() {
-        "courses" => Some(fault_scenarios::courses_command(rest)),
-        "grid" => Some(fault_scenarios::grid_command(rest)),
-        "on-call" => Some(on_call::command(rest)),
-        _ => None,
+    let (profile, seeds) = match verb.as_str() {
+        "membership" => return membership::command(rest).map(|()| (String::new(), true)),
+        "grid" => return run_grid(read(rest, 0)?),
+        "run" | "many" => ("mixed", 100),
+        "courses" => ("flushes", 1000),
+        "on-call" => ("on-call", 100),
+        _ => return Err(format!("unknown command {verb:?}")),
     };
-    match courses {
-        Some(Ok(true)) => return ExitCode::SUCCESS,
-        Some(Ok(false)) => return ExitCode::FAILURE,
-        Some(Err(error)) => return usage(&error),
-        None => {}
-    }
-    let arguments = match read(rest) {
-        Ok(arguments) => arguments,
-        Err(error) => return usage(&error),
+    let mut it = read(rest, seeds)?;
+    it.timeline |= verb != "run";
+    let name = it.only.as_deref().unwrap_or(profile);
+    let profile = find("profile", &Profile::ALL, name)?;
+    let case = |number: u64| {
+        let seed = it.first + number;
+        let command = format!("run --profile {name} --seed {seed}{}", it.bound_options);
+        (command, generate_within(profile, seed, &it.bounds))
     };
-    let result = match verb.as_str() {
-        "run" => run_one(&arguments),
-        "many" => run_many(&arguments),
-        _ => return usage(&format!("unknown command {verb:?}")),
-    };
-    match result {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => usage(&error.to_string()),
-    }
+    let is_one = verb == "run" || verb != "many" && it.has_seed;
+    Ok(if is_one { report::one(&it, case(0).1) } else { report::many(&it, case) })
 }
 
-fn usage(error: &str) -> ExitCode {
-    // A failure to write to stderr cannot be reported.
-    let _ = writeln!(io::stderr(), "campana-sim: {error}\n\n{USAGE}");
-    ExitCode::from(2)
+fn run_grid(mut arguments: Arguments) -> Result<(String, bool), String> {
+    arguments.timeline = true;
+    if let Some(name) = &arguments.only {
+        let cell = grid().find(|it| it.0 == *name).ok_or(format!("the grid has no {name:?}"))?;
+        return Ok(report::one(&arguments, cell.1));
+    }
+    let cells: Vec<_> = grid().map(|(name, it)| (format!("grid --only {name}"), it)).collect();
+    arguments.seeds = cells.len() as u64;
+    Ok(report::many(&arguments, |number| cells[number as usize].clone()))
 }
 
-fn read(args: &[String]) -> Result<Arguments, String> {
-    let plan = Plan {
-        seed: 1,
-        nodes: None,
-        draws_settings: true,
-        duration: Duration::from_secs(1800),
-        faults: Kinds::ALL,
-        timeline: true,
-        traces: false,
-    };
-    let mut arguments = Arguments {
-        plan,
-        seeds: 100,
-        jobs: 2,
-        timeline: false,
-        within: None,
-        has_swarm: true,
-        has_delivery: true,
-    };
-    let mut args = args.iter();
+fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
+    let mut it = Arguments { first: 1, seeds, jobs: 2, ..Arguments::default() };
+    let mut args = args.iter().map(String::as_str);
     while let Some(arg) = args.next() {
-        if arg == "--timeline" || arg == "--trace" {
-            arguments.timeline = true;
-            arguments.plan.traces |= arg == "--trace";
+        if matches!(arg, "--timeline" | "--trace" | "--shrink") {
+            it.timeline = true;
+            it.traces |= arg == "--trace";
+            it.shrinks |= arg == "--shrink";
             continue;
         }
         let value = args.next().ok_or_else(|| format!("{arg} needs a value"))?;
-        let number = || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is no number"));
-        match arg.as_str() {
-            "--seed" | "--from" => arguments.plan.seed = number()?,
-            "--seeds" => arguments.seeds = number()?,
-            "--jobs" => arguments.jobs = number()?.max(1),
+        let number =
+            || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is not a number"));
+        let duration = || parse_prometheus(value).map_err(|error| format!("{arg}: {error}"));
+        match arg {
+            "--seed" => (it.first, it.has_seed) = (number()?, true),
+            "--from" => it.first = number()?,
+            "--seeds" | "--count" => it.seeds = number()?,
+            "--jobs" => it.jobs = number()?.max(1),
+            "--within" => it.within = Some(duration()?),
+            "--profile" | "--only" => it.only = Some(value.to_owned()),
+            "--invariant" => it.invariant = value.to_owned(),
             "--nodes" => match number()? {
-                nodes @ 1..=1000 => arguments.plan.nodes = Some(nodes as u32),
+                nodes @ 1..=1000 => it.bounds.members = Some(nodes as usize),
                 _ => return Err("--nodes must be between 1 and 1000".into()),
             },
-            "--duration" => arguments.plan.duration = span(value)?,
-            "--faults" => arguments.plan.faults = Kinds::read(value)?,
-            "--settings" => {
-                arguments.plan.draws_settings = match value.as_str() {
-                    "drawn" => true,
-                    "plain" => false,
-                    _ => return Err(format!("--settings: {value:?} is neither drawn nor plain")),
-                }
+            "--duration" => it.bounds.duration = duration()?.as_secs_f64(),
+            "--faults" if value == "all" => it.bounds.faults = Bounds::default().faults,
+            "--faults" if value == "none" => it.bounds.faults.clear(),
+            "--faults" => {
+                let kinds = value.split(',').map(|name| find("fault", &FaultKind::ALL, name));
+                it.bounds.faults = kinds.collect::<Result<_, _>>()?;
             }
-            "--within" => arguments.within = Some(span(value)?),
-            "--only" => match value.as_str() {
-                "swarm" => arguments.has_delivery = false,
-                "delivery" => arguments.has_swarm = false,
-                _ => return Err(format!("--only: {value:?} is neither swarm nor delivery")),
-            },
+            "--settings" => {
+                it.bounds.has_default_flags =
+                    find("settings", &[("drawn", false), ("plain", true)], value)?;
+            }
             _ => return Err(format!("unknown option {arg:?}")),
         }
-    }
-    Ok(arguments)
-}
-
-fn span(text: &str) -> Result<Duration, String> {
-    duration::parse_prometheus(text).map_err(|e| format!("{text}: {e}"))
-}
-
-fn run_one(arguments: &Arguments) -> io::Result<bool> {
-    let mut out = io::stdout().lock();
-    let plan = Plan { timeline: arguments.timeline, ..arguments.plan };
-    let mut problems = Vec::new();
-    if arguments.has_swarm {
-        match twice(true, || run(plan), |outcome| outcome.digest) {
-            Ok(outcome) => {
-                outcome.timeline.iter().try_for_each(|line| writeln!(out, "{line}"))?;
-                writeln!(out, "swarm run, trace {:016x}, {:?}", outcome.digest, outcome.mix)?;
-                problems.extend(outcome.findings.problems.iter().map(|it| format!("swarm: {it}")));
-            }
-            Err(error) => problems.push(format!("swarm: {error}")),
+        if matches!(arg, "--nodes" | "--duration" | "--faults" | "--settings") {
+            it.bound_options += &format!(" {arg} {value}");
         }
     }
-    if arguments.has_delivery {
-        let detail = match (plan.traces, plan.timeline) {
-            (true, _) => Detail::Trace,
-            (false, true) => Detail::Timeline,
-            (false, false) => Detail::None,
-        };
-        match twice(true, || delivery::run(plan.seed, plan.duration, detail), |it| it.digest) {
-            Ok(outcome) => {
-                outcome.timeline.iter().try_for_each(|line| writeln!(out, "{line}"))?;
-                writeln!(out, "delivery schedule, trace {:016x}", outcome.digest)?;
-                problems.extend(outcome.report.problems.iter().map(|it| format!("delivery: {it}")));
-            }
-            Err(error) => problems.push(format!("delivery: {error}")),
-        }
-    }
-    problems.iter().try_for_each(|problem| writeln!(out, "PROBLEM: {problem}"))?;
-    writeln!(out, "seed {}, violations: {}", plan.seed, problems.len())?;
-    Ok(problems.is_empty())
+    Ok(it)
 }
 
-/// Plays a run, and if `is_repeated` plays it again and fails unless the digests are equal.
-fn twice<T>(
-    is_repeated: bool,
-    play: impl Fn() -> Result<T, String>,
-    digest: impl Fn(&T) -> u64,
-) -> Result<T, String> {
-    let outcome = attempt(&play)?;
-    if is_repeated && digest(&attempt(&play)?) != digest(&outcome) {
-        return Err("NOT DETERMINISTIC: two runs of the seed differ".to_owned());
-    }
-    Ok(outcome)
-}
-
-fn run_many(arguments: &Arguments) -> io::Result<bool> {
-    let began = std::time::Instant::now();
-    let Plan { seed: first, nodes, draws_settings, faults, duration, .. } = arguments.plan;
-    let table = Mutex::new(Table::default());
-    let is_early = || arguments.within.is_none_or(|span| began.elapsed() <= span);
-    parallel::for_each(arguments.seeds, arguments.jobs, is_early, |number| {
-        one_of_many(arguments, first + number, &table, began);
-    });
-    let table = table.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);
-    let mut options = format!("--duration {}s", duration.as_secs());
-    options.extend(nodes.map(|nodes| format!(" --nodes {nodes}")));
-    options.extend((!draws_settings).then_some(" --settings plain"));
-    options.extend((faults != Kinds::ALL).then(|| format!(" --faults {faults}")));
-    let mut out = io::stdout().lock();
-    writeln!(out, "\nSeeds {first} to {} with `{options}`.\n", first + table.runs as u64 - 1)?;
-    writeln!(out, "{}", table.write(began.elapsed()))?;
-    for (index, ((seed, kind), problem)) in table.failed.iter().enumerate() {
-        let headline = problem.lines().next().unwrap_or_default();
-        let text = if index < DESCRIBED_MAX { problem } else { headline };
-        writeln!(out, "run --seed {seed} --only {kind} {options}: {text}")?;
-    }
-    Ok(table.failed.is_empty())
-}
-
-fn one_of_many(arguments: &Arguments, seed: u64, table: &Mutex<Table>, began: std::time::Instant) {
-    let plan = Plan { seed, timeline: false, ..arguments.plan };
-    let is_repeated = seed.is_multiple_of(TWICE_EVERY);
-    let swarm = arguments.has_swarm.then(|| twice(is_repeated, || run(plan), |it| it.digest));
-    let play = || delivery::run(seed, plan.duration, Detail::None);
-    let delivery = arguments.has_delivery.then(|| twice(is_repeated, play, |it| it.digest));
-    let mut table = table.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    table.runs += 1;
-    let swarm = swarm.map(|result| ("swarm", result.map(|outcome| table.add(&outcome))));
-    let delivery =
-        delivery.map(|result| ("delivery", result.map(|it| table.add_delivery(seed, &it))));
-    for (kind, result) in swarm.into_iter().chain(delivery) {
-        match result {
-            Ok(()) => table.same_twice += usize::from(is_repeated),
-            Err(error) => drop(table.failed.insert((seed, kind), error)),
-        }
-    }
-    if table.runs.is_multiple_of(100) {
-        let (runs, failed, after) = (table.runs, table.failed.len(), began.elapsed().as_secs());
-        // A failure to print progress is not an error.
-        let _ =
-            writeln!(io::stderr(), "{runs} seeds after {after} s, runs with a violation: {failed}");
-    }
+fn find<T: Copy>(kind: &str, all: &[(&str, T)], name: &str) -> Result<T, String> {
+    all.iter().find(|it| it.0 == name).map(|it| it.1).ok_or(format!("unknown {kind} {name:?}"))
 }

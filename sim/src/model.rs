@@ -3,7 +3,8 @@
 //! The model has group timers, gossip settling, muting, the peer wait, deduplication by the
 //! notification log, and retries with backoff until the flush deadline. A restart loses all alerts.
 //! Gossip is ideal: members notice an outage or a partition at once, and lose no message otherwise.
-//! Silences are known to every member.
+//! Silences are known to every member, and a maintenance window counts as one. The model has only
+//! the primary receiver, and ignores the [`Layout`](crate::schedule::Layout) of a configuration.
 //!
 //! The model shares no constant and no logic with campana, so that the two can disagree.
 //! `tests/tests/model.rs` compares it with the real Alertmanager.
@@ -15,7 +16,7 @@ use std::collections::BTreeMap;
 
 use self::state::{Entry, Group, Log, Member, Model, Task};
 pub use self::state::{Origin, Prediction};
-use crate::schedule::{Event, Outage, OutageKind, Post, Responder, Schedule, Span};
+use crate::schedule::{Event, Outage, OutageKind, Partition, Post, Responder, Schedule, Span};
 
 /// How long the round trips of a join take. A partition that begins meanwhile cuts it off.
 const JOIN_TIME: f64 = 0.5;
@@ -34,7 +35,7 @@ pub fn predict(schedule: &Schedule, random: &mut dyn FnMut() -> f64) -> Predicti
     };
     for member in 0..schedule.members {
         model.start(member);
-        for (_, span) in &schedule.partitions {
+        for Partition { span, .. } in &schedule.partitions {
             model.plan(span.until, member, Task::Exchange);
         }
     }
@@ -45,8 +46,8 @@ pub fn predict(schedule: &Schedule, random: &mut dyn FnMut() -> f64) -> Predicti
             Event::Down(outage) => model.down(outage),
             Event::Up(outage) if outage.kind == OutageKind::Pause => model.exchange(outage.member),
             Event::Up(outage) => model.start(outage.member),
-            Event::Reload => model.reload(),
-            Event::Silence(..) => {}
+            Event::Reload(_) => model.reload(),
+            _ => {}
         }
     }
     model.run_until(schedule.end);
@@ -84,12 +85,12 @@ impl Model<'_> {
             Member { started_at, clock_offset, log, snapshot, ..Member::default() };
         self.exchange(member);
         // Settling begins after the join, which waits for a peer that is cut off.
-        let is_cut = |(inside, span): &&(Vec<usize>, Span)| {
+        let is_cut = |Partition { inside, span, .. }: &&Partition| {
             span.overlaps(Span::new(started_at, started_at + JOIN_TIME))
                 && inside.len() < self.schedule.members
         };
         let cuts = self.schedule.partitions.iter().filter(is_cut);
-        let healed_at = cuts.fold(started_at, |at, (_, span)| at.max(span.until));
+        let healed_at = cuts.fold(started_at, |at, it| at.max(it.span.until));
         self.members[member].joined_at =
             healed_at.min(started_at + self.schedule.settings.tcp_timeout);
         self.plan_settle(member, usize::MAX, 0);
@@ -100,8 +101,8 @@ impl Model<'_> {
         match outage.kind {
             OutageKind::Pause => return member.paused_until = outage.span.until,
             OutageKind::Stop => member.snapshot = member.log.clone(),
-            OutageKind::NewDisk => member.snapshot.clear(),
-            OutageKind::Kill => {}
+            OutageKind::NewDisk | OutageKind::Replace => member.snapshot.clear(),
+            OutageKind::Kill | OutageKind::PowerCut => {}
         }
         member.groups.clear();
     }
@@ -119,8 +120,9 @@ impl Model<'_> {
     }
 
     fn post(&mut self, post: &Post) {
-        let wall = self.now + post.clock_offset;
-        self.members[post.member].clock_offset = post.clock_offset;
+        let offset = self.schedule.clock_offset(post.member, self.now);
+        let wall = self.now + offset;
+        self.members[post.member].clock_offset = offset;
         for &(alert, mut new) in &post.alerts {
             let stored = &mut self.members[post.member].alerts;
             let is_inside = |old: &Span, at: f64| old.from < at && at < old.until;

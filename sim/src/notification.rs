@@ -59,11 +59,7 @@ impl Notification {
 }
 
 /// Returns the firing and the resolved alerts of a webhook's body, as [`Notification`] has them.
-pub(crate) fn alerts(body: &[u8]) -> [Vec<String>; 2] {
-    labels(&serde_json::from_slice(body).unwrap_or(Value::Null))
-}
-
-fn labels(body: &Value) -> [Vec<String>; 2] {
+pub(crate) fn labels(body: &Value) -> [Vec<String>; 2] {
     let mut firing = Vec::new();
     let mut resolved = Vec::new();
     for alert in body["alerts"].as_array().into_iter().flatten() {
@@ -76,6 +72,6 @@ fn labels(body: &Value) -> [Vec<String>; 2] {
     [firing, resolved]
 }
 
-fn text(value: &Value) -> String {
+pub(crate) fn text(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }

@@ -89,6 +89,16 @@ impl Receivers {
         self.attempt_log.attempts(schedule, urls)
     }
 
+    /// Returns the index of the last HTTP request.
+    pub(crate) fn last_request(&self) -> Option<usize> {
+        self.attempt_log.last_index()
+    }
+
+    /// Records that the response to an HTTP request has reached its sender.
+    pub(crate) fn mark_answered(&mut self, request: usize) {
+        self.attempt_log.mark_answered(request);
+    }
+
     pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
         let name = host_name(exchange.url.expose());
         let scripted = self.attempt_log.scripted(at, from, exchange);

@@ -1,34 +1,58 @@
-//! The numbers in campana's delivery rules.
+//! The numbers in campana's delivery and on-call rules. Durations are in seconds.
 //!
 //! They are copied from the manual and not imported from the implementation, so that a longer wait
 //! in the implementation fails a check instead of widening it.
 
-use std::time::Duration;
-
-/// How much later than Alertmanager campana may deliver, besides one peer timeout per member.
-pub const LATENESS_MAX: Duration = Duration::from_secs(10);
+/// How late a due notification may be, besides one peer timeout per member.
+pub const LATENESS_MAX: f64 = 10.0;
 
 /// The concurrent requests per integration.
 pub const SLOTS: usize = 64;
 
+/// Rule 1: how long a resolved alert stays pending at least.
+pub const PENDING_MIN: f64 = 900.0;
+
 /// Rule 2: the longest time between two attempts of a pending notification.
-pub const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(60);
+pub const RETRY_INTERVAL_MAX: f64 = 60.0;
 
 /// Rule 3: the longest pause after a 429 with `Retry-After`.
-pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+pub const RETRY_AFTER_MAX: f64 = 60.0;
 
 /// Rule 3: the longest pause after a 429 without `Retry-After`.
-pub const RATE_LIMIT_PAUSE_MAX: Duration = Duration::from_secs(10);
+pub const RATE_LIMIT_PAUSE_MAX: f64 = 10.0;
 
 /// Rule 4: the minimum time that a flush gets, as in Alertmanager.
-pub const FLUSH_TIMEOUT_MIN: Duration = Duration::from_secs(10);
+pub const FLUSH_TIMEOUT_MIN: f64 = 10.0;
 
-/// Rule 5: how long an alert is kept at most that expired while the process did not run.
-pub const EXPIRED_KEPT_MAX: Duration = Duration::from_secs(15 * 60);
+/// Rule 5: how long a shutdown waits for requests in flight.
+pub const SHUTDOWN_WAIT: f64 = 5.0;
 
-/// Rule 5: how precisely a process knows when it was paused or killed. An alert that expired less
-/// than this before may count as one that expired during the outage.
-pub const RUNNING_PRECISION: Duration = Duration::from_secs(1);
+/// Rule 5: the longest extension of an alert after downtime.
+pub const EXTENSION_MAX: f64 = 900.0;
+
+/// Rule 5: an alert with a longer validity period is not extended.
+pub const RENEWABLE_MAX: f64 = 3600.0;
+
+/// Rule 5: how precisely a process knows when it was paused or killed.
+pub const RUNNING_PRECISION: f64 = 2.0;
 
 /// Rule 7: how long a fallback receiver waits at most for an alert that joins its notification.
-pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
+pub const FALLBACK_INTERVAL: f64 = 60.0;
+
+/// How long a member that has just started waits for a beat at most.
+pub const HEARTBEAT_GRACE_MAX: f64 = 180.0;
+
+/// How long a renewal stays unwritten, and a write unsynced.
+pub const SYNC_INTERVAL: f64 = 1.0;
+
+/// The time between two attempts to write a checkpoint to a failed disk.
+pub const DISK_RETRY_INTERVAL: f64 = 10.0;
+
+/// Rule 6: how long after a start senders have to post their alerts again.
+pub const RESEND_DELAY: f64 = 60.0;
+
+/// Rule 4: the flush deadline of a fallback receiver, which has the default `group_interval`.
+pub const FALLBACK_TIMEOUT: f64 = 300.0;
+
+/// Rule 3: how long after a pause all notifications are released.
+pub const RELEASE_TIME: f64 = 10.0;

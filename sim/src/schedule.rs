@@ -1,123 +1,72 @@
-//! A schedule: the settings, posts and faults of one run, as plain data.
+//! A schedule: the settings, posts, user actions and faults of one run, as plain data.
 //!
 //! The same schedule is played against campana, the [reference model](crate::model) and the real
 //! Alertmanager. Times are seconds since the members first started. Alerts, groups, members and
 //! webhooks are identified by their index.
 
+mod actions;
+mod config;
+mod faults;
+mod sender;
 mod span;
 mod webhook;
 
-use std::fmt::Write as _;
-
 pub use self::{
-    span::Span,
-    webhook::{Fault, RateLimit, Responder, Response, Webhook},
+    actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
+    config::{Config, Layout, Settings},
+    faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
+    sender::{Ending, Sender},
+    span::{Span, Times},
+    webhook::{Attempt, Fault, RateLimit, Responder, Response, Role, Webhook},
 };
 
-/// Everything that happens to a cluster from outside.
+/// Everything that happens to a cluster from outside. A member that does not run gets no request.
 #[derive(Clone, Debug, Default)]
 pub struct Schedule {
-    /// The flags and route timers, which all members share.
-    pub settings: Settings,
+    /// The seed of the nodes and of the network.
+    pub seed: u64,
     /// The number of members.
     pub members: usize,
-    /// The receiver's integrations.
+    /// The flags and timers, which all members share.
+    pub settings: Settings,
+    /// Further flags, on which no check depends.
+    pub flags: Vec<String>,
+    /// The first configuration.
+    pub config: Config,
+    /// The times at which all members get another configuration file and reload it, in order.
+    pub reloads: Vec<(f64, Config)>,
+    /// The integrations of all receivers. Those of the primary receiver come first.
     pub webhooks: Vec<Webhook>,
     /// The one-way network delay between a member and a webhook.
     pub latency: f64,
     /// The alerts.
     pub alerts: Vec<Alert>,
-    /// The posts of alerts that a running member accepted, in order.
+    /// The posts of alerts, in order.
     pub posts: Vec<Post>,
-    /// Silences, each for one group.
-    pub silences: Vec<(usize, Span)>,
+    /// The silences.
+    pub silences: Vec<Silence>,
+    /// The acknowledgements.
+    pub acknowledgements: Vec<Acknowledgement>,
+    /// The times at which the latest accepted acknowledgement is expired.
+    pub withdrawals: Vec<f64>,
+    /// The beats of the heartbeat.
+    pub beats: Vec<Beat>,
     /// The periods in which a member does not run, in order. Those of one member do not overlap.
     pub outages: Vec<Outage>,
-    /// The times at which all running members reload an unchanged configuration.
-    pub reloads: Vec<f64>,
-    /// The periods in which some members are cut off from the others.
-    pub partitions: Vec<(Vec<usize>, Span)>,
-    /// The maximum error of any wall clock.
-    pub clock_skew: f64,
-    /// How much too fast each member's timers run, as a fraction. Empty if all are exact.
-    pub timer_drift: Vec<f64>,
+    /// The partitions.
+    pub partitions: Vec<Partition>,
+    /// The links between members.
+    pub link: Link,
+    /// The clock of each member. Empty if all are exact.
+    pub clocks: Vec<ClockError>,
+    /// Steps of wall clocks: the time, the member and the seconds.
+    pub clock_steps: Vec<(f64, usize, f64)>,
+    /// How long a disk operation takes.
+    pub disk_delay: f64,
+    /// The periods in which a member's disk is full.
+    pub full_disks: Vec<(usize, Span)>,
     /// The end of the run.
     pub end: f64,
-}
-
-/// Flags and route timers, in seconds.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Settings {
-    /// `group_wait`.
-    pub group_wait: f64,
-    /// `group_interval`.
-    pub group_interval: f64,
-    /// `repeat_interval`.
-    pub repeat_interval: f64,
-    /// `--cluster.peer-timeout`.
-    pub peer_timeout: f64,
-    /// `--cluster.settle-timeout`; zero if clustering is off.
-    pub settle_timeout: f64,
-    /// `--cluster.gossip-interval`.
-    pub gossip_interval: f64,
-    /// `--cluster.tcp-timeout`, which matters only with partitions.
-    pub tcp_timeout: f64,
-    /// `--dispatch.start-delay`.
-    pub start_delay: f64,
-    /// `--dispatch.warm-up`, which only campana has.
-    pub warm_up: f64,
-}
-
-/// An alert with the labels `alertname=Group<group>` and `instance=i<instance>`.
-#[derive(Clone, Debug, Default)]
-pub struct Alert {
-    /// The alert's group.
-    pub group: usize,
-    /// The alert's number within its group.
-    pub instance: usize,
-    /// The alert that inhibits this one.
-    pub source: Option<usize>,
-    /// The periods in which the alert fires at its sender, in order.
-    pub episodes: Vec<Span>,
-}
-
-/// One `POST /api/v2/alerts`.
-#[derive(Clone, Debug)]
-pub struct Post {
-    /// When the request arrives.
-    pub at: f64,
-    /// The member that gets the request.
-    pub member: usize,
-    /// How far that member's wall clock is ahead.
-    pub clock_offset: f64,
-    /// Each alert with its `startsAt` and `endsAt`.
-    pub alerts: Vec<(usize, Span)>,
-}
-
-/// A period in which a member does not run.
-#[derive(Clone, Copy, Debug)]
-pub struct Outage {
-    /// The member.
-    pub member: usize,
-    /// The period.
-    pub span: Span,
-    /// The cause.
-    pub kind: OutageKind,
-    /// Changes after this time may be missing from the disk when the member returns.
-    pub durable_until: f64,
-}
-
-/// The cause of an [`Outage`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OutageKind {
-    /// SIGTERM, then a start.
-    Stop,
-    /// SIGKILL or a power failure, then a start.
-    Kill,
-    /// SIGKILL, then a start with an empty data directory.
-    NewDisk,
-    /// SIGSTOP, then SIGCONT.
-    Pause,
 }
 
 /// One step of playing a schedule.
@@ -129,58 +78,60 @@ pub enum Event<'a> {
     Down(&'a Outage),
     /// An outage ends.
     Up(&'a Outage),
-    /// All running members reload their configuration.
-    Reload,
-    /// A group is silenced until a time.
-    Silence(usize, f64),
-}
-
-/// An attempt to deliver a notification, as the webhook sees it.
-#[derive(Clone, Debug)]
-pub struct Attempt {
-    /// When the request arrived or the connection was refused.
-    pub at: f64,
-    /// The sender.
-    pub member: usize,
-    /// The webhook.
-    pub webhook: usize,
-    /// The group.
-    pub group: usize,
-    /// The alerts sent as firing, sorted.
-    pub firing: Vec<usize>,
-    /// The alerts sent as resolved, sorted.
-    pub resolved: Vec<usize>,
-    /// The webhook's response.
-    pub response: Response,
-}
-
-impl Alert {
-    /// Returns `<alertname>/<instance>`.
-    pub fn label(&self) -> String {
-        format!("Group{}/i{}", self.group, self.instance)
-    }
-}
-
-impl Outage {
-    /// Creates an outage that loses no acknowledged write, unless the disk is replaced.
-    pub fn new(member: usize, span: Span, kind: OutageKind) -> Self {
-        let durable_until = if kind == OutageKind::NewDisk { f64::NEG_INFINITY } else { span.from };
-        Self { member, span, kind, durable_until }
-    }
+    /// The configuration file is replaced, and the members reload it.
+    Reload(&'a Config),
+    /// The silence with this index is created.
+    Silence(usize, &'a Silence),
+    /// The matchers of a silence are edited, and then list this many further values.
+    EditSilence(usize, usize),
+    /// A silence is expired.
+    ExpireSilence(usize),
+    /// The acknowledgement with this index is requested.
+    Acknowledge(usize, &'a Acknowledgement),
+    /// The latest accepted acknowledgement is expired.
+    Withdraw,
+    /// A beat arrives.
+    Beat(&'a Beat),
+    /// A partition begins or ends, or the links recover.
+    Network,
+    /// The disk of a member fills up or recovers.
+    Disk(usize),
+    /// The wall clock of a member steps by some seconds.
+    ClockStep(usize, f64),
 }
 
 impl Schedule {
     /// Returns the events up to the end of the run, in order.
     pub fn events(&self) -> Vec<(f64, Event<'_>)> {
-        let mut events = Vec::new();
-        for outage in &self.outages {
-            events.push((outage.span.from, Event::Down(outage)));
-            events.push((outage.span.until, Event::Up(outage)));
+        let mut events = vec![(self.link.lossy_until, Event::Network)];
+        events.extend(self.reloads.iter().map(|(at, config)| (*at, Event::Reload(config))));
+        for it in &self.outages {
+            events.extend([(it.span.from, Event::Down(it)), (it.span.until, Event::Up(it))]);
         }
-        events.extend(self.posts.iter().map(|post| (post.at, Event::Post(post))));
-        events.extend(self.reloads.iter().map(|at| (*at, Event::Reload)));
-        for (group, span) in &self.silences {
-            events.push((span.from, Event::Silence(*group, span.until)));
+        for Partition { span, .. } in &self.partitions {
+            events.extend([span.from, span.until].map(|at| (at, Event::Network)));
+        }
+        for (member, span) in &self.full_disks {
+            events.extend([span.from, span.until].map(|at| (at, Event::Disk(*member))));
+        }
+        events.extend(self.clock_steps.iter().map(|it| (it.0, Event::ClockStep(it.1, it.2))));
+        events.extend(self.withdrawals.iter().map(|at| (*at, Event::Withdraw)));
+        let mut request = |member, at, event| {
+            events.extend(self.is_running(member, at).then_some((at, event)));
+        };
+        self.posts.iter().for_each(|it| request(it.member, it.at, Event::Post(it)));
+        self.beats.iter().for_each(|it| request(it.member, it.at, Event::Beat(it)));
+        for (index, it) in self.silences.iter().enumerate() {
+            request(it.member, it.span.from, Event::Silence(index, it));
+            for &(at, values) in &it.edits {
+                request(it.member, at, Event::EditSilence(index, values));
+            }
+            if let Some(at) = it.expired_at {
+                request(it.member, at, Event::ExpireSilence(index));
+            }
+        }
+        for (index, it) in self.acknowledgements.iter().enumerate() {
+            request(it.member, it.span.from, Event::Acknowledge(index, it));
         }
         events.retain(|(at, _)| *at <= self.end);
         events.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -188,8 +139,17 @@ impl Schedule {
     }
 
     /// Returns the outages of a member, in order.
-    pub fn outages_of(&self, member: usize) -> impl Iterator<Item = &Outage> {
+    pub fn outages_of(&self, member: usize) -> impl DoubleEndedIterator<Item = &Outage> {
         self.outages.iter().filter(move |outage| outage.member == member)
+    }
+
+    /// Adds an outage, unless it touches another one of its member.
+    pub fn add_outage(&mut self, outage: Outage) {
+        let around = outage.span.widened(0.0005, 0.0005);
+        if !self.outages_of(outage.member).any(|it| it.span.overlaps(around)) {
+            self.outages.push(outage);
+            self.outages.sort_by(|a, b| a.span.from.total_cmp(&b.span.from));
+        }
     }
 
     /// Returns whether a member runs at a time.
@@ -197,32 +157,26 @@ impl Schedule {
         !self.outages_of(member).any(|outage| outage.span.contains(at))
     }
 
-    /// Returns whether alerts of group 0 inhibit those of group 1 with the same instance.
-    pub fn has_inhibit_rule(&self) -> bool {
-        self.alerts.iter().any(|alert| alert.source.is_some())
+    /// Returns the indexes of the webhooks with a role.
+    pub fn webhooks_of(&self, role: Role) -> impl Iterator<Item = usize> + Clone {
+        (0..self.webhooks.len()).filter(move |it| self.webhooks[*it].role == role)
     }
 
-    /// Returns the configuration file. It ends within the settings of the receiver `team`, so that
-    /// a caller can append more of them. `url` returns the URL of a webhook.
-    pub fn config(&self, url: impl Fn(usize) -> String) -> String {
-        let millis = |seconds: f64| (seconds * 1000.0).round();
-        let Settings { group_wait, group_interval, repeat_interval, .. } = self.settings;
-        let mut text = format!(
-            "route: {{receiver: team, group_by: [alertname], group_wait: {}ms, \
-             group_interval: {}ms, repeat_interval: {}ms}}\n",
-            millis(group_wait),
-            millis(group_interval),
-            millis(repeat_interval)
-        );
-        if self.has_inhibit_rule() {
-            text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
-                     target_matchers: [alertname=Group1], equal: [instance]}\n";
-        }
-        text += "receivers:\n- name: team\n  webhook_configs:\n";
-        for (index, Webhook { send_resolved, .. }) in self.webhooks.iter().enumerate() {
-            writeln!(text, "  - {{url: '{}', send_resolved: {send_resolved}}}", url(index))
-                .expect("writing to a string cannot fail");
-        }
-        text
+    /// Returns the alert that inhibits another one under [`Config::inhibits`].
+    pub fn source(&self, alert: usize) -> Option<usize> {
+        let target = Some(&self.alerts[alert]).filter(|it| it.is_target())?;
+        self.alerts.iter().position(|it| it.group == 0 && it.instance == target.instance)
+    }
+
+    /// Returns the configuration file at a time.
+    pub fn config_at(&self, at: f64) -> &Config {
+        self.reloads.iter().rfind(|it| it.0 <= at).map_or(&self.config, |it| &it.1)
+    }
+
+    /// Returns how far the wall clock of a member is ahead.
+    pub fn clock_offset(&self, member: usize, at: f64) -> f64 {
+        let steps = self.clock_steps.iter().filter(|it| it.0 <= at && it.1 == member);
+        let steady = self.clocks.get(member).map_or(0.0, |it| it.offset + it.drift * at);
+        steps.fold(steady, |sum, it| sum + it.2)
     }
 }

@@ -47,6 +47,15 @@ pub struct World {
     trace: Trace,
 }
 
+/// A request to a host.
+#[derive(Debug)]
+pub(crate) enum Submitted {
+    /// The response needed no call to the node.
+    Done(Option<Response>),
+    /// A call, with the method, the target and the `Content-Length` of its request.
+    Call(HostId, CallId, [String; 3]),
+}
+
 /// A message from a host to a receiver.
 #[derive(Debug)]
 enum Sent {
@@ -185,22 +194,42 @@ impl World {
         target: &str,
         body: &[u8],
     ) -> Result<Response, String> {
+        let mut submitted = self.submit(id, method, target, body)?;
+        let until = self.now + CALL_TIMEOUT;
+        loop {
+            if let Some(response) = self.response(&mut submitted) {
+                return Ok(response);
+            }
+            if !self.step(until) {
+                return Err(format!("no reply: {}", self.pending(id)));
+            }
+        }
+    }
+
+    /// Sends a request to a host without advancing time. Fails if the host is down.
+    pub(crate) fn submit(
+        &mut self,
+        id: HostId,
+        method: &str,
+        target: &str,
+        body: &[u8],
+    ) -> Result<Submitted, String> {
         self.trace.note(self.now, format_args!("{id:?} {method} {target}"));
         self.trace.note_bytes(body);
         let length = body.len().to_string();
-        let headers = [("Content-Type", "application/json"), ("Content-Length", length.as_str())];
+        let headers = headers(&length);
         let head = Head { method, target, headers: &headers };
         let now = self.now;
         let host = self.host_mut(id);
         let wall = host.now(now).wall;
         let node = host.node.as_ref().ok_or("connection refused")?;
         if let Admit::Respond(response) = host.site.admit(&head) {
-            return Ok(response);
+            return Ok(Submitted::Done(Some(response)));
         }
         let handled = host.site.handle(&head, body);
         host.log.extend(handled.events.into_iter().map(|event| (wall, event)));
         match handled.action {
-            Action::Respond(response) => Ok(response),
+            Action::Respond(response) => Ok(Submitted::Done(Some(response))),
             Action::Query(query) => {
                 let side = QueryContext {
                     traffic: &host.traffic,
@@ -213,24 +242,32 @@ impl World {
                     Some(files) => query.with_history(files.clone().into_iter().collect()),
                     None => query,
                 };
-                Ok(query.response(&host.site, &node.view(), wall, &side))
+                Ok(Submitted::Done(Some(query.response(&host.site, &node.view(), wall, &side))))
             }
             Action::Call(call) => {
                 host.calls += 1;
                 let call_id = CallId(host.calls);
                 self.put(id, Input::Call(call_id, call));
-                let reply = self.wait_reply(id, call_id)?;
-                let silences = match &reply {
-                    Reply::SilencePut(Ok(silence)) => vec![silence.clone()],
-                    Reply::SilencesPut(results) => results.iter().flatten().cloned().collect(),
-                    _ => Vec::new(),
-                };
-                for silence in &silences {
-                    self.host_mut(id).confirmed.silence(silence);
-                }
-                Ok(self.host(id).site.reply(&head, reply))
+                Ok(Submitted::Call(id, call_id, [method.to_owned(), target.to_owned(), length]))
             }
         }
+    }
+
+    /// Takes the response to a request, if it has arrived.
+    pub(crate) fn response(&mut self, submitted: &mut Submitted) -> Option<Response> {
+        let (host, call, [method, target, length]) = match submitted {
+            Submitted::Done(response) => return response.take(),
+            Submitted::Call(id, call, head) => (self.host_mut(*id), call, head),
+        };
+        let reply = host.replies.remove(call)?;
+        match &reply {
+            Reply::SilencePut(Ok(silence)) => host.confirmed.silence(silence),
+            Reply::SilencesPut(all) => {
+                all.iter().flatten().for_each(|it| host.confirmed.silence(it))
+            }
+            _ => {}
+        }
+        Some(host.site.reply(&Head { method, target, headers: &headers(length) }, reply))
     }
 
     /// Runs until a simulated time.
@@ -387,12 +424,13 @@ impl World {
             | Scheduled::Packet { .. }
             | Scheduled::Segment { .. } => None,
             Scheduled::Input { input, .. } => {
-                if let Input::Sent(id, _) = &*input
-                    && !it.sends.remove(id)
+                if let Input::Sent(id, result) = &*input
+                    && let Some(request) = it.sends.remove(id)?
+                    && result.is_ok()
                 {
-                    return None;
+                    self.receivers.mark_answered(request);
                 }
-                it.inbox.push_back(*input);
+                self.host_mut(host).inbox.push_back(*input);
                 Some(host)
             }
             Scheduled::Saves { save, .. } => {
@@ -426,7 +464,12 @@ impl World {
             Sent::Request(exchange) => {
                 self.trace.note(self.now, format_args!("{host:?} tells {:?}", exchange.method));
                 self.trace.note_bytes(&exchange.body);
-                self.receivers.take(self.now, host, &exchange)
+                let reaction = self.receivers.take(self.now, host, &exchange);
+                let (request, sender) = (self.receivers.last_request(), self.host_mut(host));
+                if sender.run == run {
+                    sender.sends.entry(id).and_modify(|it| *it = request);
+                }
+                reaction
             }
             Sent::Mail(session) => {
                 self.trace.note(self.now, format_args!("{host:?} mails {:?}", session.mail()));
@@ -564,7 +607,7 @@ impl World {
             kind: SendErrorKind::Timeout,
             message: "context deadline exceeded".to_owned(),
         };
-        self.host_mut(host).sends.insert(id);
+        self.host_mut(host).sends.insert(id, None);
         self.heap.push(now + self.network.delay, Scheduled::Arrives { host, run, id, sent });
         let input = Box::new(Input::Sent(id, Err(error)));
         self.heap.push(timeout_at.max(now), Scheduled::Input { host, run, input });
@@ -577,18 +620,6 @@ impl World {
         self.settle();
     }
 
-    fn wait_reply(&mut self, id: HostId, call: CallId) -> Result<Reply, String> {
-        let until = self.now + CALL_TIMEOUT;
-        loop {
-            if let Some(reply) = self.host_mut(id).replies.remove(&call) {
-                return Ok(reply);
-            }
-            if !self.step(until) {
-                return Err(format!("no reply: {}", self.pending(id)));
-            }
-        }
-    }
-
     fn host(&self, id: HostId) -> &Host {
         &self.hosts[id.0 as usize]
     }
@@ -596,4 +627,8 @@ impl World {
     fn host_mut(&mut self, id: HostId) -> &mut Host {
         &mut self.hosts[id.0 as usize]
     }
+}
+
+const fn headers(length: &str) -> [(&str, &str); 2] {
+    [("Content-Type", "application/json"), ("Content-Length", length)]
 }

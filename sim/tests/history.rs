@@ -28,8 +28,7 @@ use seeds::for_each_seed;
 /// The maximum round-trip time of a request, in microseconds.
 const LATENCY: i64 = 100_000;
 
-const ALL: Faults =
-    Faults { flags: true, reloads: true, restarts: true, crashes: true, outages: true };
+const ALL: Faults = Faults::ALL;
 
 /// A delivered notification of a history.
 #[derive(Debug)]

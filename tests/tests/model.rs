@@ -18,12 +18,10 @@ use std::{
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
 use campana_sim::{
-    SimRng,
-    delivery::{Ending, Sender},
-    model,
+    SimRng, model,
     schedule::{
-        Alert, Attempt, Event, Fault, Outage, OutageKind, Responder, Response, Schedule, Settings,
-        Span, Webhook,
+        Alert, Attempt, Config, Ending, Event, Fault, Outage, OutageKind, Responder, Response,
+        Schedule, Selector, Sender, Settings, Silence, Span, Webhook,
     },
 };
 use campana_tests::{
@@ -49,8 +47,8 @@ const FEATURES: [(&str, usize, Feature); 18] = [
     ("repeat interval", 1, |it, _| it.settings.repeat_interval = 12.0),
     ("no send_resolved", 1, |it, _| it.webhooks[0].send_resolved = false),
     ("start delay", 1, |it, span| it.settings.start_delay = span.from),
-    ("silence", 1, |it, span| it.silences.push((0, span))),
-    ("inhibition", 1, |it, _| it.alerts[2].source = Some(0)),
+    ("silence", 1, |it, span| it.silences.push(Silence::new(0, Selector::Group(0), span))),
+    ("inhibition", 1, |it, _| it.config.inhibits = true),
     ("503", 1, |it, span| fail(it, span, Response::status(503))),
     ("dropped connection", 1, |it, span| fail(it, span, Response::Refused)),
     ("hang", 1, |it, span| fail(it, span, Response::Hang)),
@@ -58,7 +56,7 @@ const FEATURES: [(&str, usize, Feature); 18] = [
         fail(it, span, Response::Status { code: 429, retry_after: Some(1), after: 0.0 });
     }),
     ("slow response", 1, |it, _| it.webhooks[0].response_time = 8.0),
-    ("reload", 1, |it, span| it.reloads.push(span.from)),
+    ("reload", 1, |it, span| it.reloads.push((span.from, Config::default()))),
     ("restart", 1, |it, span| it.outages.push(Outage::new(0, span, OutageKind::Stop))),
     ("kill", 1, |it, span| it.outages.push(Outage::new(0, span, OutageKind::Kill))),
     ("new disk", 1, |it, span| it.outages.push(Outage::new(0, span, OutageKind::NewDisk))),
@@ -141,7 +139,7 @@ fn stable_case(
         let again = Span::new(until + 22.0, f64::INFINITY);
         let episodes =
             [Span::new(from, until), again].into_iter().filter(|it| it.from < END - 15.0);
-        plain.alerts.push(Alert { group, instance, source: None, episodes: episodes.collect() });
+        plain.alerts.push(Alert::new(group, instance, episodes.collect()));
     }
     let mut schedule = plain.clone();
     let from = 8.0 + random.below(25) as f64;
@@ -149,7 +147,7 @@ fn stable_case(
     for alert in 0..plain.alerts.len() {
         let ending = *random.pick(&[Ending::Resolves, Ending::Expires, Ending::PostsOnce]);
         for schedule in [&mut plain, &mut schedule] {
-            let sender = Sender { members: 0..members, resend: 4.0, ending };
+            let sender = Sender { members: 0..members, resend: 4.0, ending, ..Sender::default() };
             sender.post(schedule, alert..alert + 1, || 0.0);
         }
     }
@@ -192,12 +190,12 @@ fn shift(schedule: &Schedule, random: &mut SimRng) -> Schedule {
     }
     schedule.posts.sort_by(|a, b| a.at.total_cmp(&b.at));
     let spans = (schedule.outages.iter_mut().map(|it| &mut it.span))
-        .chain(schedule.silences.iter_mut().map(|(_, span)| span))
+        .chain(schedule.silences.iter_mut().map(|it| &mut it.span))
         .chain(schedule.webhooks[0].faults.iter_mut().map(|it| &mut it.span));
     for span in spans {
         *span = Span::new(span.from + delta(), span.until + delta());
     }
-    schedule.reloads.iter_mut().for_each(|at| *at += delta());
+    schedule.reloads.iter_mut().for_each(|(at, _)| *at += delta());
     // The processes start shortly before the schedule does.
     for wait in [&mut schedule.settings.start_delay, &mut schedule.settings.gossip_interval] {
         *wait *= 1.0 + delta() / 15.0;
@@ -282,7 +280,15 @@ fn serve(mut stream: &TcpStream, hook: &Mutex<Hook>) -> Option<()> {
     let group = state.schedule.alerts[*firing.iter().chain(&resolved).next()?].group;
     let at = state.began.elapsed().as_secs_f64();
     let response = state.responder.respond(at, member, group);
-    state.attempts.push(Attempt { at, member, webhook: 0, group, firing, resolved, response });
+    state.attempts.push(Attempt {
+        at,
+        member,
+        group,
+        firing,
+        resolved,
+        response,
+        ..Attempt::default()
+    });
     drop(state);
     match response {
         Response::Refused => None,
@@ -308,7 +314,7 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
     let data = |member: usize| directory.path().join(format!("data{member}"));
     let spawn = |member: usize| {
         let config = directory.path().join(format!("{member}.yml"));
-        let text = schedule.config(|_| format!("http://{address}/{member}"));
+        let text = schedule.main_file(&schedule.config, |_| format!("http://{address}/{member}"));
         fs::write(&config, text).expect("a writable directory");
         let mut command = Command::new(executable);
         command.arg(format!("--config.file={}", config.display()));
@@ -343,17 +349,17 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
                 });
                 post(&programs[it.member], "/api/v2/alerts", &alerts.collect());
             }
-            Event::Silence(group, until) => {
+            Event::Silence(_, it) => {
                 let silence = json!({
-                    "matchers": [{"name": "alertname", "value": format!("Group{group}"), "isRegex": false}],
-                    "startsAt": stamp(at), "endsAt": stamp(until), "createdBy": "test", "comment": "-",
+                    "matchers": [{"name": "alertname", "value": it.selector.label().1, "isRegex": false}],
+                    "startsAt": stamp(at), "endsAt": stamp(it.span.until), "createdBy": "test", "comment": "-",
                 });
                 post(&programs[0], "/api/v2/silences", &silence);
             }
-            Event::Reload => programs.iter().for_each(|it| it.signal(Signal::HUP)),
+            Event::Reload(_) => programs.iter().for_each(|it| it.signal(Signal::HUP)),
             Event::Down(outage) => programs[outage.member].signal(match outage.kind {
-                OutageKind::Stop => Signal::TERM,
-                OutageKind::Kill | OutageKind::NewDisk => Signal::KILL,
+                OutageKind::Stop | OutageKind::Replace => Signal::TERM,
+                OutageKind::Kill | OutageKind::PowerCut | OutageKind::NewDisk => Signal::KILL,
                 OutageKind::Pause => Signal::STOP,
             }),
             Event::Up(outage) if outage.kind == OutageKind::Pause => {
@@ -366,6 +372,8 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
                 }
                 programs[outage.member] = spawn(outage.member);
             }
+            // These schedules have no other events that concern a process.
+            _ => {}
         }
     }
     wait(schedule.end);

@@ -1,7 +1,7 @@
 //! The model's notification pipeline: from a group's timer to the notification log.
 
 use super::state::{Entry, Flush, Model, Origin, Step, Task};
-use crate::schedule::{Attempt, Response};
+use crate::schedule::{Attempt, Response, Role};
 
 /// The minimum time that a flush gets, in addition to the peer wait.
 const FLUSH_TIMEOUT_MIN: f64 = 10.0;
@@ -49,11 +49,16 @@ impl Model<'_> {
         let Some(flush) = state.groups.get_mut(&group).and_then(|it| it.flush.as_mut()) else {
             return;
         };
-        let is_silenced =
-            schedule.silences.iter().any(|(of, span)| *of == group && span.contains(now));
+        let config = schedule.config_at(now);
         let passes = |alert: &usize| {
-            let source =
-                schedule.alerts[*alert].source.and_then(|source| state.alerts.get(&source));
+            let silences =
+                schedule.silences.iter().filter(|it| it.expired_at.is_none_or(|at| now < at));
+            let mut mutes = silences.map(|it| (it.selector, it.span)).chain(config.window);
+            let is_silenced = config.quiet.is_some_and(|it| it.contains(now))
+                || mutes
+                    .any(|(of, span)| of.matches(&schedule.alerts[*alert]) && span.contains(now));
+            let source = schedule.source(*alert).filter(|_| config.inhibits);
+            let source = source.and_then(|source| state.alerts.get(&source));
             !is_silenced && source.is_none_or(|source| source.until <= now + state.clock_offset)
         };
         flush.firing.retain(passes);
@@ -61,8 +66,8 @@ impl Model<'_> {
         if flush.firing.is_empty() && flush.resolved.is_empty() {
             return self.end_flush(member, group);
         }
-        flush.pending = schedule.webhooks.len();
-        for webhook in 0..schedule.webhooks.len() {
+        flush.pending = schedule.webhooks_of(Role::Primary).count();
+        for webhook in schedule.webhooks_of(Role::Primary) {
             self.plan_step(wait_until, member, group, Step::Deduplicate(webhook));
         }
     }
@@ -123,7 +128,16 @@ impl Model<'_> {
         let Some(flush) = self.flush(member, group) else { return };
         let (firing, origin) = (flush.firing.clone(), flush.origin);
         let resolved = if send_resolved { flush.resolved.clone() } else { Vec::new() };
-        let attempt = Attempt { at, member, webhook, group, firing, resolved, response };
+        let attempt = Attempt {
+            at,
+            member,
+            webhook,
+            group,
+            firing,
+            resolved,
+            response,
+            ..Attempt::default()
+        };
         self.prediction.attempts.push((attempt, origin));
         // The backoff runs from the start of an attempt.
         let retry_at = at + backoff * (0.5 + (self.random)());

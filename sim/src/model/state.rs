@@ -130,15 +130,15 @@ impl Model<'_> {
 
     /// Returns when a timer of a member expires that was set at `from`.
     pub(super) fn timer(&self, member: usize, from: f64, duration: f64) -> f64 {
-        from + duration / (1.0 + self.schedule.timer_drift.get(member).unwrap_or(&0.0))
+        from + duration / (1.0 + self.schedule.clocks.get(member).map_or(0.0, |it| it.timer_drift))
     }
 
     /// Returns the running members that a member can reach.
     pub(super) fn peers(&self, member: usize) -> impl Iterator<Item = usize> {
         (0..self.members.len()).filter(move |&peer| {
-            let is_cut = self.schedule.partitions.iter().any(|(inside, span)| {
-                span.contains(self.now) && inside.contains(&member) != inside.contains(&peer)
-            });
+            let mut partitions = self.schedule.partitions.iter();
+            let is_cut =
+                partitions.any(|it| it.span.contains(self.now) && it.separates(member, peer));
             peer != member && !is_cut && self.schedule.is_running(peer, self.now)
         })
     }

@@ -10,7 +10,7 @@ use crate::{
     clock::START,
     host::HostId,
     notification,
-    schedule::{Attempt, Responder, Response, Schedule},
+    schedule::{Alert, Attempt, Responder, Response, Schedule},
 };
 
 /// An HTTP request and the response to it.
@@ -21,6 +21,7 @@ struct Request {
     url: String,
     body: Arc<[u8]>,
     response: Response,
+    is_answered: bool,
 }
 
 /// The scripted webhooks and the requests to all receivers.
@@ -42,7 +43,22 @@ impl AttemptLog {
         behaviour: &Behaviour,
     ) {
         let (url, body) = (exchange.url.expose().to_owned(), exchange.body.clone());
-        self.requests.push(Request { at, from, url, body, response: behaviour.response() });
+        self.requests.push(Request {
+            at,
+            from,
+            url,
+            body,
+            response: behaviour.response(),
+            is_answered: false,
+        });
+    }
+
+    pub(super) fn last_index(&self) -> Option<usize> {
+        self.requests.len().checked_sub(1)
+    }
+
+    pub(super) fn mark_answered(&mut self, index: usize) {
+        self.requests[index].is_answered = true;
     }
 
     pub(super) fn script(&mut self, url: String, responder: Responder) {
@@ -56,8 +72,9 @@ impl AttemptLog {
         exchange: &Exchange,
     ) -> Option<Behaviour> {
         let responder = self.scripts.get_mut(exchange.url.expose())?;
-        let (_, rest) = str::from_utf8(&exchange.body).ok()?.split_once(r#""alertname":"Group"#)?;
-        let group = rest.split('"').next()?.parse().ok()?;
+        let (_, rest) = str::from_utf8(&exchange.body).ok()?.split_once(r#""alertname":""#)?;
+        let number = rest.split('"').next()?.strip_prefix("Group");
+        let group = number.map_or(Some(Alert::HEARTBEAT), |it| it.parse().ok())?;
         Some(match responder.respond(at.since(START).as_secs_f64(), from.0 as usize, group) {
             Response::Hang => Behaviour::Hangs,
             Response::Refused => Behaviour::Refuses,
@@ -78,10 +95,11 @@ impl AttemptLog {
             indices.sort_unstable();
             indices
         };
-        let attempts =
-            self.requests.iter().filter_map(|Request { at, from, url, body, response }| {
+        let attempts = self.requests.iter().filter_map(
+            |Request { at, from, url, body, response, is_answered }| {
                 let webhook = urls.iter().position(|known| known == url)?;
-                let [firing, resolved] = notification::alerts(body).map(indices);
+                let body = serde_json::from_slice(body).expect("a webhook gets JSON");
+                let [firing, resolved] = notification::labels(&body).map(indices);
                 let first =
                     firing.iter().chain(&resolved).next().expect("a notification has alerts");
                 Some(Attempt {
@@ -92,8 +110,13 @@ impl AttemptLog {
                     firing,
                     resolved,
                     response: *response,
+                    is_answered: *is_answered,
+                    reason: notification::text(&body["notification_reason"]),
+                    status: notification::text(&body["status"]),
+                    is_regrouped: body["groupLabels"]["instance"].is_string(),
                 })
-            });
+            },
+        );
         attempts.collect()
     }
 }

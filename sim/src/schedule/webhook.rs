@@ -2,9 +2,13 @@
 
 use super::Span;
 
-/// One integration of the receiver, and the server behind it.
+/// One integration of a receiver, and the server behind it.
 #[derive(Clone, Debug, Default)]
 pub struct Webhook {
+    /// The receiver.
+    pub role: Role,
+    /// The URL, if the configuration is not generated.
+    pub url: Option<&'static str>,
     /// `send_resolved`.
     pub send_resolved: bool,
     /// The response time while no fault applies.
@@ -13,6 +17,49 @@ pub struct Webhook {
     pub faults: Vec<Fault>,
     /// The rate limit, which applies to requests that no fault matches.
     pub rate_limit: Option<RateLimit>,
+}
+
+/// A receiver.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Role {
+    /// The receiver of the route.
+    #[default]
+    Primary,
+    /// The receiver of the route under [`Layout::Elsewhere`](super::Layout::Elsewhere).
+    Other,
+    /// The receiver of an escalation step of the primary receiver.
+    Step(usize),
+    /// The fallback of the primary receiver.
+    Fallback,
+    /// The fallback of the first step's receiver.
+    StepFallback,
+}
+
+/// An attempt to deliver a notification, as the webhook sees it.
+#[derive(Clone, Debug, Default)]
+pub struct Attempt {
+    /// When the request arrived or the connection was refused.
+    pub at: f64,
+    /// The sender.
+    pub member: usize,
+    /// The webhook.
+    pub webhook: usize,
+    /// The group of the first alert.
+    pub group: usize,
+    /// The alerts sent as firing, sorted.
+    pub firing: Vec<usize>,
+    /// The alerts sent as resolved, sorted.
+    pub resolved: Vec<usize>,
+    /// The webhook's response.
+    pub response: Response,
+    /// `notification_reason`. The model leaves this and the next fields empty.
+    pub reason: String,
+    /// Whether the sender still waited when the response arrived.
+    pub is_answered: bool,
+    /// The `status` of the group.
+    pub status: String,
+    /// Whether the group's labels include the instance.
+    pub is_regrouped: bool,
 }
 
 /// A period in which a webhook responds differently.
@@ -42,7 +89,7 @@ pub struct RateLimit {
 }
 
 /// A webhook's reaction to a request.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Response {
     /// An HTTP response.
     Status {
@@ -56,6 +103,7 @@ pub enum Response {
     /// The request is read and never answered.
     Hang,
     /// The connection is refused.
+    #[default]
     Refused,
 }
 
@@ -67,7 +115,50 @@ pub struct Responder {
     accepted: u32,
 }
 
+impl Role {
+    /// All receivers.
+    pub const ALL: [Self; 6] = [
+        Self::Primary,
+        Self::Other,
+        Self::Step(0),
+        Self::Step(1),
+        Self::Fallback,
+        Self::StepFallback,
+    ];
+
+    /// Returns the receiver whose fallback this is.
+    pub const fn replaces(self) -> Option<Self> {
+        match self {
+            Self::Fallback => Some(Self::Primary),
+            Self::StepFallback => Some(Self::Step(0)),
+            _ => None,
+        }
+    }
+
+    /// Returns whether this is the receiver of a route.
+    pub const fn is_routed(self) -> bool {
+        matches!(self, Self::Primary | Self::Other)
+    }
+}
+
+impl Attempt {
+    /// Returns all alerts.
+    pub fn alerts(&self) -> impl Iterator<Item = usize> {
+        self.firing.iter().chain(&self.resolved).copied()
+    }
+
+    /// Returns whether an alert is sent as firing.
+    pub fn fires(&self, alert: usize) -> bool {
+        self.firing.binary_search(&alert).is_ok()
+    }
+}
+
 impl Webhook {
+    /// Creates a webhook that accepts every request at once.
+    pub fn new(role: Role, send_resolved: bool) -> Self {
+        Self { role, send_resolved, ..Self::default() }
+    }
+
     /// Returns the fault that applies to a request.
     pub fn fault(&self, at: f64, member: usize, group: usize) -> Option<&Fault> {
         self.faults.iter().find(|fault| {

@@ -429,10 +429,3 @@ fn steps_that_fall_due_with_the_flushes_of_many_groups_cause_no_early_repeat() {
     assert_eq!(seconds("phone"), [121; 20]);
     assert_eq!(seconds("pager"), [[1; 20], [181; 20]].concat());
 }
-
-#[test]
-fn random_runs_lose_no_step() {
-    let totals =
-        (1..=4).map(|seed| campana_sim::on_call::run(seed).unwrap_or_else(|it| panic!("{it}")));
-    assert!(totals.map(|it| it.steps).sum::<u64>() > 0);
-}

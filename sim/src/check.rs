@@ -1,0 +1,62 @@
+//! The checker: tests a [`Run`] against the invariants, one in each file.
+//!
+//! Rule numbers are those of docs/DELIVERY.md. The checker uses nothing from `campana-core`.
+
+mod comparison;
+mod deadline;
+mod delivery;
+mod duplicates;
+mod escalation;
+mod fallback;
+mod findings;
+mod group_status;
+mod group_wait;
+mod heartbeats;
+mod memory;
+mod muting;
+mod operation;
+mod resolution;
+
+pub use self::findings::{Allowance, Findings, Violation};
+use crate::{facts::Facts, run::Run, schedule::Schedule};
+
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 11] = [
+    comparison::check,
+    delivery::check,
+    duplicates::check,
+    escalation::check,
+    fallback::check,
+    group_status::check,
+    group_wait::check,
+    heartbeats::check,
+    memory::check,
+    muting::check,
+    resolution::check,
+];
+
+/// Returns the violations of a run in order of time, with the counts of checks and allowances.
+pub fn check(run: &Run<'_>) -> Findings {
+    let skew = clock_error_max(run.schedule);
+    let mut found = check_with_skew(run, skew);
+    if skew > 0.0 {
+        let strict = check_with_skew(run, 0.0).violations.len();
+        (found.violations.len()..strict).for_each(|_| found.allow(Allowance::ClockError));
+    }
+    found.violations.sort_by(|a, b| a.at.total_cmp(&b.at));
+    found
+}
+
+fn check_with_skew(run: &Run<'_>, skew: f64) -> Findings {
+    let (facts, mut found) = (Facts::new(run, skew), Findings::default());
+    operation::check(&facts, &mut found);
+    if run.schedule.config.text.is_none() {
+        INVARIANTS.iter().for_each(|check| check(&facts, &mut found));
+    }
+    found
+}
+
+fn clock_error_max(schedule: &Schedule) -> f64 {
+    let steps = schedule.clock_steps.iter().flat_map(|it| [it.0 - 0.001, it.0]);
+    let errors = |at| (0..schedule.members).map(move |it| schedule.clock_offset(it, at).abs());
+    steps.chain([0.0, schedule.end]).flat_map(errors).fold(0.0, f64::max)
+}

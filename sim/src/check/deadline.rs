@@ -1,0 +1,170 @@
+//! The deadline of a due notification, which all checks for missing notifications share.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Allowance, Findings,
+    findings::{describe, first},
+};
+use crate::{
+    facts::{Facts, State},
+    rules,
+    schedule::{Attempt, Response, Role, Span},
+};
+
+/// The way of an alert from a member to a webhook.
+#[derive(Clone, Copy)]
+pub(super) struct Path<'a> {
+    pub(super) facts: &'a Facts<'a>,
+    pub(super) webhook: usize,
+    pub(super) alert: usize,
+    pub(super) member: usize,
+    pub(super) state: &'a State,
+}
+
+/// Returns the paths to the webhooks with some roles, except those that fail for good.
+pub(super) fn paths<'a>(facts: &'a Facts<'a>, has: impl Fn(Role) -> bool) -> Vec<Path<'a>> {
+    let mut paths = Vec::new();
+    for webhook in (0..facts.schedule.webhooks.len()).filter(|it| has(facts.role(*it))) {
+        for alert in 0..facts.states.len() {
+            let all = (0..facts.schedule.members).map(|it| Path::new(facts, webhook, alert, it));
+            paths.extend(all.filter(Path::is_open));
+        }
+    }
+    paths
+}
+
+impl<'a> Path<'a> {
+    pub(super) fn new(facts: &'a Facts<'a>, webhook: usize, alert: usize, member: usize) -> Self {
+        Self { facts, webhook, alert, member, state: &facts.states[alert][member] }
+    }
+
+    /// Returns whether the webhook accepts the member's requests for the alert in the end.
+    pub(super) fn is_open(&self) -> bool {
+        let schedule = self.facts.schedule;
+        !schedule.webhooks[self.webhook]
+            .is_unreachable(self.member, schedule.alerts[self.alert].group)
+    }
+
+    /// Requires a notification that becomes due within a period, and was delivered at `met_at`.
+    /// `waiver` returns why it may be missing, given the period up to the deadline.
+    pub(super) fn expect(
+        &self,
+        found: &mut Findings,
+        name: &'static str,
+        due: Span,
+        met_at: f64,
+        waiver: impl FnOnce(Span) -> Option<Allowance>,
+    ) {
+        let Self { facts, webhook, alert, member, .. } = *self;
+        if due.from > facts.schedule.end {
+            return;
+        }
+        let (deadline, needed) = self.deadline(due.until, met_at);
+        let waiting = Span::new(due.from, deadline);
+        let holds = if met_at <= deadline {
+            needed.into_iter().for_each(|it| found.allow(it));
+            true
+        } else {
+            found.excuses(waiver(waiting).or_else(|| self.interruption(due.until, waiting)))
+        };
+        found.case(name, deadline, holds, || {
+            let (label, more) = (facts.schedule.alerts[alert].label(), describe(facts, alert, member));
+            format!("{label} from m{member} to webhook {webhook}: due in {due:?}, delivered at {met_at:.3}{more}")
+        });
+    }
+
+    /// Returns the deadline of a notification, and the allowances that moved it towards `met_at`.
+    /// A wait counts if it begins before the deadline.
+    pub(super) fn deadline(&self, due: f64, met_at: f64) -> (f64, BTreeSet<Allowance>) {
+        let lateness = self.facts.lateness();
+        let (mut deadline, mut needed) = (due + lateness, BTreeSet::new());
+        for (allowance, wait) in if met_at > deadline { self.waits() } else { Vec::new() } {
+            if wait.from <= deadline && deadline < met_at.min(wait.until + lateness) {
+                deadline = wait.until + lateness;
+                needed.insert(allowance);
+            }
+        }
+        (deadline, needed)
+    }
+
+    /// Returns why an alert may have stopped being pending during a period (rules 1 and 6).
+    pub(super) fn withdrawal(&self, waiting: Span) -> Option<Allowance> {
+        let Self { facts, webhook, alert, member, state } = *self;
+        let valid = state.firing.valid.must.last(waiting.from).map_or(waiting.from, |it| it.until);
+        let overrides = |it: &Attempt| {
+            let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
+            let is_restored =
+                !facts.cluster.running[member].covers(Span::new(posted, waiting.until));
+            let is_newer =
+                it.member != member && facts.finished(it) + 2.0 * facts.cluster.skew > posted;
+            let reposted = state.firing.next_post(facts.cluster.running[member].next(it.at));
+            is_newer
+                && it.at < waiting.until
+                && (it.resolved.contains(&alert) || is_restored)
+                && reposted > waiting.from
+        };
+        first([
+            (Allowance::Muted, state.muted.may.overlaps(waiting)),
+            (Allowance::Abandoned, valid + rules::PENDING_MIN < waiting.until),
+            (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
+        ])
+    }
+
+    /// Returns why any notification may be missing after a period.
+    pub(super) fn interruption(&self, due: f64, waiting: Span) -> Option<Allowance> {
+        let Self { facts, webhook, member, .. } = *self;
+        let mut outages = facts.schedule.outages_of(member).filter(|it| it.span.overlaps(waiting));
+        first([
+            (Allowance::Reload, !facts.configured(webhook, member).must.covers(waiting)),
+            (Allowance::StateLost, outages.any(|it| facts.cluster.durable_until(it) < due)),
+            (Allowance::RunEnded, waiting.until > facts.schedule.end),
+        ])
+    }
+
+    /// Returns the periods in which the rules let a notification wait, by their start.
+    fn waits(&self) -> Vec<(Allowance, Span)> {
+        let Self { facts, webhook, alert, member, state } = *self;
+        let mut waits = Vec::new();
+        // A member that can never reach the webhook must not delay the others.
+        for it in facts
+            .attempts(webhook, alert)
+            .filter(|it| Self { member: it.member, ..*self }.is_open())
+        {
+            let (allowance, pause) = match it.response {
+                Response::Status { code: 200..=299 | 429, .. } => (Allowance::InFlight, 0.0),
+                Response::Status { code: ..500, .. }
+                    if facts.role(webhook).replaces().is_none() =>
+                {
+                    (Allowance::Retry, facts.settings.group_interval)
+                }
+                _ => (Allowance::Retry, rules::RETRY_INTERVAL_MAX),
+            };
+            waits.push((allowance, Span::new(it.at, facts.finished(it) + pause)));
+        }
+        let mut in_flight: Vec<f64> = Vec::new();
+        for it in facts.run.attempts.iter().filter(|it| it.webhook == webhook) {
+            if let Response::Status { code: 429, retry_after, .. } = it.response {
+                let pause = retry_after.map_or(rules::RATE_LIMIT_PAUSE_MAX, f64::from);
+                waits.push((
+                    Allowance::RateLimit,
+                    Span::new(
+                        it.at,
+                        it.at + pause.min(rules::RETRY_AFTER_MAX) + rules::RELEASE_TIME,
+                    ),
+                ));
+            }
+            in_flight.retain(|until| *until > it.at);
+            in_flight.push(facts.finished(it));
+            if in_flight.len() >= rules::SLOTS {
+                waits.push((Allowance::SlotWait, Span::new(it.at, facts.finished(it))));
+            }
+        }
+        waits.extend(
+            facts.cluster.ready[member].complement().iter().map(|it| (Allowance::Restart, it)),
+        );
+        waits.extend(state.warming.may.iter().map(|it| (Allowance::WarmUp, it)));
+        waits.sort_by(|a, b| a.1.from.total_cmp(&b.1.from));
+        waits
+    }
+}

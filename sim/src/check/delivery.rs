@@ -1,0 +1,126 @@
+//! Delivery: an alert that a flush finds reaches every integration, even if it resolves meanwhile
+//! (rule 1), and is repeated at `repeat_interval`.
+
+use super::{
+    Allowance, Findings,
+    deadline::{Path, paths},
+    findings::first,
+};
+use crate::{
+    facts::{Facts, NEVER},
+    schedule::{Alert, Role, Span},
+};
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for path in paths(facts, Role::is_routed) {
+        if facts.schedule.alerts[path.alert].group != Alert::HEARTBEAT {
+            firing(&path, "delivery: a firing alert is delivered", found);
+        }
+        repeats(&path, found);
+    }
+    paths(facts, |role| role.replaces().is_none()).iter().for_each(|path| pending(path, found));
+}
+
+/// Checks each period in which a flush must find the alert. The check starts again with the first
+/// post after a start, and after a peer has resolved the alert (rule 6).
+pub(super) fn firing(path: &Path<'_>, name: &'static str, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let configured = facts.configured(webhook, member).must.minus(&facts.cluster.reloading[member]);
+    for span in state.notifiable.must.and(&configured).iter() {
+        let resolutions = facts.deliveries(webhook, alert).filter(|it| !it.fires(alert));
+        let learned = resolutions
+            .filter(|it| it.at < span.until)
+            .map(|it| facts.known(it, member).next(span.from));
+        let reposts = learned
+            .chain([span.from])
+            .map(|at| state.firing.next_post(at + 2.0 * facts.cluster.skew));
+        let mut starts: Vec<f64> = [span.from].into_iter().chain(reposts).collect();
+        starts.sort_by(f64::total_cmp);
+        starts.dedup();
+        for from in starts.into_iter().filter(|it| it + facts.tick() < span.until) {
+            expect_shown(path, name, Span::new(from, from + facts.tick()), found);
+        }
+    }
+}
+
+/// Requires that the webhook shows the alert as firing at some time from the start of `due` on.
+pub(super) fn expect_shown(path: &Path<'_>, name: &'static str, due: Span, found: &mut Findings) {
+    let Path { facts, webhook, alert, .. } = *path;
+    let shown = facts.shown(webhook, alert, due.from);
+    let met_at = shown.map_or_else(|| facts.next_firing(webhook, alert, due.from), |it| it.at);
+    path.expect(found, name, due, met_at, |it| {
+        path.withdrawal(it).or_else(|| unknown_resolution(path, it))
+    });
+}
+
+/// Returns why a member may think that the webhook still shows the alert as firing.
+pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allowance> {
+    let Path { facts, webhook, alert, member, .. } = *path;
+    let last =
+        facts.deliveries(webhook, alert).rfind(|it| it.at < waiting.from && !it.fires(alert))?;
+    // A member records a request before it sends it.
+    let is_own = last.member == member
+        && facts.cluster.lost_at(member, last.at - facts.schedule.latency) > waiting.until;
+    first([
+        // Another receiver or group has its own log entry.
+        (
+            Allowance::Reload,
+            facts.cluster.regrouping.overlaps(Span { from: facts.decided(last).from, ..waiting }),
+        ),
+        (Allowance::Unreachable, !is_own && !facts.known(last, member).covers(waiting)),
+    ])
+}
+
+/// Checks that a failed attempt with an undelivered alert is followed by its delivery.
+fn pending(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let mut met_at = 0.0;
+    for it in facts.attempts(webhook, alert).filter(|it| it.member == member && it.fires(alert)) {
+        let due = facts.decided(it);
+        if it.at > met_at
+            && !it.response.is_success()
+            && facts.shown(webhook, alert, it.at).is_none()
+        {
+            met_at = facts.next_firing(webhook, alert, it.at);
+            path.expect(
+                found,
+                "delivery: a failed notification stays pending",
+                due,
+                met_at,
+                |it| {
+                    let is_withdrawn =
+                        !facts.role(webhook).is_routed() && state.acknowledged.may.overlaps(it);
+                    first([(Allowance::Acknowledged, is_withdrawn)])
+                        .or_else(|| path.withdrawal(it))
+                        .or_else(|| unknown_resolution(path, it))
+                },
+            );
+        }
+    }
+}
+
+fn repeats(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let unattended = state
+        .notifiable
+        .must
+        .minus(&state.acknowledged.may)
+        .minus(&facts.cluster.reloading[member]);
+    let all: Vec<_> =
+        facts.attempts(webhook, alert).filter(|it| it.response.is_success()).collect();
+    for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
+        let from = facts.finished(it) + facts.settings.repeat_interval + 2.0 * facts.cluster.skew;
+        let next = all.get(index + 1).map_or(NEVER, |it| it.at);
+        let due = Span::new(from, from + facts.tick());
+        // A restored alert causes no repeat in a cluster until it is posted again (rule 6).
+        let posted = state.firing.last_post(from).map_or(from, |it| it.at);
+        if next > from
+            && from < facts.schedule.end
+            && unattended.covers(Span { from: posted, ..due })
+        {
+            path.expect(found, "delivery: an unacknowledged alert is repeated", due, next, |it| {
+                first([(Allowance::Superseded, !unattended.covers(it))])
+            });
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! Duplicates: every notification has news for its webhook, or is a repeat that is due.
+
+use super::{Allowance, Findings, deadline::Path, escalation, findings::first};
+use crate::{
+    facts::Facts,
+    rules,
+    schedule::{Attempt, Span},
+};
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for it in facts.run.attempts.iter().filter(|it| it.response.is_success()) {
+        let unchanged = it.alerts().map(|alert| {
+            let before = facts.previous(it, alert)?;
+            let path = Path::new(facts, it.webhook, alert, it.member);
+            (!is_news(&path, before, it)).then_some((path, before))
+        });
+        let holds = unchanged.collect::<Option<Vec<_>>>().is_none_or(|all| {
+            found.excuses(all.iter().find_map(|(path, before)| allowance(path, before, it)))
+        });
+        let alert = it.alerts().next().expect("a notification has alerts");
+        found.require(facts, "duplicates: a notification has news", (it, alert), holds);
+    }
+}
+
+/// Returns whether an alert justifies an attempt, although the webhook has had it `before`.
+fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
+    let Path { facts, alert, state, .. } = *path;
+    let (decided, skew) = (facts.decided(attempt), 2.0 * facts.cluster.skew);
+    let between = Span::new(facts.decided(before).from - skew, decided.until);
+    if before.fires(alert) != attempt.fires(alert) {
+        return true;
+    }
+    if !attempt.fires(alert) {
+        // It closes the group, or the alert fired and ended between two flushes.
+        return attempt.firing.is_empty() && !before.firing.is_empty()
+            || state.firing.kept.may.overlaps(between);
+    }
+    let has_refired = facts.states[alert].iter().enumerate().any(|(member, it)| {
+        let ends = it.firing.ends();
+        let ended = ends
+            .last(between.until)
+            .map(|end| Span::new(end.from, end.until.max(state.firing.valid.may.next(end.until))));
+        ended.is_some_and(|it| {
+            it.overlaps(between)
+                && state.notifiable.may.overlaps(Span { until: between.until, ..it })
+        }) || facts.cluster.new_starts(member, &it.firing).any(|it| between.contains(it.at))
+    });
+    let is_repeat = between.length() >= facts.settings.repeat_interval
+        && state.notifiable.may.minus(&state.acknowledged.must).overlaps(decided);
+    has_refired || is_repeat || escalation::due(path).iter().any(|it| between.contains(it.from))
+}
+
+fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
+    let Path { facts, webhook, alert, .. } = *path;
+    let between = Span::new(facts.decided(before).from, attempt.at);
+    let closes = |it: &Attempt| {
+        it.member != attempt.member && it.firing.is_empty() && between.contains(facts.finished(it))
+    };
+    // Without `send_resolved`, a member closes a group without a request.
+    let closes_silently = |peer: usize| {
+        let recent = between.widened(facts.tick() + facts.lateness(), 0.0);
+        !facts.schedule.webhooks[webhook].send_resolved
+            && !facts.states[alert][peer].notifiable.must.covers(between)
+            && facts.siblings(alert).any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
+    };
+    let mut peers = (0..facts.schedule.members).filter(|it| *it != attempt.member);
+    first([
+        // An alert that was left out is sent again.
+        (Allowance::Muted, facts.anywhere(alert, |it| &it.muted.may).overlaps(between)),
+        (
+            Allowance::PeerOverride,
+            attempt.fires(alert)
+                && (facts.attempts(webhook, alert).any(closes) || peers.any(closes_silently)),
+        ),
+        (Allowance::SeparateCounts, escalation::may_have_restarted(path, between)),
+    ])
+    .or_else(|| uncertainty(facts, before, attempt))
+}
+
+/// Returns why the sender of an attempt may not know the state in which an earlier notification
+/// and the requests since then have left the webhook.
+pub(super) fn uncertainty(
+    facts: &Facts<'_>,
+    before: &Attempt,
+    attempt: &Attempt,
+) -> Option<Allowance> {
+    let (cluster, decided) = (&facts.cluster, facts.decided(attempt));
+    let between = Span::new(facts.decided(before).from, decided.until);
+    if cluster.regrouping.overlaps(between) {
+        return Some(Allowance::Reload);
+    }
+    let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
+    // A retry waits only so long for the leases of members whose attempts fail too.
+    let failure = earlier.clone().rfind(|it| it.at < before.at && !facts.is_confirmed(it));
+    let is_retry = failure.is_some_and(|it| {
+        before.at
+            < facts.finished(it) + rules::RETRY_INTERVAL_MAX.max(facts.tick()) + facts.lateness()
+    });
+    earlier.rev().filter(|it| std::ptr::from_ref(*it) < attempt).find_map(|it| {
+        let finished = facts.finished(it);
+        let known = cluster.spread(
+            it.member,
+            if facts.is_confirmed(it) {
+                finished
+            } else {
+                cluster.running[it.member].next(finished)
+            },
+        );
+        // A request that the sender of `before` knew of has no effect after it.
+        if it.at < before.at
+            && (it.member == before.member || known[before.member].contains(between.from))
+        {
+            return None;
+        }
+        let flight = Span::new(facts.decided(it).from, finished + cluster.gossip_time(it.at));
+        let is_known = known[attempt.member]
+            .contains(decided.from.max(if it.member == attempt.member { finished } else { 0.0 }));
+        // Between connected members, the send lease covers a request in flight.
+        let is_leased = it.at >= facts.schedule.link.lossy_until
+            && cluster.is_connected(
+                it.member,
+                attempt.member,
+                Span { until: flight.until.max(decided.until), ..flight },
+            );
+        let is_same = (&it.firing, &it.resolved) == (&before.firing, &before.resolved);
+        let is_concurrent = it.at < before.at && !is_same;
+        first([
+            (
+                Allowance::Unconfirmed,
+                !facts.is_confirmed(it) && (it.response.is_success() || !is_same),
+            ),
+            (Allowance::StateLost, !is_known && cluster.lost_at(it.member, finished) < attempt.at),
+            (Allowance::Unreachable, (!is_known || is_concurrent) && !is_leased),
+            (Allowance::ConcurrentRetries, (!is_known || is_concurrent) && is_retry),
+            (
+                Allowance::SlowResponse,
+                (!is_known || is_concurrent) && flight.length() > facts.settings.peer_timeout,
+            ),
+        ])
+    })
+}

@@ -1,0 +1,90 @@
+//! Memory: an alert starts a notification only while it is valid and not muted, or pending. One
+//! that is restored and past its `endsAt`, or that a peer knows to have ended, starts nothing.
+
+use super::{Allowance, Findings, deadline::Path, duplicates::uncertainty};
+use crate::{
+    facts::{Facts, NEVER},
+    schedule::{Alert, Attempt, Role, Times},
+};
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for (it, path) in first_notifications(facts, |role| role.is_routed() || role == Role::Fallback)
+    {
+        if facts.schedule.alerts[path.alert].group != Alert::HEARTBEAT {
+            require_cause(
+                &path,
+                "memory: only a current alert is notified",
+                it,
+                &current(&path),
+                found,
+            );
+        }
+    }
+}
+
+/// Returns the attempts with an alert as firing that their webhook does not show as firing.
+pub(super) fn first_notifications<'a>(
+    facts: &'a Facts<'a>,
+    has: fn(Role) -> bool,
+) -> impl Iterator<Item = (&'a Attempt, Path<'a>)> {
+    let accepted = facts.run.attempts.iter().filter(|it| it.response.is_success());
+    accepted.filter(move |it| has(facts.role(it.webhook))).flat_map(move |it| {
+        let new =
+            it.firing.iter().filter(move |alert| facts.shown(it.webhook, **alert, it.at).is_none());
+        new.map(move |alert| (it, Path::new(facts, it.webhook, *alert, it.member)))
+    })
+}
+
+/// Returns when an alert may start a notification: it is notifiable, and the member need not know
+/// of a resolution that a peer got after the member's last post and delivered (rule 6).
+pub(super) fn current(path: &Path<'_>) -> Times {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let webhook = if matches!(facts.role(webhook), Role::Step(_)) { 0 } else { webhook };
+    let resolutions =
+        facts.deliveries(webhook, alert).filter(|it| it.member != member && !it.fires(alert));
+    let obsolete = resolutions.filter_map(|it| {
+        let evidence = facts.states[alert][it.member].firing.last_post(facts.decided(it).from)?;
+        let ended_at =
+            Some(evidence).filter(|it| !it.fires())?.times.until - 2.0 * facts.cluster.skew;
+        let posts = facts.states[alert].iter().flat_map(|it| &it.firing.posts);
+        let renewed =
+            posts.filter(|it| it.at >= ended_at && it.fires()).fold(NEVER, |at, it| at.min(it.at));
+        let until = renewed.min(facts.cluster.regrouping.next(ended_at));
+        Some(facts.known(it, member).and(&Times::between(it.at, until)))
+    });
+    state.notifiable.may.minus(&obsolete.collect())
+}
+
+/// Requires that the alert of an attempt is `due`, or was due and has stayed pending (rule 1).
+pub(super) fn require_cause(
+    path: &Path<'_>,
+    name: &'static str,
+    attempt: &Attempt,
+    due: &Times,
+    found: &mut Findings,
+) {
+    let Path { facts, alert, member, state, .. } = *path;
+    let decided = facts.decided(attempt);
+    let pending = || {
+        let last = due.last(decided.until)?;
+        let since = Times::between(last.until, decided.from).and(&facts.cluster.ready[member]);
+        if since
+            .and(&state.muted.must)
+            .iter()
+            .any(|it| it.length() > facts.tick() + facts.lateness())
+        {
+            return None;
+        }
+        // It is no longer pending once it was delivered and then resolved.
+        let resolution =
+            facts.previous(attempt, alert).filter(|it| facts.decided(it).from > last.until);
+        let delivery =
+            facts.deliveries(path.webhook, alert).rfind(|it| it.fires(alert) && it.at < attempt.at);
+        match resolution.zip(delivery.filter(|it| facts.decided(it).from > last.from)) {
+            Some((_, delivery)) => uncertainty(facts, delivery, attempt),
+            None => Some(Allowance::Pending),
+        }
+    };
+    let holds = due.overlaps(decided) || found.excuses(pending());
+    found.require(facts, name, (attempt, alert), holds);
+}

@@ -1,0 +1,134 @@
+//! Resolution: a webhook gets the end of each alert that it got, and never a false one (rule 5).
+
+use super::{
+    Allowance, Findings,
+    deadline::{Path, paths},
+    findings::first,
+};
+use crate::{
+    facts::{Facts, NEVER},
+    rules,
+    schedule::{Attempt, Span, Times},
+};
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for it in &facts.run.attempts {
+        for &alert in &it.resolved {
+            let path = Path::new(facts, it.webhook, alert, it.member);
+            let holds = facts.schedule.webhooks[it.webhook].send_resolved
+                && !path.state.firing.kept.must.covers(facts.decided(it))
+                && !fires_at_peer(&path, it);
+            found.require(facts, "resolution: a firing alert is not resolved", (it, alert), holds);
+        }
+    }
+    for path in paths(facts, |_| true) {
+        if facts.schedule.webhooks[path.webhook].send_resolved {
+            ends(&path, found);
+            short_alerts(&path, found);
+        }
+    }
+}
+
+/// Returns whether a member resolves a restored alert that a connected peer has sent as firing
+/// since the stop, and still has as firing (rule 6).
+fn fires_at_peer(path: &Path<'_>, attempt: &Attempt) -> bool {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let (decided, skew) = (facts.decided(attempt), 2.0 * facts.cluster.skew);
+    let outage = facts.schedule.outages_of(member).rfind(|it| it.span.until <= decided.from);
+    outage.zip(facts.shown(webhook, alert, attempt.at)).is_some_and(|(outage, shown)| {
+        let since = Span::new(facts.decided(shown).from, decided.until);
+        state.firing.next_post(outage.span.until) > attempt.at
+            && attempt.at < outage.span.until + rules::RESEND_DELAY
+            && since.from > outage.span.from + rules::SHUTDOWN_WAIT + skew
+            && facts.states[alert][shown.member].notifiable.must.covers(since)
+            && since.length() + skew < 2.0 * facts.settings.repeat_interval
+            && facts.known(shown, member).covers(decided)
+            && !facts.cluster.regrouping.overlaps(since)
+    })
+}
+
+/// Returns when no member that runs has an alert as firing.
+pub(super) fn gone(facts: &Facts<'_>, alert: usize) -> Times {
+    let members = facts.states[alert].iter().zip(&facts.cluster.alive);
+    members.map(|(it, alive)| it.firing.kept.may.and(alive)).collect::<Times>().complement()
+}
+
+/// Checks the last firing notification before or within each period in which the alert is gone.
+fn ends(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let tick = if facts.role(webhook).replaces().is_some() {
+        rules::FALLBACK_INTERVAL
+    } else {
+        facts.tick()
+    };
+    for gap in gone(facts, alert).minus(&state.firing.kept.may).iter() {
+        let all = facts.deliveries(webhook, alert);
+        let Some(last) = all.clone().rfind(|it| it.at < gap.until && it.fires(alert)) else {
+            continue;
+        };
+        let met_at =
+            all.clone().find(|it| it.at >= last.at && !it.fires(alert)).map_or(NEVER, |it| it.at);
+        let from = facts.cluster.running[member].next(gap.from.max(facts.finished(last)));
+        if met_at > gap.from && from + tick < gap.until && has_alert(path, last, from) {
+            let due = Span::new(from, from + tick);
+            path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
+                first([(Allowance::Superseded, it.until > gap.until)])
+                    .or_else(|| waiver(path, last, it))
+            });
+        }
+    }
+}
+
+/// Returns whether a member sent a notification, or had its alert as firing since then.
+pub(super) fn has_alert(path: &Path<'_>, last: &Attempt, until: f64) -> bool {
+    last.member == path.member || path.state.firing.valid.must.overlaps(Span::new(last.at, until))
+}
+
+/// Returns why a member may not record the end of an alert whose `last` notification was firing.
+pub(super) fn waiver(path: &Path<'_>, last: &Attempt, waiting: Span) -> Option<Allowance> {
+    let Path { facts, webhook, member, state, .. } = *path;
+    let since = Span::new(facts.decided(last).from, waiting.until);
+    let ended = state.firing.valid.must.last(waiting.from).map_or(since.from, |it| it.until);
+    let ending = Span::new(ended.min(waiting.from), waiting.until);
+    let configs = facts.schedule.reloads.iter().map(|it| &it.1).chain([&facts.schedule.config]);
+    let quiet = Times::from_iter(configs.filter_map(|it| it.quiet))
+        .widened(facts.cluster.skew, facts.cluster.skew);
+    let muted = if facts.settings.resolve_muted { &quiet } else { &state.muted.may };
+    let is_reloaded = facts.cluster.regrouping.overlaps(since)
+        || !facts.configured(webhook, member).must.covers(since);
+    first([
+        (Allowance::Muted, muted.overlaps(ending)),
+        (Allowance::Reload, is_reloaded),
+        (Allowance::StateLost, facts.cluster.lost_at(member, last.at) < waiting.until),
+        (
+            Allowance::Unreachable,
+            last.member != member && !facts.known(last, member).covers(ending),
+        ),
+    ])
+}
+
+/// Checks that an alert which fires and ends between two flushes of a firing group is reported.
+fn short_alerts(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let short = state.firing.valid.may.iter().filter(|it| it.length() < facts.tick());
+    for span in
+        short.filter(|it| facts.role(webhook).is_routed() && state.firing.valid.must.overlaps(*it))
+    {
+        let due = span.widened(0.0, facts.tick());
+        let is_open = |during: Span| {
+            facts.siblings(alert).any(|other| {
+                facts.shown(webhook, other, span.from).is_some()
+                    && facts.states[other][member].notifiable.must.covers(during)
+            })
+        };
+        if is_open(due) {
+            // Alertmanager reports no alert that the log already has as resolved.
+            let met_at = facts.deliveries(webhook, alert).next().map_or(NEVER, |it| it.at);
+            path.expect(found, "resolution: a short alert is reported", due, met_at, |it| {
+                let is_regrouped = facts.cluster.regrouping.overlaps(Span { from: 0.0, ..it });
+                first([(Allowance::Superseded, !is_open(it)), (Allowance::Reload, is_regrouped)])
+                    .or_else(|| path.withdrawal(it))
+            });
+        }
+    }
+}

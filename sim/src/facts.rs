@@ -1,0 +1,209 @@
+//! The state that each member must have and may have at each time, derived from the schedule and
+//! the manual. The invariants compare the attempts of a run with it.
+//!
+//! A notification is required only on the strength of `must`, and forbidden only outside of `may`.
+
+mod acknowledged;
+mod cluster;
+mod firing;
+mod heartbeat;
+mod muted;
+
+use std::collections::BTreeMap;
+
+pub(crate) use self::{cluster::Cluster, firing::Firing};
+use crate::{
+    rules,
+    run::Run,
+    schedule::{Alert, Attempt, Layout, Response, Role, Schedule, Settings, Span, Times},
+};
+
+/// The time that a node may need between a decision and its request, including a journal write.
+pub(crate) const PROCESSING: f64 = 0.25;
+pub(crate) const NEVER: f64 = f64::INFINITY;
+
+/// When a condition certainly holds, and when it possibly does.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Bounds {
+    pub(crate) must: Times,
+    pub(crate) may: Times,
+}
+
+/// One alert at one member.
+#[derive(Debug)]
+pub(crate) struct State {
+    pub(crate) firing: Firing,
+    pub(crate) muted: Bounds,
+    pub(crate) acknowledged: Bounds,
+    /// When the warm-up holds the alert because an inhibit rule could mute it.
+    pub(crate) warming: Bounds,
+    /// When a flush finds the alert valid and not muted, so that it can start a notification.
+    pub(crate) notifiable: Bounds,
+}
+
+/// A run with everything that follows from it.
+pub(crate) struct Facts<'a> {
+    pub(crate) run: &'a Run<'a>,
+    pub(crate) schedule: &'a Schedule,
+    pub(crate) settings: Settings,
+    pub(crate) cluster: Cluster<'a>,
+    /// By alert and member.
+    pub(crate) states: Vec<Vec<State>>,
+    /// The attempts by webhook and group. A fallback receiver has one group for all alerts.
+    by_group: BTreeMap<(usize, Option<usize>), Vec<&'a Attempt>>,
+}
+
+impl<'a> Facts<'a> {
+    /// Derives the facts, assuming that no clock is wrong by more than `skew`.
+    pub(crate) fn new(run: &'a Run<'a>, skew: f64) -> Self {
+        let schedule = run.schedule;
+        let (cluster, settings) = (Cluster::new(schedule, skew), schedule.settings);
+        let mut facts = Self {
+            run,
+            schedule,
+            settings,
+            cluster,
+            states: Vec::new(),
+            by_group: BTreeMap::new(),
+        };
+        for it in &run.attempts {
+            facts.by_group.entry(facts.key(it.webhook, it.group)).or_default().push(it);
+        }
+        let mut firing = firing::of_all(&facts.cluster);
+        if let Some(alert) = schedule.alerts.iter().position(|it| it.group == Alert::HEARTBEAT) {
+            firing[alert] = heartbeat::missing(&facts.cluster);
+        }
+        let silences = muted::silences(&facts);
+        for alert in 0..firing.len() {
+            let acknowledged = acknowledged::of(&facts, alert, &firing[alert]);
+            let states = acknowledged.into_iter().enumerate().map(|(member, acknowledged)| {
+                let muted = muted::of(&facts.cluster, &silences, &firing, alert, member);
+                let firing = firing[alert][member].clone();
+                let warming = muted::warming(&facts.cluster, &firing, alert, member);
+                let notifiable = muted::notifiable(&facts.cluster, &firing, &muted, member);
+                State { firing, muted, acknowledged, warming, notifiable }
+            });
+            let states = states.collect();
+            facts.states.push(states);
+        }
+        facts
+    }
+
+    pub(crate) fn role(&self, webhook: usize) -> Role {
+        self.schedule.webhooks[webhook].role
+    }
+
+    /// Returns the alerts with the same name as one, including itself.
+    pub(crate) fn siblings(&self, alert: usize) -> impl Iterator<Item = usize> + Clone {
+        let alerts = &self.schedule.alerts;
+        (0..alerts.len()).filter(move |it| alerts[*it].group == alerts[alert].group)
+    }
+
+    /// Returns the union of a set over all members.
+    pub(crate) fn anywhere(&self, alert: usize, set: impl Fn(&State) -> &Times) -> Times {
+        self.states[alert].iter().flat_map(|it| set(it).iter()).collect()
+    }
+
+    /// Returns the attempts at a webhook for the group of an alert.
+    pub(crate) fn attempts(
+        &self,
+        webhook: usize,
+        alert: usize,
+    ) -> impl DoubleEndedIterator<Item = &'a Attempt> + Clone {
+        let key = self.key(webhook, self.schedule.alerts[alert].group);
+        self.by_group.get(&key).into_iter().flatten().copied()
+    }
+
+    /// Returns the notifications with an alert that a webhook accepted.
+    pub(crate) fn deliveries(
+        &self,
+        webhook: usize,
+        alert: usize,
+    ) -> impl DoubleEndedIterator<Item = &'a Attempt> + Clone {
+        let accepted = self.attempts(webhook, alert).filter(|it| it.response.is_success());
+        accepted.filter(move |it| it.alerts().any(|it| it == alert))
+    }
+
+    /// Returns the last notification with an alert before an attempt at the same webhook.
+    pub(crate) fn previous(&self, attempt: &Attempt, alert: usize) -> Option<&'a Attempt> {
+        // Attempts are stored in order, and two can arrive at the same time.
+        self.deliveries(attempt.webhook, alert).rfind(|it| std::ptr::from_ref(*it) < attempt)
+    }
+
+    /// Returns the last notification with an alert before a time, if it had the alert as firing.
+    pub(crate) fn shown(&self, webhook: usize, alert: usize, at: f64) -> Option<&'a Attempt> {
+        self.deliveries(webhook, alert).rfind(|it| it.at < at).filter(|it| it.fires(alert))
+    }
+
+    /// Returns when a webhook next accepts an alert as firing.
+    pub(crate) fn next_firing(&self, webhook: usize, alert: usize, from: f64) -> f64 {
+        let mut all = self.deliveries(webhook, alert);
+        all.find(|it| it.at >= from && it.fires(alert)).map_or(NEVER, |it| it.at)
+    }
+
+    /// Returns the period in which the content of an attempt was decided.
+    pub(crate) fn decided(&self, attempt: &Attempt) -> Span {
+        let sent = attempt.at - self.schedule.latency;
+        let pause = self.cluster.paused[attempt.member].around(sent - PROCESSING);
+        Span::new(pause.map_or(sent, |it| it.from) - PROCESSING, sent + 0.002)
+    }
+
+    /// Returns when the sender of an attempt has its result. A hang lasts to the end of the flush.
+    pub(crate) fn finished(&self, attempt: &Attempt) -> f64 {
+        let wait = match attempt.response {
+            Response::Status { after, .. } => after,
+            Response::Refused => 0.0,
+            Response::Hang if self.role(attempt.webhook).replaces().is_some() => {
+                rules::FALLBACK_TIMEOUT
+            }
+            Response::Hang => {
+                self.flush_timeout() + attempt.member as f64 * self.settings.peer_timeout
+            }
+        };
+        let at = attempt.at + wait + self.schedule.latency;
+        self.cluster.paused[attempt.member].around(at).map_or(at, |it| it.until)
+    }
+
+    /// Returns whether the sender of an attempt saw its success. After a pause, it may first see
+    /// that the flush deadline has passed.
+    pub(crate) fn is_confirmed(&self, attempt: &Attempt) -> bool {
+        let flight = Span::new(attempt.at, self.finished(attempt));
+        attempt.response.is_success()
+            && attempt.is_answered
+            && !self.cluster.paused[attempt.member].overlaps(flight)
+    }
+
+    /// Returns when a member must know that an attempt has succeeded.
+    pub(crate) fn known(&self, attempt: &Attempt, member: usize) -> Times {
+        if !self.is_confirmed(attempt) {
+            return Times::default();
+        }
+        self.cluster.spread(attempt.member, self.finished(attempt)).swap_remove(member)
+    }
+
+    /// Returns when a member's configuration has a webhook.
+    pub(crate) fn configured(&self, webhook: usize, member: usize) -> Bounds {
+        self.cluster.with_config(member, |it| match it.layout {
+            Layout::WrongAddress if webhook == 0 => false,
+            layout => (layout == Layout::Elsewhere) == (self.role(webhook) == Role::Other),
+        })
+    }
+
+    pub(crate) fn flush_timeout(&self) -> f64 {
+        self.settings.group_interval.max(rules::FLUSH_TIMEOUT_MIN)
+    }
+
+    /// Returns the longest time until a group's next flush, with the drift of timers.
+    pub(crate) fn tick(&self) -> f64 {
+        self.settings.group_wait.max(self.settings.group_interval) * 1.002 + PROCESSING
+    }
+
+    /// Returns how late any notification may be.
+    pub(crate) fn lateness(&self) -> f64 {
+        rules::LATENESS_MAX + self.schedule.members as f64 * self.settings.peer_timeout
+    }
+
+    fn key(&self, webhook: usize, group: usize) -> (usize, Option<usize>) {
+        (webhook, self.role(webhook).replaces().is_none().then_some(group))
+    }
+}

@@ -1,0 +1,105 @@
+//! When an alert is acknowledged at a member: until the acknowledgement or the firing ends.
+
+use super::{Bounds, Cluster, Facts, Firing, NEVER, firing::Update, muted};
+use crate::{
+    rules,
+    schedule::{Acknowledgement, Span, Times},
+};
+
+/// Returns the facts of an alert by member.
+pub(super) fn of(facts: &Facts<'_>, alert: usize, firing: &[Firing]) -> Vec<Bounds> {
+    let mut all = vec![Bounds::default(); firing.len()];
+    for (it, receipt) in facts.schedule.acknowledgements.iter().zip(&facts.run.acknowledgements) {
+        let (at, own) = (it.span.from, &firing[it.member]);
+        if !it.selector.matches(&facts.schedule.alerts[alert]) || !own.kept.may.contains(at) {
+            continue;
+        }
+        let doubts = doubts(facts, alert, firing, it);
+        let active = muted::active(&facts.cluster, it.member, it.span, receipt);
+        for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
+            if own.valid.must.contains(at) {
+                sum.must = sum.must.or(&active.must.minus(&doubts));
+            }
+            sum.may = sum.may.or(&active.may.minus(&ended(facts, firing, member, &active.must)));
+        }
+    }
+    all
+}
+
+/// Returns when some member may have evidence that the acknowledged firing has ended.
+fn doubts(facts: &Facts<'_>, alert: usize, firing: &[Firing], it: &Acknowledgement) -> Times {
+    let (cluster, skew) = (&facts.cluster, 2.0 * facts.cluster.skew);
+    let from = it.span.from - skew - 0.3;
+    let mut resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
+    let notified = resolutions.find(|it| it.at > from).map_or(NEVER, |it| facts.decided(it).from);
+    let mut doubts = Vec::new();
+    for (member, own) in firing.iter().enumerate() {
+        let new_starts = cluster.new_starts(member, own).filter(|it| it.at > from);
+        doubts.extend(new_starts.map(|it| Span::new(it.at, NEVER)));
+        for end in own.ends().and(&cluster.alive[member]).iter().filter(|it| it.until > from) {
+            let ended_at =
+                own.last_post(end.from).map_or(end.from, |it| it.times.until.min(end.from));
+            // A post with an earlier start revokes an end that no receiver has got.
+            let revokes = |it: &&Update| {
+                it.at >= end.until - 0.001
+                    && it.fires()
+                    && it.has_start
+                    && it.times.from + skew < ended_at.max(from)
+            };
+            let revoked = own.posts.iter().find(revokes).map_or(NEVER, |it| it.at);
+            let revoked =
+                if revoked + cluster.gossip_time(revoked) < notified { revoked } else { NEVER };
+            for (known, alive) in cluster.spread(member, revoked).iter().zip(&cluster.alive) {
+                doubts
+                    .extend(Times::between(end.from - skew, NEVER).and(alive).minus(known).iter());
+            }
+        }
+    }
+    Times::from_iter(doubts)
+}
+
+/// Returns when a member must know that the firing has ended: it saw the end while it had the
+/// acknowledgement, and no sender has claimed an earlier start since.
+fn ended(facts: &Facts<'_>, firing: &[Firing], member: usize, active: &Times) -> Times {
+    let (cluster, own) = (&facts.cluster, &firing[member]);
+    let ends = own.kept.may.iter().map(|it| it.until).filter(|at| {
+        let is_earlier = |it: &Update| {
+            it.at > at - 0.3 - cluster.skew && it.fires() && it.times.from < at + 2.0 * cluster.skew
+        };
+        let recorded = own.kept.may.next(*at).min(at + facts.tick());
+        own.valid.must.contains(at - 2.0 * cluster.skew - 0.5)
+            && active
+                .and(&cluster.ready[member])
+                .covers(Span::new(at - 2.0 * cluster.skew - 0.5, recorded))
+            && !firing.iter().flat_map(|it| &it.posts).any(is_earlier)
+    });
+    ends.map(|at| {
+        Span::new(at, cluster.lost_at(member, own.kept.may.next(at).min(at + facts.tick())))
+    })
+    .collect()
+}
+
+impl Cluster<'_> {
+    /// Returns the posts that may begin a new firing by their `startsAt` alone: the first after an
+    /// outage, if its start is later than the last known post and no peer was there throughout.
+    pub(crate) fn new_starts<'a>(
+        &'a self,
+        member: usize,
+        firing: &'a Firing,
+    ) -> impl Iterator<Item = &'a Update> {
+        self.schedule.outages_of(member).filter_map(move |outage| {
+            let Span { from, until } = outage.span;
+            let post = firing.posts.iter().find(|it| it.at >= until && it.fires())?;
+            let stored =
+                firing.last_post(from.min(self.durable_until(outage) - rules::SYNC_INTERVAL));
+            let joined = Span::new(until, until + self.gossip_time(until));
+            let has_witness = (0..self.schedule.members).any(|peer| {
+                self.running[peer].covers(outage.span)
+                    && self.is_connected(member, peer, joined)
+                    && joined.length() < self.schedule.settings.settle_timeout
+            });
+            let is_later = stored.is_none_or(|it| it.at < post.times.from + self.skew);
+            (post.has_start && is_later && !has_witness).then_some(post)
+        })
+    }
+}

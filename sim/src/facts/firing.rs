@@ -1,0 +1,131 @@
+//! When an alert fires at a member, according to the posts that the member got.
+
+use super::{Bounds, Cluster, NEVER, PROCESSING};
+use crate::{
+    rules,
+    schedule::{OutageKind, Span, Times, Timestamps},
+};
+
+/// One post of one alert.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Update {
+    pub(crate) at: f64,
+    /// `startsAt` and `endsAt`.
+    pub(crate) times: Span,
+    /// Whether the sender gave the start.
+    pub(crate) has_start: bool,
+}
+
+/// The posts of an alert to a member, and their effect.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Firing {
+    pub(crate) posts: Vec<Update>,
+    /// When the alert is neither resolved nor past its own `endsAt`.
+    pub(crate) valid: Bounds,
+    /// When it is valid, or extended after downtime (rule 5).
+    pub(crate) kept: Bounds,
+}
+
+impl Update {
+    pub(crate) fn fires(&self) -> bool {
+        self.times.until > self.at
+    }
+}
+
+impl Firing {
+    /// Returns the last post up to a time.
+    pub(crate) fn last_post(&self, at: f64) -> Option<&Update> {
+        self.posts.iter().rfind(|it| it.at <= at)
+    }
+
+    /// Returns the time of the first post from a time on.
+    pub(crate) fn next_post(&self, at: f64) -> f64 {
+        self.posts.iter().find(|it| it.at >= at).map_or(NEVER, |it| it.at)
+    }
+
+    /// Returns the periods in which the member may have seen the end of a firing.
+    pub(crate) fn ends(&self) -> Times {
+        let gaps = self.kept.must.complement();
+        let ends = self.kept.may.widened(0.0, 0.001).and(&gaps);
+        let resolutions = self.posts.iter().filter(|it| !it.fires());
+        ends.iter().chain(resolutions.map(|it| Span::new(it.at, it.at + 0.001))).collect()
+    }
+}
+
+/// Returns the facts by alert and member.
+pub(super) fn of_all(cluster: &Cluster<'_>) -> Vec<Vec<Firing>> {
+    let schedule = cluster.schedule;
+    let mut all = vec![vec![Firing::default(); schedule.members]; schedule.alerts.len()];
+    for post in schedule.posts.iter().filter(|it| schedule.is_running(it.member, it.at)) {
+        let has_start = post.timestamps == Timestamps::Both;
+        for &(alert, times) in &post.alerts {
+            all[alert][post.member].posts.push(Update { at: post.at, times, has_start });
+        }
+    }
+    for (member, it) in all.iter_mut().flat_map(|it| it.iter_mut().enumerate()) {
+        let effects: Vec<_> =
+            (0..it.posts.len()).map(|at| effect(cluster, member, &it.posts[at..])).collect();
+        let times = |part: usize| {
+            it.posts.iter().zip(&effects).map(|(it, ends)| Span::new(it.at, ends[part])).collect()
+        };
+        it.valid = Bounds { must: times(0), may: times(1) };
+        it.kept = Bounds { must: times(2), may: times(3) };
+    }
+    all
+}
+
+/// Returns until when the first of some posts must be valid, may be valid, must be kept and may be
+/// kept.
+fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
+    let (post, later, skew) = (posts[0], &posts[1..], cluster.skew);
+    let (earliest, latest) = (post.times.until - skew, post.times.until + skew);
+    if latest <= post.at {
+        return [post.at; 4];
+    }
+    let outages = || cluster.schedule.outages_of(member).filter(|it| it.span.from >= post.at);
+    // A clock that is behind takes a resolution for a renewal, and a lost write undoes it.
+    let is_effective = |it: &&Update| {
+        let mut undone = outages().filter(|outage| outage.span.from >= it.at);
+        it.times.until + skew <= it.at
+            && it.times.until >= post.times.from.min(post.at - 0.3)
+            && !undone.any(|outage| {
+                (post.at - rules::RUNNING_PRECISION..it.at).contains(&cluster.durable_until(outage))
+            })
+    };
+    let erased = outages().find(|it| cluster.durable_until(it) == -NEVER);
+    let erased = erased.map_or(NEVER, |it| it.span.until);
+    let may_until = later.iter().find(is_effective).map_or(erased, |it| it.at.min(erased));
+    // A renewal is written in a batch.
+    let lost = outages().find(|it| cluster.durable_until(it) < post.at + rules::SYNC_INTERVAL);
+    let must_until =
+        lost.map_or(NEVER, |it| it.span.from).min(later.first().map_or(NEVER, |it| it.at));
+
+    let validity = post.times.until - post.at;
+    let extension =
+        if validity > rules::RENEWABLE_MAX { -NEVER } else { validity.min(rules::EXTENSION_MAX) };
+    // A pause is noticed only if the alert expires during it.
+    let first = outages().next().filter(|it| it.span.from < earliest - PROCESSING);
+    let first = first.filter(|it| {
+        it.kind != OutageKind::Pause
+            || it.span.until > latest && it.span.length() > 3.0 * rules::RUNNING_PRECISION
+    });
+    let must_keep =
+        first.map_or(earliest, |it| earliest.max(it.span.until + extension - 2.0 * skew - 1.0));
+    let mut breaks: Vec<Span> = outages()
+        .map(|it| Span { from: it.span.from.min(cluster.durable_until(it)), ..it.span })
+        .filter(|it| it.from > -NEVER)
+        .collect();
+    let steps = cluster.schedule.clock_steps.iter().filter(|it| it.1 == member && it.0 >= post.at);
+    breaks.extend(steps.map(|it| Span::new(it.0, it.0 + it.2.abs())));
+    breaks.sort_by(|a, b| a.from.total_cmp(&b.from));
+    let may_keep = breaks.iter().fold(latest, |until, it| {
+        let is_extended = it.from < until + rules::RUNNING_PRECISION;
+        if is_extended { until.max(it.until + extension + 2.0 * skew) } else { until }
+    });
+    [
+        earliest.min(must_until),
+        latest.min(may_until),
+        must_keep.min(must_until),
+        may_keep.min(may_until),
+    ]
+}

@@ -1,0 +1,138 @@
+//! When an alert is muted at a member, or held by the warm-up.
+
+use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING};
+use crate::{
+    rules,
+    run::Receipt,
+    schedule::{OutageKind, Span, Times},
+};
+
+/// Returns when each silence is active at each member.
+pub(super) fn silences(facts: &Facts<'_>) -> Vec<Vec<Bounds>> {
+    let all = facts.schedule.silences.iter().zip(&facts.run.silences);
+    all.map(|(it, receipt)| active(&facts.cluster, it.member, it.span, receipt)).collect()
+}
+
+/// Returns when a silence or an acknowledgement that `author` created is active at each member.
+pub(super) fn active(
+    cluster: &Cluster<'_>,
+    author: usize,
+    span: Span,
+    receipt: &Receipt,
+) -> Vec<Bounds> {
+    // Its times come from one clock and are compared with another.
+    let skew = 2.0 * cluster.skew + 0.002;
+    let expired_at = receipt.expired_at.unwrap_or(NEVER);
+    let must = Span::new(span.from + skew, span.until.min(expired_at) - skew);
+    let must = Times::from_iter(receipt.is_confirmed.then_some(must));
+    let may = Times::from_iter(receipt.may_exist.then_some(span.widened(0.0, skew)));
+    let expiry =
+        cluster.spread(author, if receipt.is_expiry_confirmed { expired_at } else { NEVER });
+    let known = cluster.spread(author, span.from).into_iter().zip(expiry);
+    known
+        .map(|(created, expired)| Bounds {
+            must: must.and(&created),
+            may: may.minus(&expired.widened(-skew, 0.0)),
+        })
+        .collect()
+}
+
+/// Returns when a silence, a maintenance window, a time interval or an inhibition mutes an alert.
+pub(super) fn of(
+    cluster: &Cluster<'_>,
+    silences: &[Vec<Bounds>],
+    firing: &[Vec<Firing>],
+    alert: usize,
+    member: usize,
+) -> Bounds {
+    let (schedule, skew) = (cluster.schedule, cluster.skew);
+    let labels = &schedule.alerts[alert];
+    let own = schedule.silences.iter().zip(silences).filter(|(it, _)| it.selector.matches(labels));
+    let mut all: Vec<Bounds> = own.map(|(_, active)| active[member].clone()).collect();
+    let mut add = |loaded: Bounds, must: &Times, may: &Times| {
+        all.push(Bounds { must: loaded.must.and(must), may: loaded.may.and(may) });
+    };
+    for config in schedule.reloads.iter().map(|it| &it.1).chain([&schedule.config]) {
+        let window = config.window.filter(|it| it.0.matches(labels)).map(|it| it.1);
+        let times = Times::from_iter(window.into_iter().chain(config.quiet));
+        let loaded = cluster
+            .with_config(member, |it| (it.window, it.quiet) == (config.window, config.quiet));
+        add(loaded, &times.widened(-skew, -skew), &times.widened(skew, skew));
+    }
+    if let Some(source) = schedule.source(alert).map(|it| &firing[it][member]) {
+        // An extended alert inhibits only during the warm-up.
+        let steps = schedule.clock_steps.iter().map(|it| it.0);
+        let starts = schedule.outages_of(member).map(|it| it.span.until).chain(steps);
+        let warm_ups: Times =
+            starts.map(|at| Span::new(at, at + schedule.settings.warm_up + 2.0 * skew)).collect();
+        let may = source.valid.may.or(&source.kept.may.and(&warm_ups));
+        add(cluster.with_config(member, |it| it.inhibits), &source.valid.must, &may);
+    }
+    Bounds {
+        must: all.iter().flat_map(|it| it.must.iter()).collect(),
+        may: all.into_iter().map(|it| it.may).collect(),
+    }
+}
+
+/// Returns when the warm-up holds an alert that began before the start and could be inhibited.
+pub(super) fn warming(
+    cluster: &Cluster<'_>,
+    firing: &Firing,
+    alert: usize,
+    member: usize,
+) -> Bounds {
+    let (schedule, warm_up) = (cluster.schedule, cluster.schedule.settings.warm_up);
+    let (mut must, mut may) = (Vec::new(), Vec::new());
+    let starts =
+        schedule.outages_of(member).map(|it| (it.span.until, it.kind != OutageKind::Pause));
+    for (at, is_start) in starts.chain([(0.0, true)]) {
+        let is_old =
+            |skew: f64| move |it: &super::firing::Update| it.times.from.min(it.at) < at + skew;
+        if firing.posts.iter().any(is_old(cluster.skew)) {
+            may.push(Span::new(at, at + warm_up * 1.002 + PROCESSING));
+        }
+        let newer = firing.posts.iter().find(|it| !it.has_start || !is_old(-cluster.skew)(it));
+        let until = newer.map_or(NEVER, |it| it.at).min(at + warm_up * 0.998);
+        must.extend(is_start.then_some(Span::new(at, until)));
+    }
+    let rule = cluster.with_config(member, |it| it.inhibits && schedule.alerts[alert].is_target());
+    Bounds {
+        must: rule.must.and(&Times::from_iter(must)),
+        may: rule.may.and(&Times::from_iter(may)),
+    }
+}
+
+/// Returns when an alert is valid and not muted at a member that flushes. One that was muted at a
+/// stop counts as muted during the warm-up, until it is posted again.
+pub(super) fn notifiable(
+    cluster: &Cluster<'_>,
+    firing: &Firing,
+    muted: &Bounds,
+    member: usize,
+) -> Bounds {
+    let settings = cluster.schedule.settings;
+    let (mut must_hold, mut may_hold) =
+        (muted.must.clone(), muted.may.or(&Times::between(0.0, settings.start_delay)));
+    for it in cluster.schedule.outages_of(member) {
+        let Span { from, until } = it.span;
+        let stop = Span::new(
+            cluster.durable_until(it).min(from) - rules::RUNNING_PRECISION,
+            until.min(from + rules::SHUTDOWN_WAIT),
+        );
+        let held = |margin: f64| {
+            Times::between(until, firing.next_post(until).min(until + settings.warm_up + margin))
+        };
+        let margin = 1.0 + 2.0 * cluster.skew;
+        if muted.must.covers(stop) && it.kind != OutageKind::Pause && !firing.posts.is_empty() {
+            must_hold = must_hold.or(&held(-margin));
+        }
+        if may_hold.overlaps(stop) {
+            may_hold = may_hold.or(&held(margin));
+        }
+        may_hold = may_hold.or(&Times::between(from, until + settings.start_delay));
+    }
+    Bounds {
+        must: firing.valid.must.minus(&may_hold),
+        may: firing.valid.may.and(&cluster.alive[member]).minus(&must_hold),
+    }
+}

@@ -1,0 +1,124 @@
+//! The generator: turns a profile and a seed into a [`Schedule`].
+
+mod alerts;
+mod faults;
+mod flushes;
+mod grid;
+mod random;
+pub mod workload;
+
+use campana_core::cli::Options;
+
+pub use self::{faults::FaultKind, grid::grid};
+use crate::schedule::{Link, Schedule, Settings};
+
+/// A family of schedules.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Profile {
+    /// Any feature with any fault.
+    Mixed,
+    /// Up to six members with unusual flags, a Prometheus pair and many faults.
+    Swarm,
+    /// Short alerts, storms, failing webhooks and fallback receivers.
+    Delivery,
+    /// Escalations, acknowledgements and heartbeats.
+    OnCall,
+    /// Short runs with events just before, during or after a flush.
+    Flushes,
+    /// Routing trees on a server that records history; see [`workload`].
+    Workload,
+}
+
+/// Restrictions on the schedules of all profiles but `Flushes` and `Workload`.
+#[derive(Clone, Debug)]
+pub struct Bounds {
+    /// The number of members; random if `None`.
+    pub members: Option<usize>,
+    /// Whether all flags have their defaults.
+    pub has_default_flags: bool,
+    /// For how many seconds alerts and faults begin.
+    pub duration: f64,
+    /// The faults that may occur.
+    pub faults: Vec<FaultKind>,
+}
+
+impl Profile {
+    /// All profiles, with their names on the command line.
+    pub const ALL: [(&str, Self); 6] = [
+        ("mixed", Self::Mixed),
+        ("swarm", Self::Swarm),
+        ("delivery", Self::Delivery),
+        ("on-call", Self::OnCall),
+        ("flushes", Self::Flushes),
+        ("workload", Self::Workload),
+    ];
+}
+
+impl Default for Bounds {
+    fn default() -> Self {
+        let faults = FaultKind::ALL.map(|(_, kind)| kind).to_vec();
+        Self { members: None, has_default_flags: false, duration: 1800.0, faults }
+    }
+}
+
+/// Generates the schedule of a seed.
+pub fn generate(profile: Profile, seed: u64) -> Schedule {
+    generate_within(profile, seed, &Bounds::default())
+}
+
+/// Generates the schedule of a seed within bounds.
+pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule {
+    match profile {
+        Profile::Mixed => random::generate(&random::MIXED, seed, bounds),
+        Profile::Swarm => random::generate(&random::SWARM, seed, bounds),
+        Profile::Delivery => random::generate(&random::DELIVERY, seed, bounds),
+        Profile::OnCall => random::generate(&random::ON_CALL, seed, bounds),
+        Profile::Flushes => flushes::generate(seed),
+        Profile::Workload => {
+            workload::Workload::new(seed, workload::Faults::ALL).with_on_call().schedule(None)
+        }
+    }
+}
+
+/// Returns a schedule without events for a cluster with default settings on a local network.
+pub fn empty(seed: u64, members: usize) -> Schedule {
+    let link = Link { delay: 0.0002, jitter: 0.0003, ..Link::default() };
+    let settings = default_settings(true);
+    Schedule { seed, members, settings, link, latency: 0.002, ..Schedule::default() }
+}
+
+/// Returns the server's default flags and route timers.
+pub(crate) fn default_settings(is_clustered: bool) -> Settings {
+    let Options { cluster, dispatch_start_delay, dispatch_warm_up, .. } = Options::default();
+    let if_clustered = |it: std::time::Duration| if is_clustered { it.as_secs_f64() } else { 0.0 };
+    Settings {
+        group_wait: 30.0,
+        group_interval: 300.0,
+        repeat_interval: 14_400.0,
+        is_clustered,
+        peer_timeout: if_clustered(cluster.peer_timeout),
+        settle_timeout: if_clustered(cluster.settle_timeout),
+        gossip_interval: cluster.gossip_interval.as_secs_f64(),
+        tcp_timeout: cluster.tcp_timeout.as_secs_f64(),
+        pushpull_interval: cluster.pushpull_interval.as_secs_f64(),
+        probe_interval: cluster.probe_interval.as_secs_f64(),
+        reconnect_interval: cluster.reconnect_interval.as_secs_f64(),
+        start_delay: dispatch_start_delay.as_secs_f64(),
+        warm_up: dispatch_warm_up.as_secs_f64(),
+        ..Settings::default()
+    }
+}
+
+/// Returns the end of a run: after its last fault and after `busy_until`, there is time for a
+/// start or a retry, a flush, and the turns of all members.
+fn end(schedule: &Schedule, busy_until: f64) -> f64 {
+    let spans = (schedule.outages.iter().map(|it| it.span))
+        .chain(schedule.partitions.iter().map(|it| it.span))
+        .chain(schedule.full_disks.iter().map(|it| it.1))
+        .chain(schedule.webhooks.iter().flat_map(|it| &it.faults).map(|it| it.span));
+    let last = spans.map(|it| it.until).filter(|it| it.is_finite()).fold(busy_until, f64::max);
+    let it = schedule.settings;
+    let start = it.warm_up.max(it.settle_timeout).max(crate::rules::RETRY_INTERVAL_MAX);
+    let turns = crate::rules::LATENESS_MAX + schedule.members as f64 * it.peer_timeout;
+    last + start + it.group_wait.max(it.group_interval) + 2.0 * turns
+}

@@ -1,0 +1,192 @@
+//! The flags and the configuration files of a schedule.
+
+use super::{Role, Schedule, Selector, Span};
+
+/// The time of day at which a run begins, in seconds: 09:16:40.
+const BEGINS_AT: f64 = 33_400.0;
+
+/// The settings that no reload changes. Durations are in seconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Settings {
+    /// `group_wait`.
+    pub group_wait: f64,
+    /// `group_interval`.
+    pub group_interval: f64,
+    /// `repeat_interval`.
+    pub repeat_interval: f64,
+    /// `resolve_muted` of all receivers.
+    pub resolve_muted: bool,
+    /// `after` of each escalation step that has webhooks.
+    pub steps: [f64; 2],
+    /// `on_failure.after`, if a fallback receiver has webhooks.
+    pub fallback_after: f64,
+    /// The timeout of the heartbeat, if there is one.
+    pub heartbeat_timeout: Option<f64>,
+    /// Whether clustering is on, which it can be without peers.
+    pub is_clustered: bool,
+    /// `--cluster.peer-timeout`.
+    pub peer_timeout: f64,
+    /// `--cluster.settle-timeout`; zero if clustering is off.
+    pub settle_timeout: f64,
+    /// `--cluster.gossip-interval`.
+    pub gossip_interval: f64,
+    /// `--cluster.tcp-timeout`.
+    pub tcp_timeout: f64,
+    /// `--cluster.pushpull-interval`.
+    pub pushpull_interval: f64,
+    /// `--cluster.probe-interval`.
+    pub probe_interval: f64,
+    /// `--cluster.reconnect-interval`.
+    pub reconnect_interval: f64,
+    /// `--dispatch.start-delay`.
+    pub start_delay: f64,
+    /// `--dispatch.warm-up`, which only campana has.
+    pub warm_up: f64,
+    /// See [`HostSpec::batch_size`](crate::HostSpec::batch_size).
+    pub batch_size: Option<usize>,
+    /// Whether the members record history.
+    pub keeps_history: bool,
+}
+
+/// The settings that a reload can change.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Config {
+    /// The route and its receiver.
+    pub layout: Layout,
+    /// Whether the alerts of group 0 inhibit those of group 1 with the same instance.
+    pub inhibits: bool,
+    /// The route's mute time interval, from [`Config::minutes`].
+    pub quiet: Option<Span>,
+    /// A maintenance window, from [`Config::minutes`].
+    pub window: Option<(Selector, Span)>,
+    /// A file that replaces the generated one. Its notifications are not checked.
+    pub text: Option<String>,
+}
+
+/// The variants of the route and its receiver. Each differs from `Plain` in one respect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Layout {
+    /// Groups by `alertname`, for the primary receiver.
+    #[default]
+    Plain,
+    /// The webhooks have other credentials.
+    NewToken,
+    /// The route has other matchers, and so another key.
+    Moved,
+    /// The address of the first webhook refuses all connections.
+    WrongAddress,
+    /// The receiver has another name.
+    Renamed,
+    /// Each alert has a group of its own.
+    Regrouped,
+    /// The route has the receiver of [`Role::Other`].
+    Elsewhere,
+}
+
+impl Config {
+    /// Returns the period between two full minutes of the wall clock, counted from the first one.
+    pub fn minutes(from: u64, until: u64) -> Span {
+        let at = |minute: u64| (minute + 1) as f64 * 60.0 - BEGINS_AT % 60.0;
+        Span::new(at(from), at(until))
+    }
+}
+
+impl Schedule {
+    /// Returns the main configuration file. `url` returns the URL of a webhook.
+    pub fn main_file(&self, config: &Config, url: impl Fn(usize) -> String) -> String {
+        let Settings { group_wait, group_interval, repeat_interval, .. } = self.settings;
+        let layout = config.layout;
+        let mut text = format!(
+            "route:\n  receiver: nobody\n  group_by: [alertname{}]\n  group_wait: {group_wait}s\n  \
+             group_interval: {group_interval}s\n  repeat_interval: {repeat_interval}s\n  routes:\n  \
+             - {{receiver: {}, matchers: ['alertname{}Watchdog'], mute_time_intervals: [{}]}}\n",
+            if layout == Layout::Regrouped { ", instance" } else { "" },
+            name(if layout == Layout::Elsewhere { Role::Other } else { Role::Primary }, layout),
+            if layout == Layout::Moved { "!~" } else { "!=" },
+            config.quiet.map_or("", |_| "quiet"),
+        );
+        if config.inhibits {
+            text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
+                     target_matchers: [alertname=Group1], equal: [instance]}\n";
+        }
+        text += "time_intervals:\n";
+        text.extend(config.quiet.map(|span| time_interval("quiet", span)));
+        text.extend(config.window.map(|(_, span)| time_interval("work", span)));
+        text += "receivers:\n- name: nobody\n";
+        for role in Role::ALL.into_iter().filter(|it| self.has_role(*it)) {
+            text += &self.receiver(role, layout, &url);
+        }
+        text
+    }
+
+    /// Returns the extensions file, which may be empty.
+    pub fn extensions_file(&self, config: &Config) -> String {
+        let mut text = String::new();
+        if self.has_role(Role::Step(0)) {
+            let receiver = name(Role::Primary, config.layout);
+            text += &format!("escalations:\n- receiver: {receiver}\n  steps:\n");
+            for step in (0..2).filter(|it| self.has_role(Role::Step(*it))) {
+                let after = self.settings.steps[step];
+                text += &format!("  - {{after: {after}s, receiver: step{step}}}\n");
+            }
+        }
+        if config.layout == Layout::Elsewhere {
+            text.clear();
+        }
+        if let Some(timeout) = self.settings.heartbeat_timeout {
+            text += &format!(
+                "heartbeats:\n- {{name: job, matchers: [alertname=Watchdog], \
+                 timeout: {timeout}s, labels: {{instance: job}}}}\n"
+            );
+        }
+        if let Some((label, value)) = config.window.map(|(selector, _)| selector.label()) {
+            text += "maintenance_windows:\n";
+            text += &format!("- {{name: work, matchers: [{label}={value}], during: [work]}}\n");
+        }
+        text
+    }
+
+    fn has_role(&self, role: Role) -> bool {
+        self.webhooks_of(role).next().is_some()
+    }
+
+    fn receiver(&self, role: Role, layout: Layout, url: impl Fn(usize) -> String) -> String {
+        let mut text = format!("- name: {}\n", name(role, layout));
+        text.extend(self.settings.resolve_muted.then_some("  resolve_muted: true\n"));
+        if let Some(fallback) = self.webhooks.iter().find(|it| it.role.replaces() == Some(role)) {
+            let (receiver, after) = (name(fallback.role, layout), self.settings.fallback_after);
+            text += &format!("  on_failure: {{receiver: {receiver}, after: {after}s}}\n");
+        }
+        text += "  webhook_configs:\n";
+        for index in self.webhooks_of(role) {
+            let is_wrong = index == 0 && layout == Layout::WrongAddress;
+            let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) };
+            let send_resolved = self.webhooks[index].send_resolved;
+            text += &format!("  - url: '{url}'\n    send_resolved: {send_resolved}\n");
+            if layout == Layout::NewToken {
+                text += "    http_config: {authorization: {credentials: new}}\n";
+            }
+        }
+        text
+    }
+}
+
+fn name(role: Role, layout: Layout) -> &'static str {
+    match role {
+        Role::Primary if layout == Layout::Renamed => "crew",
+        Role::Primary => "team",
+        Role::Other => "others",
+        Role::Step(step) => ["step0", "step1"][step],
+        Role::Fallback => "fallback",
+        Role::StepFallback => "step-fallback",
+    }
+}
+
+fn time_interval(name: &str, span: Span) -> String {
+    let [start, end] = [span.from, span.until].map(|at| {
+        let minute = (BEGINS_AT + at) as u64 / 60;
+        format!("'{:02}:{:02}'", minute / 60, minute % 60)
+    });
+    let times = format!("times: [{{start_time: {start}, end_time: {end}}}]");
+    format!("- {{name: {name}, time_intervals: [{{weekdays: [monday], {times}}}]}}\n")
+}
