@@ -84,7 +84,9 @@ fn phase_can_differ(path: &Path<'_>, prediction: &Prediction, expected: &Attempt
     // A rate limit prolongs the flushes of all groups, also without an attempt of theirs.
     let overran = |it: &Attempt| {
         let is_long = facts.finished(it) - facts.decided(it).from > facts.settings.group_interval;
-        it.group == expected.group && (is_long || !it.response.is_success())
+        // A step is a flush of its own.
+        let is_step = !facts.role(it.webhook).is_routed();
+        it.group == expected.group && (is_long || is_step || !it.response.is_success())
             || matches!(it.response, Response::Status { code: 429, .. })
     };
     facts.schedule.members > 1

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     facts::{Facts, State},
     rules,
-    schedule::{Attempt, Response, Role, Span},
+    schedule::{Attempt, OutageKind, Response, Role, Span},
 };
 
 /// The way of an alert from a member to a webhook.
@@ -61,11 +61,12 @@ impl<'a> Path<'a> {
             return;
         }
         let (deadline, needed) = self.deadline(due.until, met_at);
-        let waiting = Span::new(due.from, deadline);
         let holds = if met_at <= deadline {
             needed.into_iter().for_each(|it| found.allow(it));
             true
         } else {
+            let waiting =
+                Span::new(due.from, self.handover(due).map_or(deadline, |it| it.min(deadline)));
             found.excuses(waiver(waiting).or_else(|| self.interruption(due.until, waiting)))
         };
         found.case(name, deadline, holds, || {
@@ -120,6 +121,20 @@ impl<'a> Path<'a> {
             (Allowance::StateLost, outages.any(|it| facts.cluster.durable_until(it) < due)),
             (Allowance::RunEnded, waiting.until > facts.schedule.end),
         ])
+    }
+
+    /// Returns the start of a shutdown that must send a due notification, because that waits only
+    /// for the member's turn (rule 5).
+    fn handover(&self, due: Span) -> Option<f64> {
+        let Self { facts, webhook, alert, member, .. } = *self;
+        let outage = facts.schedule.outages_of(member).find(|it| it.span.until > due.from)?;
+        let period = Span::new(due.from - facts.lateness(), outage.span.from);
+        let is_idle = !self.waits().iter().any(|it| it.1.overlaps(period))
+            && !facts
+                .attempts(webhook, alert)
+                .any(|it| period.widened(0.0, rules::SHUTDOWN_WAIT).contains(it.at));
+        (outage.kind == OutageKind::Replace && due.until < period.until && is_idle)
+            .then_some(period.until)
     }
 
     /// Returns the periods in which the rules let a notification wait, by their start.

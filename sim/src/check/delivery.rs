@@ -17,6 +17,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             firing(&path, "delivery: a firing alert is delivered", found);
         }
         repeats(&path, found);
+        new_firings(&path, found);
     }
     paths(facts, |role| role.replaces().is_none()).iter().for_each(|path| pending(path, found));
 }
@@ -96,6 +97,25 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
                 },
             );
         }
+    }
+}
+
+/// Checks that a firing which began while no member ran is notified, whatever the webhook shows.
+fn new_firings(path: &Path<'_>, found: &mut Findings) {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let dues = facts.certain_new_starts(alert).map(|at| Span::new(at, at + facts.tick()));
+    for due in
+        dues.filter(|it| state.notifiable.must.minus(&facts.cluster.reloading[member]).covers(*it))
+    {
+        let started = facts.cluster.running[member].around(due.from).map_or(0.0, |it| it.from);
+        let met_at = facts.next_firing(webhook, alert, started);
+        path.expect(
+            found,
+            "delivery: a new firing after downtime is notified",
+            due,
+            met_at,
+            |it| path.withdrawal(it),
+        );
     }
 }
 

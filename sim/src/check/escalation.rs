@@ -10,32 +10,23 @@ use super::{
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Role, Span, Times},
+    schedule::{Attempt, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for (it, path) in memory::first_notifications(facts, |role| step(role).is_some()) {
-        let is_acknowledged = path.state.acknowledged.must.covers(facts.decided(it));
-        let holds = !is_acknowledged || found.excuses(may_show(&path, it.at));
-        found.require(
-            facts,
-            "escalation: an acknowledged alert has no step",
-            (it, path.alert),
-            holds,
-        );
-        if !is_acknowledged {
-            let mut own = Findings::default();
-            memory::require_cause(&path, "", it, &due(&path), &mut own);
-            if own.violations.is_empty() || !found.excuses(may_show(&path, it.at)) {
-                memory::require_cause(
-                    &path,
-                    "escalation: only a due step is sent",
-                    it,
-                    &due(&path),
-                    found,
-                );
-            }
-        }
+        let decided = facts.decided(it);
+        let (name, holds) = if path.state.acknowledged.must.covers(decided) {
+            ("escalation: an acknowledged alert has no step", false)
+        } else {
+            (
+                "escalation: only a due step is sent",
+                memory::has_cause(&path, it, &due(&path), found),
+            )
+        };
+        // A member that takes the alert for delivered lists it with the others.
+        let holds = holds || found.excuses(unknown_resolution(&path, decided));
+        found.require(facts, name, (it, path.alert), holds);
     }
     paths(facts, |role| matches!(role, Role::Step(_))).iter().for_each(|path| steps(path, found));
 }
@@ -48,12 +39,7 @@ const fn step(role: Role) -> Option<usize> {
     }
 }
 
-/// Returns why a member may take an alert for one that the webhook has, and list it with others.
-fn may_show(path: &Path<'_>, at: f64) -> Option<Allowance> {
-    unknown_resolution(path, Span::new(at - path.facts.schedule.latency - PROCESSING, at))
-}
-
-/// Returns the periods that certainly stop a member's count. A flush must find a mute or an end.
+/// Returns the periods in which a count has certainly stopped. A flush must find a mute or an end.
 fn stops(path: &Path<'_>) -> Times {
     let Path { facts, alert, member, state, .. } = *path;
     let flushing = facts.cluster.ready[member].minus(&facts.cluster.reloading[member]);
@@ -67,8 +53,15 @@ fn stops(path: &Path<'_>) -> Times {
             })
     };
     let ended: Times = state.firing.kept.may.complement().iter().filter(is_final).collect();
-    let found = [muted, ended].map(|it| it.and(&flushing).lasting(facts.tick() + facts.lateness()));
-    Times::from_iter(found)
+    let found =
+        [&muted, &ended].map(|it| it.and(&flushing).lasting(facts.tick() + facts.lateness()));
+    // The member's own flush need not find an end that a peer has delivered.
+    let delivered = ended.iter().filter_map(|gap| {
+        let resolves = |it: &&Attempt| gap.contains(facts.decided(it).from) && !it.fires(alert);
+        let known = facts.known(facts.deliveries(0, alert).find(resolves)?, member);
+        Some(known.and(&flushing).and(&Times::from_iter([gap])))
+    });
+    found.into_iter().map(|it| it.widened(-facts.tick(), 0.0)).chain(delivered).collect()
 }
 
 /// Returns when the step of a webhook may be due at a member.
@@ -79,9 +72,9 @@ pub(super) fn due(path: &Path<'_>) -> Times {
     // Members agree on the earliest start of a count.
     let counting = facts.anywhere(alert, |it| &it.notifiable.may);
     let early = |stop: Span| {
-        let until = (counting.next(stop.from) + after)
-            .min(facts.cluster.lost_at(member, stop.from + facts.tick()));
-        Span::new(stop.from + facts.tick(), until)
+        let since = state.notifiable.may.last(stop.from).map_or(0.0, |it| it.until);
+        let until = counting.next(since) + after;
+        Span::new(stop.from, until.min(facts.cluster.lost_at(member, stop.from)))
     };
     let acknowledged = state.acknowledged.must.iter().map(|it| {
         let is_interrupted =
@@ -95,9 +88,10 @@ pub(super) fn due(path: &Path<'_>) -> Times {
             },
         )
     });
-    let first = Span::new(0.0, counting.next(0.0) + after);
+    let firsts = facts.certain_new_starts(alert).map(|at| Span::new(at, at + after));
+    let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
     memory::current(path)
-        .minus(&stops(path).iter().map(early).chain(acknowledged).chain([first]).collect())
+        .minus(&stops(path).iter().map(early).chain(acknowledged).chain(firsts).collect())
 }
 
 /// Returns whether a step may fall due within a period by a count that has started again, although

@@ -13,7 +13,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         delivery::firing(path, "heartbeats: a gap is reported", found);
     }
     for (it, path) in memory::first_notifications(facts, |_| true).filter(|it| is_own(it.1.alert)) {
-        let missing = &path.state.notifiable.may;
-        memory::require_cause(&path, "heartbeats: only a gap is reported", it, missing, found);
+        let holds = memory::has_cause(&path, it, &path.state.notifiable.may, found);
+        found.require(facts, "heartbeats: only a gap is reported", (it, path.alert), holds);
     }
 }

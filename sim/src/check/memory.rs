@@ -11,12 +11,12 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for (it, path) in first_notifications(facts, |role| role.is_routed() || role == Role::Fallback)
     {
         if facts.schedule.alerts[path.alert].group != Alert::HEARTBEAT {
-            require_cause(
-                &path,
+            let holds = has_cause(&path, it, &current(&path), found);
+            found.require(
+                facts,
                 "memory: only a current alert is notified",
-                it,
-                &current(&path),
-                found,
+                (it, path.alert),
+                holds,
             );
         }
     }
@@ -55,14 +55,13 @@ pub(super) fn current(path: &Path<'_>) -> Times {
     state.notifiable.may.minus(&obsolete.collect())
 }
 
-/// Requires that the alert of an attempt is `due`, or was due and has stayed pending (rule 1).
-pub(super) fn require_cause(
+/// Returns whether the alert of an attempt is `due`, or was due and has stayed pending (rule 1).
+pub(super) fn has_cause(
     path: &Path<'_>,
-    name: &'static str,
     attempt: &Attempt,
     due: &Times,
     found: &mut Findings,
-) {
+) -> bool {
     let Path { facts, alert, member, state, .. } = *path;
     let decided = facts.decided(attempt);
     let pending = || {
@@ -85,6 +84,5 @@ pub(super) fn require_cause(
             None => Some(Allowance::Pending),
         }
     };
-    let holds = due.overlaps(decided) || found.excuses(pending());
-    found.require(facts, name, (attempt, alert), holds);
+    due.overlaps(decided) || found.excuses(pending())
 }

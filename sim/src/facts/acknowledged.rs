@@ -3,7 +3,7 @@
 use super::{Bounds, Cluster, Facts, Firing, NEVER, firing::Update, muted};
 use crate::{
     rules,
-    schedule::{Acknowledgement, Span, Times},
+    schedule::{Acknowledgement, OutageKind, Span, Times},
 };
 
 /// Returns the facts of an alert by member.
@@ -100,6 +100,27 @@ impl Cluster<'_> {
             });
             let is_later = stored.is_none_or(|it| it.at < post.times.from + self.skew);
             (post.has_start && is_later && !has_witness).then_some(post)
+        })
+    }
+}
+
+impl Facts<'_> {
+    /// Returns the times of the posts that must begin a new firing of an alert that never ended: a
+    /// single server has restarted, and all later posts start after its stop.
+    pub(crate) fn certain_new_starts(&self, alert: usize) -> impl Iterator<Item = f64> {
+        let firing = &self.states[alert][0].firing;
+        let restarts = self
+            .schedule
+            .outages
+            .iter()
+            .filter(|it| self.schedule.members == 1 && it.kind != OutageKind::Pause);
+        restarts.filter_map(move |outage| {
+            let at = firing.next_post(outage.span.until);
+            let mut later = firing.posts.iter().filter(|it| it.at >= at);
+            let is_new = later
+                .all(|it| it.has_start && it.times.from > outage.span.from + self.cluster.skew);
+            (is_new && firing.kept.must.covers(Span::new(outage.span.from, at + 0.001)))
+                .then_some(at)
         })
     }
 }
