@@ -20,6 +20,8 @@ use crate::{
 
 /// The time that a node may need between a decision and its request, including a journal write.
 pub(crate) const PROCESSING: f64 = 0.25;
+/// The time between two events that a schedule has at the same moment.
+const INSTANT: f64 = 1e-6;
 pub(crate) const NEVER: f64 = f64::INFINITY;
 
 /// When a condition certainly holds, and when it possibly does.
@@ -97,6 +99,12 @@ impl<'a> Facts<'a> {
     pub(crate) fn siblings(&self, alert: usize) -> impl Iterator<Item = usize> + Clone {
         let alerts = &self.schedule.alerts;
         (0..alerts.len()).filter(move |it| alerts[*it].group == alerts[alert].group)
+    }
+
+    /// Returns whether a webhook gets two alerts in the same notifications.
+    pub(crate) fn share_group(&self, webhook: usize, alert: usize, other: usize) -> bool {
+        let alerts = &self.schedule.alerts;
+        self.key(webhook, alerts[alert].group) == self.key(webhook, alerts[other].group)
     }
 
     /// Returns the union of a set over all members.

@@ -330,7 +330,9 @@ impl Fleet {
         let view = node.view();
         let silences = view.silences.iter().filter(|silence| silence.ends_at > soon);
         let silences = silences.map(|silence| (silence.id.to_string(), format!("{silence:?}")));
-        let log = node.nflog().iter().filter(|(_, entry)| entry.expires_at > soon);
+        let records = node.on_call_records();
+        let log = node.nflog().iter().chain(records.iter().map(|(key, entry)| (key, entry)));
+        let log = log.filter(|(_, entry)| entry.expires_at > soon);
         // Each member keeps its own escalation counts.
         let log = log.filter(|(key, _)| *key.group_key != *"campana/escalation");
         let log = log.map(|(key, entry)| (key.to_string(), format!("{entry:?}")));

@@ -93,8 +93,19 @@ impl<'a> Path<'a> {
     pub(super) fn withdrawal(&self, waiting: Span) -> Option<Allowance> {
         let Self { facts, webhook, alert, member, state } = *self;
         let valid = state.firing.valid.must.last(waiting.from).map_or(waiting.from, |it| it.until);
+        let is_step = matches!(facts.role(webhook), Role::Step(_) | Role::StepFallback);
+        let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
+        // Without `send_resolved`, a peer records a resolution without a request.
+        let has_ended_at = |peer: usize| {
+            peer != member
+                && !facts.schedule.webhooks[webhook].send_resolved
+                && facts.shown(webhook, alert, waiting.from).is_some()
+                && facts.states[alert][peer]
+                    .firing
+                    .ends()
+                    .overlaps(Span::new(posted - 2.0 * facts.cluster.skew, waiting.until))
+        };
         let overrides = |it: &Attempt| {
-            let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
             let is_restored =
                 !facts.cluster.running[member].covers(Span::new(posted, waiting.until));
             let is_newer =
@@ -107,8 +118,14 @@ impl<'a> Path<'a> {
         };
         first([
             (Allowance::Muted, state.muted.may.overlaps(waiting)),
+            (Allowance::Acknowledged, is_step && state.acknowledged.may.overlaps(waiting)),
+            (
+                Allowance::Reload,
+                !facts.role(webhook).is_routed() && facts.cluster.regrouping.overlaps(waiting),
+            ),
             (Allowance::Abandoned, valid + rules::PENDING_MIN < waiting.until),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
+            (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
         ])
     }
 

@@ -74,7 +74,7 @@ pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allow
 
 /// Checks that a failed attempt with an undelivered alert is followed by its delivery.
 fn pending(path: &Path<'_>, found: &mut Findings) {
-    let Path { facts, webhook, alert, member, state } = *path;
+    let Path { facts, webhook, alert, member, .. } = *path;
     let mut met_at = 0.0;
     for it in facts.attempts(webhook, alert).filter(|it| it.member == member && it.fires(alert)) {
         let due = facts.decided(it);
@@ -88,13 +88,7 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
                 "delivery: a failed notification stays pending",
                 due,
                 met_at,
-                |it| {
-                    let is_withdrawn =
-                        !facts.role(webhook).is_routed() && state.acknowledged.may.overlaps(it);
-                    first([(Allowance::Acknowledged, is_withdrawn)])
-                        .or_else(|| path.withdrawal(it))
-                        .or_else(|| unknown_resolution(path, it))
-                },
+                |it| path.withdrawal(it).or_else(|| unknown_resolution(path, it)),
             );
         }
     }
@@ -140,6 +134,7 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
         {
             path.expect(found, "delivery: an unacknowledged alert is repeated", due, next, |it| {
                 first([(Allowance::Superseded, !unattended.covers(it))])
+                    .or_else(|| path.withdrawal(it))
             });
         }
     }

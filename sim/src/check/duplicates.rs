@@ -2,7 +2,7 @@
 
 use super::{Allowance, Findings, deadline::Path, escalation, findings::first};
 use crate::{
-    facts::Facts,
+    facts::{Facts, PROCESSING},
     rules,
     schedule::{Attempt, Span},
 };
@@ -36,18 +36,27 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
             || state.firing.kept.may.overlaps(between);
     }
     let has_refired = facts.states[alert].iter().enumerate().any(|(member, it)| {
-        let ends = it.firing.ends();
-        let ended = ends
-            .last(between.until)
-            .map(|end| Span::new(end.from, end.until.max(state.firing.valid.may.next(end.until))));
-        ended.is_some_and(|it| {
-            it.overlaps(between)
-                && state.notifiable.may.overlaps(Span { until: between.until, ..it })
-        }) || facts.cluster.new_starts(member, &it.firing).any(|it| between.contains(it.at))
+        let fires_again = |end: Span| {
+            state.notifiable.may.overlaps(Span::new(end.from, between.until))
+                && state.firing.valid.may.next(end.until) > between.from
+        };
+        it.firing.ends().iter().filter(|end| end.from < between.until).any(fires_again)
+            || facts.cluster.new_starts(member, &it.firing).any(|it| between.contains(it.at))
     });
+    // The earlier sender may have known only a previous firing.
+    let known =
+        facts.states[alert][before.member].firing.last_post(between.from + skew + PROCESSING);
+    let is_newer = state
+        .firing
+        .started_at(decided.until)
+        .zip(known)
+        .is_some_and(|(started, known)| started + skew > known.at);
     let is_repeat = between.length() >= facts.settings.repeat_interval
         && state.notifiable.may.minus(&state.acknowledged.must).overlaps(decided);
-    has_refired || is_repeat || escalation::due(path).iter().any(|it| between.contains(it.from))
+    has_refired
+        || is_newer
+        || is_repeat
+        || escalation::due(path).iter().any(|it| between.contains(it.from))
 }
 
 fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
@@ -61,7 +70,9 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
         let recent = between.widened(facts.tick() + facts.lateness(), 0.0);
         !facts.schedule.webhooks[webhook].send_resolved
             && !facts.states[alert][peer].notifiable.must.covers(between)
-            && facts.siblings(alert).any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
+            && (0..facts.states.len())
+                .filter(|it| facts.share_group(webhook, alert, *it))
+                .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
     };
     let mut peers = (0..facts.schedule.members).filter(|it| *it != attempt.member);
     first([
@@ -86,7 +97,7 @@ pub(super) fn uncertainty(
 ) -> Option<Allowance> {
     let (cluster, decided) = (&facts.cluster, facts.decided(attempt));
     let between = Span::new(facts.decided(before).from, decided.until);
-    if cluster.regrouping.overlaps(between) {
+    if cluster.regrouping.overlaps(between.widened(facts.lateness(), 0.0)) {
         return Some(Allowance::Reload);
     }
     let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
@@ -123,7 +134,7 @@ pub(super) fn uncertainty(
                 Span { until: flight.until.max(decided.until), ..flight },
             );
         let is_same = (&it.firing, &it.resolved) == (&before.firing, &before.resolved);
-        let is_concurrent = it.at < before.at && !is_same;
+        let is_concurrent = it.at < before.at;
         first([
             (
                 Allowance::Unconfirmed,

@@ -117,7 +117,9 @@ fn resets(path: &Path<'_>) -> Times {
         let new_starts = facts.cluster.new_starts(peer, &it.firing);
         it.firing.ends().or(&new_starts.map(|it| Span::new(it.at, it.at + 0.001)).collect())
     });
+    let resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
     Times::from_iter(ends)
+        .or(&resolutions.map(|it| Span::new(it.at, facts.finished(it))).collect())
         .or(&state.muted.may)
         .or(&state.acknowledged.may)
         .or(&facts.cluster.regrouping)
@@ -153,12 +155,9 @@ fn steps(path: &Path<'_>, found: &mut Findings) {
             facts.shown(webhook, alert, span.from).filter(|it| facts.finished(it) > restarted);
         let met_at = shown.map_or_else(|| facts.next_firing(webhook, alert, span.from), |it| it.at);
         path.expect(found, "escalation: a due step is sent", Span::new(due, due), met_at, |it| {
-            first([
-                (Allowance::Acknowledged, state.acknowledged.may.overlaps(it)),
-                (Allowance::StateLost, cluster.lost_at(member, started) < it.until),
-            ])
-            .or_else(|| path.withdrawal(it))
-            .or_else(|| unknown_resolution(path, it))
+            first([(Allowance::StateLost, cluster.lost_at(member, started) < it.until)])
+                .or_else(|| path.withdrawal(it))
+                .or_else(|| unknown_resolution(path, it))
         });
     }
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Attempt, Role, Span, Times},
+    schedule::{Attempt, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -81,13 +81,10 @@ fn overdue(path: &Path<'_>, found: &mut Findings) {
             Span::new(span.from, due),
             met_at,
             |it| {
-                let is_withdrawn = facts.role(webhook) == Role::StepFallback
-                    && state.acknowledged.may.overlaps(it);
-                first([
-                    (Allowance::Acknowledged, is_withdrawn),
-                    (Allowance::Reload, facts.cluster.regrouping.overlaps(it)),
-                ])
-                .or_else(|| {
+                // An alert that flaps during an outage is delivered once.
+                let flaps =
+                    span.until < it.until && facts.next_firing(webhook, alert, 0.0) < it.from;
+                first([(Allowance::Superseded, flaps)]).or_else(|| {
                     primaries(path)
                         .chain([webhook])
                         .find_map(|webhook| Path { webhook, ..*path }.withdrawal(it))

@@ -42,13 +42,16 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let decided = facts.decided(attempt);
     for other in facts.siblings(alert) {
         let path = Path::new(facts, webhook, other, member);
-        let shown = facts.shown(webhook, other, attempt.at);
-        let fires = path.state.firing.valid.must.minus(&path.state.muted.may).covers(decided);
-        let holds = !fires
-            || shown.is_none() && !facts.role(webhook).is_routed()
-            || found.excuses(path.withdrawal(decided).or_else(|| {
-                uncertainty(facts, shown.filter(|_| !facts.role(webhook).is_routed())?, attempt)
-            }));
+        let firing = path.state.firing.valid.must.minus(&path.state.muted.may).around(decided.from);
+        let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
+            let excuse = path.withdrawal(decided).filter(|it| *it != Allowance::Acknowledged);
+            // A step's receiver has only the alerts that have reached the step.
+            match facts.shown(webhook, other, attempt.at).filter(|it| it.at > firing.from) {
+                _ if facts.role(webhook).is_routed() => found.excuses(excuse),
+                Some(shown) => found.excuses(excuse.or_else(|| uncertainty(facts, shown, attempt))),
+                None => true,
+            }
+        });
         found.require(
             facts,
             "group status: a firing group is not resolved",
@@ -78,12 +81,15 @@ fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let mut earlier = facts.attempts(webhook, alert).filter(|it| it.at < attempt.at);
     let Some(last) = earlier.rfind(|it| it.response.is_success()) else { return };
     let since = Span::new(facts.decided(last).from, attempt.at);
+    let continues = |alert: &usize| {
+        facts.states[*alert].iter().enumerate().all(|(member, it)| {
+            it.notifiable.must.covers(since)
+                && !facts.cluster.new_starts(member, &it.firing).any(|it| since.contains(it.at))
+        })
+    };
     // Without a notification, a log entry expires after two repeat intervals.
     let is_open = since.length() + 2.0 * facts.cluster.skew < 2.0 * facts.settings.repeat_interval
-        && last
-            .firing
-            .iter()
-            .any(|it| facts.states[*it].iter().all(|it| it.notifiable.must.covers(since)));
+        && last.firing.iter().any(continues);
     let (name, holds) = if is_open {
         ("group status: an open group has no first notification", attempt.reason != FIRST)
     } else if last.firing.is_empty() || is_closed(path, facts.decided(attempt).from) {

@@ -47,8 +47,9 @@ pub(super) fn current(path: &Path<'_>) -> Times {
         let ended_at =
             Some(evidence).filter(|it| !it.fires())?.times.until - 2.0 * facts.cluster.skew;
         let posts = facts.states[alert].iter().flat_map(|it| &it.firing.posts);
-        let renewed =
-            posts.filter(|it| it.at >= ended_at && it.fires()).fold(NEVER, |at, it| at.min(it.at));
+        let renewed = posts
+            .filter(|it| it.at >= ended_at && it.times.until + facts.cluster.skew > it.at)
+            .fold(NEVER, |at, it| at.min(it.at));
         let until = renewed.min(facts.cluster.regrouping.next(ended_at));
         Some(facts.known(it, member).and(&Times::between(it.at, until)))
     });

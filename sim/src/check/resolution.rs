@@ -126,8 +126,12 @@ fn short_alerts(path: &Path<'_>, found: &mut Findings) {
             let met_at = facts.deliveries(webhook, alert).next().map_or(NEVER, |it| it.at);
             path.expect(found, "resolution: a short alert is reported", due, met_at, |it| {
                 let is_regrouped = facts.cluster.regrouping.overlaps(Span { from: 0.0, ..it });
-                first([(Allowance::Superseded, !is_open(it)), (Allowance::Reload, is_regrouped)])
-                    .or_else(|| path.withdrawal(it))
+                first([
+                    (Allowance::Superseded, !is_open(it)),
+                    (Allowance::Muted, state.muted.may.overlaps(it.widened(facts.tick(), 0.0))),
+                    (Allowance::Reload, is_regrouped),
+                ])
+                .or_else(|| path.withdrawal(it))
             });
         }
     }

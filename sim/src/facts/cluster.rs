@@ -1,6 +1,6 @@
 //! When members run, which configuration they have, and how a record spreads between them.
 
-use super::{Bounds, NEVER, PROCESSING};
+use super::{Bounds, INSTANT, NEVER, PROCESSING};
 use crate::{
     rules,
     schedule::{Config, Layout, Outage, OutageKind, Schedule, Span, Times},
@@ -42,7 +42,7 @@ impl<'a> Cluster<'a> {
             OutageKind::Stop | OutageKind::Replace => {
                 it.span.widened(-rules::SHUTDOWN_WAIT - PROCESSING, 0.0)
             }
-            _ => it.span,
+            _ => it.span.widened(-INSTANT, 0.0),
         };
         let start = it.start_delay.max(it.settle_timeout);
         let pauses = |member| schedule.outages_of(member).filter(|it| it.kind == OutageKind::Pause);

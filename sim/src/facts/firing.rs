@@ -43,6 +43,12 @@ impl Firing {
         self.posts.iter().find(|it| it.at >= at).map_or(NEVER, |it| it.at)
     }
 
+    /// Returns the start that the member has for its last firing up to a time.
+    pub(crate) fn started_at(&self, at: f64) -> Option<f64> {
+        let first = self.last_post(self.valid.must.last(at)?.from)?;
+        Some(if first.has_start { first.times.from } else { first.at - PROCESSING })
+    }
+
     /// Returns the periods in which the member may have seen the end of a firing.
     pub(crate) fn ends(&self) -> Times {
         let gaps = self.kept.must.complement();

@@ -1,6 +1,6 @@
 //! When an alert is muted at a member, or held by the warm-up.
 
-use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING};
+use super::{Bounds, Cluster, Facts, Firing, INSTANT, NEVER, PROCESSING};
 use crate::{
     rules,
     run::Receipt,
@@ -111,8 +111,10 @@ pub(super) fn notifiable(
     member: usize,
 ) -> Bounds {
     let settings = cluster.schedule.settings;
-    let (mut must_hold, mut may_hold) =
-        (muted.must.clone(), muted.may.or(&Times::between(0.0, settings.start_delay)));
+    let (mut must_hold, mut may_hold) = (
+        muted.must.widened(-INSTANT, -INSTANT),
+        muted.may.or(&Times::between(0.0, settings.start_delay)),
+    );
     for it in cluster.schedule.outages_of(member) {
         let Span { from, until } = it.span;
         let stop = Span::new(
@@ -123,7 +125,12 @@ pub(super) fn notifiable(
             Times::between(until, firing.next_post(until).min(until + settings.warm_up + margin))
         };
         let margin = 1.0 + 2.0 * cluster.skew;
-        if muted.must.covers(stop) && it.kind != OutageKind::Pause && !firing.posts.is_empty() {
+        // A new configuration can unmute it.
+        if muted.must.covers(stop)
+            && !cluster.reloading[member].overlaps(it.span)
+            && it.kind != OutageKind::Pause
+            && !firing.posts.is_empty()
+        {
             must_hold = must_hold.or(&held(-margin));
         }
         if may_hold.overlaps(stop) {
