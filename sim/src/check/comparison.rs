@@ -89,7 +89,7 @@ fn phase_can_differ(path: &Path<'_>, prediction: &Prediction, expected: &Attempt
         it.group == expected.group && (is_long || is_step || !it.response.is_success())
             || matches!(it.response, Response::Status { code: 429, .. })
     };
-    facts.schedule.members > 1
+    facts.schedule.members > 1 || facts.cluster.skew > 0.0
         || !facts.cluster.running[0].minus(&facts.cluster.reloading[0]).covers(past)
         // The end of a mute flushes the group and restarts its timer.
         || facts.siblings(path.alert).any(|it| facts.states[it][0].muted.may.overlaps(past))

@@ -196,6 +196,8 @@ impl<'a> Path<'a> {
             facts.cluster.ready[member].complement().iter().map(|it| (Allowance::Restart, it)),
         );
         waits.extend(state.warming.may.iter().map(|it| (Allowance::WarmUp, it)));
+        let new_groups = facts.cluster.regrouping.widened(0.0, facts.settings.group_wait);
+        waits.extend(new_groups.iter().map(|it| (Allowance::Reload, it)));
         waits.sort_by(|a, b| a.1.from.total_cmp(&b.1.from));
         waits
     }

@@ -125,7 +125,9 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
     for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
         let from = facts.finished(it) + facts.settings.repeat_interval + 2.0 * facts.cluster.skew;
         let next = all.get(index + 1).map_or(NEVER, |it| it.at);
-        let due = Span::new(from, from + facts.tick());
+        // As in Alertmanager, the flush before it first waits for its turn.
+        let due =
+            Span::new(from, from + facts.tick().max(member as f64 * facts.settings.peer_timeout));
         // A restored alert causes no repeat in a cluster until it is posted again (rule 6).
         let posted = state.firing.last_post(from).map_or(from, |it| it.at);
         if next > from

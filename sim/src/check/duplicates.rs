@@ -41,7 +41,10 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
                 && state.firing.valid.may.next(end.until) > between.from
         };
         it.firing.ends().iter().filter(|end| end.from < between.until).any(fires_again)
-            || facts.cluster.new_starts(member, &it.firing).any(|it| between.contains(it.at))
+            || facts
+                .cluster
+                .new_starts(member, &it.firing)
+                .any(|it| between.widened(facts.tick(), 0.0).contains(it.at))
     });
     // The earlier sender may have known only a previous firing.
     let known =
@@ -62,8 +65,15 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
 fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
     let Path { facts, webhook, alert, .. } = *path;
     let between = Span::new(facts.decided(before).from, attempt.at);
+    // A notification without the alert closes the group, or overrides a restored alert (rule 6).
     let closes = |it: &Attempt| {
-        it.member != attempt.member && it.firing.is_empty() && between.contains(facts.finished(it))
+        let posted =
+            facts.states[alert][it.member].firing.last_post(it.at).map_or(it.at, |it| it.at);
+        let is_restored = !facts.cluster.running[it.member].covers(Span::new(posted, it.at));
+        facts.schedule.members > 1
+            && !it.fires(alert)
+            && between.contains(facts.finished(it))
+            && (is_restored || it.firing.is_empty())
     };
     // Without `send_resolved`, a member closes a group without a request.
     let closes_silently = |peer: usize| {
@@ -118,7 +128,8 @@ pub(super) fn uncertainty(
             },
         );
         // A request that the sender of `before` knew of has no effect after it.
-        if it.at < before.at
+        let is_concurrent = std::ptr::from_ref(it) < before;
+        if is_concurrent
             && (it.member == before.member || known[before.member].contains(between.from))
         {
             return None;
@@ -134,12 +145,13 @@ pub(super) fn uncertainty(
                 Span { until: flight.until.max(decided.until), ..flight },
             );
         let is_same = (&it.firing, &it.resolved) == (&before.firing, &before.resolved);
-        let is_concurrent = it.at < before.at;
+
         first([
             (
                 Allowance::Unconfirmed,
                 !facts.is_confirmed(it) && (it.response.is_success() || !is_same),
             ),
+            (Allowance::Reload, cluster.reloading[it.member].overlaps(flight)),
             (Allowance::StateLost, !is_known && cluster.lost_at(it.member, finished) < attempt.at),
             (Allowance::Unreachable, (!is_known || is_concurrent) && !is_leased),
             (Allowance::ConcurrentRetries, (!is_known || is_concurrent) && is_retry),

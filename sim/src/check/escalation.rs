@@ -119,7 +119,19 @@ fn resets(path: &Path<'_>) -> Times {
     });
     let resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
     Times::from_iter(ends)
-        .or(&resolutions.map(|it| Span::new(it.at, facts.finished(it))).collect())
+        .or(&resolutions
+            .map(|it| {
+                Span::new(
+                    it.at,
+                    facts.finished(it).max(
+                        state
+                            .firing
+                            .next_post(it.at)
+                            .min(state.firing.valid.must.complement().next(it.at)),
+                    ),
+                )
+            })
+            .collect())
         .or(&state.muted.may)
         .or(&state.acknowledged.may)
         .or(&facts.cluster.regrouping)

@@ -51,6 +51,8 @@ pub enum Allowance {
     Muted,
     /// The alert was acknowledged.
     Acknowledged,
+    /// A step's receiver still showed another alert of the group, which fired.
+    GroupFiring,
     /// The alert fired again or resolved before the deadline.
     Superseded,
     /// The alert had resolved more than 15 minutes before the deadline.

@@ -44,7 +44,9 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
         let path = Path::new(facts, webhook, other, member);
         let firing = path.state.firing.valid.must.minus(&path.state.muted.may).around(decided.from);
         let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
-            let excuse = path.withdrawal(decided).filter(|it| *it != Allowance::Acknowledged);
+            let flush = decided.widened(facts.flush_timeout() + facts.lateness(), 0.0);
+            let excuse = first([(Allowance::Reload, facts.cluster.regrouping.overlaps(flush))])
+                .or_else(|| path.withdrawal(decided).filter(|it| *it != Allowance::Acknowledged));
             // A step's receiver has only the alerts that have reached the step.
             match facts.shown(webhook, other, attempt.at).filter(|it| it.at > firing.from) {
                 _ if facts.role(webhook).is_routed() => found.excuses(excuse),
@@ -84,7 +86,10 @@ fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let continues = |alert: &usize| {
         facts.states[*alert].iter().enumerate().all(|(member, it)| {
             it.notifiable.must.covers(since)
-                && !facts.cluster.new_starts(member, &it.firing).any(|it| since.contains(it.at))
+                && !facts
+                    .cluster
+                    .new_starts(member, &it.firing)
+                    .any(|it| since.widened(facts.tick(), 0.0).contains(it.at))
         })
     };
     // Without a notification, a log entry expires after two repeat intervals.

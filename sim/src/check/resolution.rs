@@ -8,7 +8,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER},
     rules,
-    schedule::{Attempt, Span, Times},
+    schedule::{Attempt, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -72,8 +72,19 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
         if met_at > gap.from && from + tick < gap.until && has_alert(path, last, from) {
             let due = Span::new(from, from + tick);
             path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
-                first([(Allowance::Superseded, it.until > gap.until)])
-                    .or_else(|| waiver(path, last, it))
+                let holds_group = |other: usize| {
+                    other != alert
+                        && matches!(facts.role(webhook), Role::Step(_))
+                        && facts.states[other][member].firing.kept.may.overlaps(it)
+                        && facts
+                            .attempts(webhook, other)
+                            .any(|sent| sent.at < it.until && sent.fires(other))
+                };
+                first([
+                    (Allowance::Superseded, it.until > gap.until),
+                    (Allowance::GroupFiring, facts.siblings(alert).any(holds_group)),
+                ])
+                .or_else(|| waiver(path, last, it))
             });
         }
     }

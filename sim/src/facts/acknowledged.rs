@@ -18,7 +18,8 @@ pub(super) fn of(facts: &Facts<'_>, alert: usize, firing: &[Firing]) -> Vec<Boun
         let active = muted::active(&facts.cluster, it.member, it.span, receipt);
         for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
             if own.valid.must.contains(at) {
-                sum.must = sum.must.or(&active.must.minus(&doubts));
+                sum.must =
+                    sum.must.or(&active.must.and(&facts.cluster.alive[member]).minus(&doubts));
             }
             sum.may = sum.may.or(&active.may.minus(&ended(facts, firing, member, &active.must)));
         }
@@ -96,6 +97,9 @@ impl Cluster<'_> {
             let has_witness = (0..self.schedule.members).any(|peer| {
                 self.running[peer].covers(outage.span)
                     && self.is_connected(member, peer, joined)
+                    && self.running[member]
+                        .and(&self.running[peer])
+                        .covers(Span::new(until, self.ready[member].next(until)))
                     && joined.length() < self.schedule.settings.settle_timeout
             });
             let is_later = stored.is_none_or(|it| it.at < post.times.from + self.skew);

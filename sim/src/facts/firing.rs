@@ -128,8 +128,10 @@ fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
         let is_extended = it.from < until + rules::RUNNING_PRECISION;
         if is_extended { until.max(it.until + extension + 2.0 * skew) } else { until }
     });
+    // A restored alert has its own end in whole seconds.
+    let rounding = if breaks.iter().any(|it| it.from < earliest) { 1.0 } else { 0.0 };
     [
-        earliest.min(must_until),
+        (earliest - rounding).min(must_until),
         latest.min(may_until),
         must_keep.min(must_until),
         may_keep.min(may_until),

@@ -52,8 +52,9 @@ pub(super) const MIXED: Odds = Odds {
 
 pub(super) const SWARM: Odds = Odds {
     stream: 31,
-    members: &[1, 2, 3, 4, 5, 6],
+    members: &[1, 2, 2, 3, 3, 4, 5, 6],
     group_intervals: &[1.0, 5.0, 10.0, 30.0, 60.0, 300.0],
+    intervals_max: 5.0,
     flag: 0.5,
     on_call: 0.0,
     fallback: 0.0,
