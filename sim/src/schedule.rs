@@ -7,7 +7,7 @@
 mod actions;
 mod config;
 mod faults;
-mod sender;
+mod posts;
 mod span;
 mod webhook;
 
@@ -15,7 +15,7 @@ pub use self::{
     actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
     config::{Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
-    sender::{Ending, Sender},
+    posts::{Ending, Sender},
     span::{Span, Times},
     webhook::{Attempt, Fault, RateLimit, Responder, Response, Role, Webhook},
 };

@@ -168,7 +168,9 @@ impl<'a> Path<'a> {
                 Response::Status { code: ..500, .. }
                     if facts.role(webhook).replaces().is_none() =>
                 {
-                    (Allowance::Retry, facts.settings.group_interval)
+                    // The retry at the next flush can wait for the lease of each peer.
+                    let leases = (facts.schedule.members - 1) as f64 * facts.settings.peer_timeout;
+                    (Allowance::Retry, facts.settings.group_interval + leases)
                 }
                 _ => (Allowance::Retry, rules::RETRY_INTERVAL_MAX),
             };

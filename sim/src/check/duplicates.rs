@@ -138,10 +138,11 @@ pub(super) fn uncertainty(
         let is_known = known[attempt.member]
             .contains(decided.from.max(if it.member == attempt.member { finished } else { 0.0 }));
         // Between connected members, the send lease covers a request in flight.
+        let other = if is_concurrent && is_known { before.member } else { attempt.member };
         let is_leased = it.at >= facts.schedule.link.lossy_until
             && cluster.is_connected(
                 it.member,
-                attempt.member,
+                other,
                 Span { until: flight.until.max(decided.until), ..flight },
             );
         let is_same = (&it.firing, &it.resolved) == (&before.firing, &before.resolved);

@@ -63,6 +63,8 @@ pub enum Allowance {
     Reload,
     /// A crash or a new disk lost the state.
     StateLost,
+    /// The log entry had expired, two repeat intervals after its notification.
+    EntryExpired,
     /// The alert had become pending before it ended.
     Pending,
     /// A request got no success response, so that the receiver's state was unknown.

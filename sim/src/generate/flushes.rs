@@ -142,7 +142,7 @@ impl Generator {
             0..=2 => {
                 let span = Span::new(at, at + rng.pick(&DOWNTIMES));
                 let kind = if rng.happens(0.6) { OutageKind::Kill } else { OutageKind::Stop };
-                schedule.add_outage(Outage::new(member, span, kind));
+                add_outage(schedule, Outage::new(member, span, kind));
             }
             3 | 4 => {
                 use Layout::*;
@@ -177,9 +177,20 @@ impl Generator {
                 schedule.partitions.push(Partition { inside: vec![member], span, cut: Cut::Both });
             }
             // The member joins late.
-            _ => {
-                schedule.add_outage(Outage::new(member, Span::new(BEGINNING, at), OutageKind::Kill))
-            }
+            _ => add_outage(
+                schedule,
+                Outage::new(member, Span::new(BEGINNING, at), OutageKind::Kill),
+            ),
         }
     }
+}
+
+/// Adds an outage. Of two that overlap, the first stop and the first start take effect.
+fn add_outage(schedule: &mut Schedule, new: Outage) {
+    let mut own = schedule.outages.iter().filter(|it| it.member == new.member);
+    let old = *own.find(|it| it.span.overlaps(new.span)).unwrap_or(&new);
+    schedule.outages.retain(|it| (it.member, it.span) != (old.member, old.span));
+    let mut first = if old.span.from <= new.span.from { old } else { new };
+    first.span.until = old.span.until.min(new.span.until);
+    schedule.add_outage(first);
 }
