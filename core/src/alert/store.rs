@@ -435,7 +435,9 @@ impl Store {
         old.ends_at = ends_at;
         old.timeout = timeout;
         // A wall clock that jumped back must not make the newer post look older.
-        old.updated_at = old.updated_at.max(now);
+        // A flush in progress recognizes by this time that its resolved alert fires again.
+        let step = Duration::from_nanos(matches!(transition, Transition::Refired(_)).into());
+        old.updated_at = (old.updated_at + step).max(now);
         if old.annotations.as_bytes() != posted.annotations {
             old.annotations = shared_set(posted.annotations, &mut self.last_annotations);
             change = Change::Life;
