@@ -160,6 +160,8 @@ pub(crate) struct Outlook {
     pub(crate) flushes_on_unmute: bool,
     /// Whether history is being written.
     pub(crate) is_recording: bool,
+    /// The end of the warm-up for restored alerts.
+    pub(crate) warm_up_ends: Timestamp,
     pub(crate) records: OnCallStore,
     pub(crate) heartbeats: Arc<Vec<HeartbeatStatus>>,
 }

@@ -204,6 +204,7 @@ impl Node {
     pub fn view(&self) -> Arc<View> {
         let mut decision_log = self.observers.decisions().clone();
         decision_log.outlook.pending = self.nflog.share_pending();
+        decision_log.outlook.warm_up_ends = self.state.downtime().inhibits_until(self.now);
         decision_log.outlook.records = self.records.clone();
         decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
         decision_log.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
@@ -240,7 +241,7 @@ impl Node {
     /// Returns the on-call records as they are gossiped, for example to compare nodes.
     #[doc(hidden)]
     pub fn on_call_records(&self) -> Vec<(nflog::Key, nflog::Entry)> {
-        self.records.encode().collect()
+        self.records.snapshot().encode().collect()
     }
 
     /// Declares that the runtime applies the [access rules](Self::access_rules) to the requests of
@@ -756,8 +757,9 @@ impl Node {
         };
         Checkpoint {
             image,
-            log: self.nflog.clone(),
-            records: self.records.clone(),
+            pending: self.nflog.share_pending(),
+            retention: self.options.data_retention,
+            records: self.records.snapshot(),
             groups: self.state.groups().snapshot(),
             config: self.state.config().clone(),
             now,

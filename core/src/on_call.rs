@@ -12,7 +12,7 @@ pub(crate) mod store;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::store::OnCallStore;
+pub(crate) use self::store::{OnCallSnapshot, OnCallStore};
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,

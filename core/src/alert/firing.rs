@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How far apart the times can be at which members record the same post.
-const POST_SPREAD: Duration = Duration::from_secs(2);
+pub(crate) const POST_SPREAD: Duration = Duration::from_secs(2);
 
 /// The effect of a post on an alert's firing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

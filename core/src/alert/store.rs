@@ -52,10 +52,7 @@ pub(crate) struct Restored {
     pub(crate) has_expired: bool,
     /// If its end was extended: the time from which it fires only because of that, in Unix seconds.
     pub(crate) stale_at: Option<NonZeroU32>,
-    /// The end of the warm-up in Unix seconds. Until then it inhibits even if it is stale, because
-    /// its sender needs time to post it.
-    #[serde(skip)]
-    pub(crate) inhibits_until: u32,
+
     #[serde(skip)]
     pub(crate) at_stop: AtStop,
 }
@@ -85,10 +82,10 @@ impl Entry {
             || self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0)
     }
 
-    /// Returns whether the alert can inhibit others.
-    pub(crate) fn can_inhibit(&self, now: Timestamp) -> bool {
-        !self.alert.is_resolved(now)
-            && (!self.is_stale(now) || now.parts().0 < i64::from(self.restored.inhibits_until))
+    /// Returns whether the alert can inhibit others. A stale one does until the warm-up ends,
+    /// because its sender needs time to post it.
+    pub(crate) fn can_inhibit(&self, now: Timestamp, warm_up_ends: Timestamp) -> bool {
+        !self.alert.is_resolved(now) && (!self.is_stale(now) || now < warm_up_ends)
     }
 }
 
@@ -210,7 +207,7 @@ impl Store {
     }
 
     /// As [`upsert_found`](Self::upsert_found), with the effect on the alert's firing.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn post(
         &mut self,
         known: Option<AlertId>,
@@ -400,6 +397,7 @@ impl Store {
         id
     }
 
+    #[inline(always)]
     fn merge(
         &mut self,
         id: AlertId,
@@ -436,8 +434,10 @@ impl Store {
         old.timeout = timeout;
         // A wall clock that jumped back must not make the newer post look older.
         // A flush in progress recognizes by this time that its resolved alert fires again.
-        let step = Duration::from_nanos(matches!(transition, Transition::Refired(_)).into());
-        old.updated_at = (old.updated_at + step).max(now);
+        let is_refired = matches!(transition, Transition::Refired(_));
+        old.updated_at =
+            if is_refired { old.updated_at + Duration::from_nanos(1) } else { old.updated_at }
+                .max(now);
         if old.annotations.as_bytes() != posted.annotations {
             old.annotations = shared_set(posted.annotations, &mut self.last_annotations);
             change = Change::Life;

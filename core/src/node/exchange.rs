@@ -14,7 +14,7 @@ use crate::{
     cluster::{Record, RecordInfo, StateChunk, StateRequest},
     hash::{xxh64, xxh64_seeded},
     nflog::{self, Notified},
-    on_call::OnCallStore,
+    on_call::OnCallSnapshot,
     silence::{self, Silences},
     time::Timestamp,
     wire::{
@@ -45,7 +45,7 @@ pub struct FullState {
     pub(super) retention: Duration,
     pub(super) silences: Arc<silence::Table>,
     pub(super) nflog: nflog::Log,
-    pub(super) records: OnCallStore,
+    pub(super) records: OnCallSnapshot,
 }
 
 /// The encoded records that were selected from a [`FullState`].

@@ -216,7 +216,7 @@ impl Node {
     }
 
     /// Returns a posted alert to the groups that it left, if that is necessary.
-    #[inline]
+    #[inline(always)]
     pub(super) fn complete(&mut self, now: Now, id: AlertId) {
         // Alertmanager keeps a resolved alert in its groups for as long as it is posted, and
         // notifies again after every entry that lacks it.
@@ -460,7 +460,14 @@ impl Node {
     }
 
     /// Hands the changes of the log and of the on-call records to the journal and to the peers.
+    #[inline]
     pub(super) fn publish_log(&mut self, now: Now) {
+        if self.nflog.has_changes() || self.records.unpublished() > 0 {
+            self.publish_changes(now);
+        }
+    }
+
+    fn publish_changes(&mut self, now: Now) {
         while let Some((key, change)) = self.nflog.poll() {
             if let Some((delivery, write)) =
                 self.storage.note_log(now.instant, &self.nflog, &key, change)
@@ -878,7 +885,7 @@ impl Node {
                         retention: self.options.data_retention,
                         silences: self.state.silences().table(),
                         nflog: self.nflog().clone(),
-                        records: self.records.clone(),
+                        records: self.records.snapshot(),
                     })));
                 }
                 Notice::MemberLeft => self.notifier.reconsider(now.instant),

@@ -463,7 +463,7 @@ fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
         awaits_cluster: !cx.notifier.is_settled(),
         is_after_gap: false,
         started_at: cx.started_at,
-        records: cx.records.clone(),
+        records: cx.records.snapshot(),
         next_rounds: cx.storage.schedule().next_rounds(),
     }
 }

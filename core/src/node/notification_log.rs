@@ -146,6 +146,11 @@ impl NotificationLog {
         self.get(key).is_some_and(|it| it.awaits(hash))
     }
 
+    #[inline]
+    pub(super) fn has_changes(&self) -> bool {
+        !self.changes.is_empty()
+    }
+
     /// Takes the next change.
     pub(super) fn poll(&mut self) -> Option<(Key, Change)> {
         self.changes.pop_front()
@@ -154,11 +159,6 @@ impl NotificationLog {
     /// Returns the record that is stored for a key.
     pub(super) fn record(&self, key: &Key) -> Entry {
         codec::encode_stored(self.get(key), self.pending.get(key), self.retention)
-    }
-
-    /// Returns the records that replace entries in a checkpoint.
-    pub(super) fn pending_records(&self) -> impl Iterator<Item = (Key, Entry)> {
-        self.pending.iter().map(|(key, _)| (key.clone(), self.record(key)))
     }
 
     /// Loads stored records.
@@ -287,13 +287,8 @@ impl NotificationLog {
         // The new entry must be later than the one that the decision saw, even if a clock that was
         // far ahead stamped it. Otherwise that entry could not be replaced until then.
         let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
-        // A renewal of the entry, or a doubt about other alerts, does not concern this notification.
-        let is_revision = |(old, basis): (&Notified, Timestamp)| {
-            notified::is_same(old.timestamp, basis)
-                && !plan.notification.alerts.iter().any(|it| old.is_unconfirmed(it.hash))
-        };
-        let is_seen =
-            old_at == plan.basis.entry || old.zip(plan.basis.entry).is_some_and(is_revision);
+        let is_seen = old_at == plan.basis.entry;
+        let is_revised = old_at.zip(plan.basis.entry).is_some_and(|(a, b)| notified::is_same(a, b));
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let departed = self.departed.remove(key);
         let successor = Successor { plan, old, departed: departed.as_ref(), at, has_peers };
@@ -302,14 +297,18 @@ impl NotificationLog {
         nflog::wire::remove_unknown_fields(&mut data);
         if has_peers {
             let known = match plan.basis.entry {
-                Some(_) if is_seen => old.map_or_else(Vec::new, Notified::known),
+                Some(_) if is_revised => old.map_or_else(Vec::new, Notified::known),
                 Some(basis) => notified::all_before(basis),
                 None => Vec::new(),
             };
             notes.lineage = notified::lineage(at, &known);
         }
         let resolved = plan.hashes.resolved.clone();
-        let unseen = old.filter(|_| !is_seen).cloned();
+        let mut unseen = old.filter(|_| !is_seen).cloned();
+        if let Some(revision) = unseen.as_mut().filter(|_| is_revised) {
+            // It was renewed or marked, so only its unconfirmed alerts can be news.
+            (revision.firing, revision.resolved) = Default::default();
+        }
         if let Some(pending) = self.pending.remove(key).filter(|it| it.owed != plan.hashes.firing) {
             let owed = without(&pending.owed, &plan.hashes.firing);
             self.put_pending(
@@ -326,7 +325,7 @@ impl NotificationLog {
         self.changes.push_back((key.clone(), Change::Shared));
         match unseen {
             // A peer's entry from after the decision is newer than this notification.
-            Some(mut peer) if has_peers && peer.timestamp > plan.basis.wall => {
+            Some(mut peer) if has_peers && !is_revised && peer.timestamp > plan.basis.wall => {
                 notes.kept.retain(|(hash, _)| has(&firing, *hash));
                 (peer.firing, peer.resolved, peer.notes_mut().kept) =
                     (firing, resolved, notes.kept);

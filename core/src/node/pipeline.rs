@@ -67,6 +67,8 @@ pub(super) struct Sources<'a> {
     pub(super) alerts: &'a Store,
     pub(super) inhibitor: &'a inhibit::Index,
     pub(super) silences: &'a silence::Table,
+    /// The end of the warm-up for restored alerts.
+    pub(super) warm_up_ends: Timestamp,
 }
 
 /// Buffers that are reused from flush to flush.
@@ -133,8 +135,12 @@ fn inhibit(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> De
     if sources.config.inhibit_rules.is_empty() {
         return Decision::Pass;
     }
-    let is_live =
-        |id: AlertId| sources.alerts.get(id).is_some_and(|entry| entry.can_inhibit(flush.now));
+    let is_live = |id: AlertId| {
+        sources
+            .alerts
+            .get(id)
+            .is_some_and(|entry| entry.can_inhibit(flush.now, sources.warm_up_ends))
+    };
     let mut query = sources.inhibitor.query(is_live, &mut scratch.inhibit);
     mute(flush, Suppressed::Inhibition, |id| {
         query.inhibited_by(labels_of(sources.alerts, id)).is_some()

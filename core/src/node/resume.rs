@@ -1,16 +1,16 @@
 //! Group timers, as the journal and checkpoints store them for the next run.
 
 use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
 
-use super::notification_log::NotificationLog;
 use crate::{
     config::Config,
     cow::{Snapshot, Sorted},
     group::Group,
     hash::xxh64,
     label::Labels,
-    nflog::Intent,
-    on_call::OnCallStore,
+    nflog::{Intent, Key, Pending, codec},
+    on_call::OnCallSnapshot,
     persist::{GroupMark, GroupState, Image},
     route::{Route, Tree},
     time::Now,
@@ -22,8 +22,9 @@ use crate::{
 pub struct Checkpoint {
     /// The state other than group timers and pending notifications.
     pub(super) image: Image,
-    pub(super) log: NotificationLog,
-    pub(super) records: OnCallStore,
+    pub(super) pending: Sorted<Key, Pending>,
+    pub(super) retention: Duration,
+    pub(super) records: OnCallSnapshot,
     pub(super) groups: Snapshot<Group>,
     pub(super) config: Arc<Config>,
     pub(super) now: Now,
@@ -32,12 +33,15 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Encodes the file.
     pub fn encode(self) -> Vec<u8> {
-        let Self { image, log, records, groups, config, now } = self;
+        let Self { image, pending, retention, records, groups, config, now } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
         states.extend(&image.groups);
         states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree)));
+        let pending = pending.iter().map(|(key, it)| {
+            (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(it), retention))
+        });
         // An image takes entries that are not in its log only as intents.
-        let mut encoded: Vec<_> = records.encode().chain(log.pending_records()).collect();
+        let mut encoded: Vec<_> = records.encode().chain(pending).collect();
         encoded.sort_unstable_by(|a, b| a.0.cmp(&b.0));
         let intents = encoded.into_iter().map(|(key, it)| (key, Intent::Doubted(it.into())));
         Image { groups: states, intents: Sorted::from_ascending(intents), ..image }.encode()

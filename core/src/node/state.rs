@@ -82,6 +82,7 @@ impl State {
     pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
         self.alerts = Store::from_snapshot(&view.alerts);
         self.groups = groups.filled(&view.groups, view.at.instant);
+        self.downtime.continue_warm_up(view.at, view.trail.outlook.warm_up_ends);
         self.silences.set_table(view.silences.clone());
         self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
         (view.routed..self.alerts.end()).for_each(|id| self.reroute_alert(AlertId(id)));
@@ -237,6 +238,7 @@ impl StateRef<'_> {
             alerts: self.alerts,
             inhibitor: &inhibitor,
             silences: &silences,
+            warm_up_ends: self.downtime.inhibits_until(self.now),
         };
         pipeline::run(&mut flush, sources, self.scratch);
         flush

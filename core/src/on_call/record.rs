@@ -4,12 +4,15 @@
 //! any other, and Alertmanager and released versions pass it on without acting on it.
 
 use alloc::{
+    boxed::Box,
     collections::BTreeMap,
     format,
     string::{String, ToString as _},
     sync::Arc,
 };
 use core::time::Duration;
+
+use once_cell::race::OnceBox;
 
 use super::{Acknowledgement, acknowledgement::print, escalation::Count, heartbeat::Sign};
 use crate::{
@@ -96,7 +99,9 @@ impl Id {
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
         };
-        let integration = hash.map_or_else(|| "-".into(), |hash| format!("{hash:016x}").into());
+        static NO_HASH: OnceBox<Arc<str>> = OnceBox::new();
+        let no_hash = || NO_HASH.get_or_init(|| Box::new("-".into())).clone();
+        let integration = hash.map_or_else(no_hash, |hash| format!("{hash:016x}").into());
         Key { group_key: kind.into(), receiver: name.clone(), integration, index: 0 }
     }
 }

@@ -24,6 +24,17 @@ pub(crate) struct OnCallStore {
     changes: VecDeque<Changed>,
 }
 
+/// The records at one time, for a worker that encodes them.
+#[derive(Clone, Debug)]
+pub(crate) struct OnCallSnapshot(Sorted<Id, Record>);
+
+impl OnCallSnapshot {
+    /// Returns all records as entries of the notification log.
+    pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
+        self.0.iter().map(|(id, record)| (id.encode(), record.encode()))
+    }
+}
+
 /// A record that was written.
 #[derive(Clone, Debug)]
 pub(crate) struct Changed {
@@ -47,9 +58,8 @@ impl OnCallStore {
         store
     }
 
-    /// Returns all records as entries of the notification log.
-    pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
-        self.records.iter().map(|(id, record)| (id.encode(), record.encode()))
+    pub(crate) fn snapshot(&self) -> OnCallSnapshot {
+        OnCallSnapshot(self.records.clone())
     }
 
     pub(crate) const fn acknowledgements(&self) -> &Acknowledgements {
@@ -92,6 +102,7 @@ impl OnCallStore {
     }
 
     /// Returns the number of changes that wait to be polled.
+    #[inline]
     pub(crate) fn unpublished(&self) -> usize {
         self.changes.len()
     }

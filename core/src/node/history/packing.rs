@@ -28,7 +28,7 @@ use crate::{
     nflog,
     node::{notification_log::NotificationLog, resume},
     notify::NotificationAlert,
-    on_call::OnCallStore,
+    on_call::OnCallSnapshot,
     persist::Saved,
     silence::{self, Silence, State},
     time::{Instant, Now, Timestamp},
@@ -118,7 +118,7 @@ pub(super) struct InitialState {
     /// Whether notes were dropped since the last file.
     pub(super) is_after_gap: bool,
     pub(super) started_at: Timestamp,
-    pub(super) records: OnCallStore,
+    pub(super) records: OnCallSnapshot,
     pub(super) next_rounds: [Instant; 2],
 }
 

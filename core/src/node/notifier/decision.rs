@@ -157,10 +157,11 @@ impl Notifier {
             Verdict::Send(reason) => integration_data(entry, reason),
             Verdict::Wait(..) | Verdict::Skip(_) => BTreeMap::new(),
         };
-        self.audiences.remove(&id);
         if let Some(audience) = audience {
             audience.write(&mut stored);
             self.audiences.insert(id, audience);
+        } else if !self.audiences.is_empty() {
+            self.audiences.remove(&id);
         }
         if let Some(draft) = draft {
             let attempt =
@@ -360,7 +361,11 @@ impl Notifier {
             entry,
             peers: PeerLog::of(cx, entry, self.log_known_until),
             resolving,
-            gives_up_after: self.gives_up_after(cx, plan),
+            gives_up_after: if owed.is_empty() {
+                Duration::ZERO
+            } else {
+                self.gives_up_after(cx, plan)
+            },
             on_call: &on_call,
         };
         let mut draft = rules.apply(plan);
@@ -387,7 +392,9 @@ impl Notifier {
         {
             self.withheld.add(&mut cx.state, group, &draft);
         }
-        self.abandon(plan, core::mem::take(&mut draft.expired));
+        if !draft.expired.is_empty() {
+            self.abandon(plan, core::mem::take(&mut draft.expired));
+        }
         draft
     }
 }

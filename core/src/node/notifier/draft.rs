@@ -10,7 +10,7 @@ use crate::{
     delivery::Plan,
     id::{AlertId, GroupId},
     nflog::{
-        Notified,
+        Key, Notified,
         hashes::{has, list, sorted},
     },
     node::{context::Context, state::Hold, submission::hashes},
@@ -86,11 +86,11 @@ impl Rules<'_> {
         let mut draft = Draft { awaits_post: self.on_call.is_postponed, ..Draft::default() };
         let (mut owed, mut left_out, mut is_open) = (Vec::new(), Vec::new(), false);
         for (index, copy) in alerts.iter().enumerate() {
-            let is_old = copy.alert.updated_at <= state.downtime.resumed_at();
+            let is_old = copy.alert.updated_at <= state.downtime.period().start;
             let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
             let restored = stored.filter(|it| it.restored.is_unconfirmed);
             let mut treatment = if copy.resolved {
-                self.resolved(copy, restored, &mut draft)
+                self.resolved(&plan.log_key, copy, restored, &mut draft)
             } else {
                 self.firing(copy, restored, is_repeat_due, &mut draft)
             };
@@ -193,6 +193,7 @@ impl Rules<'_> {
     /// As [`firing`](Self::firing), for a resolved alert.
     fn resolved(
         &self,
+        key: &Key,
         copy: &NotificationAlert,
         restored: Option<&alert::Entry>,
         draft: &mut Draft,
@@ -200,7 +201,7 @@ impl Rules<'_> {
         let (state, peers) = (&self.cx.state, self.peers.as_ref());
         if has(self.owed, copy.hash)
             && !self.is_delivered(copy)
-            && !peers.is_some_and(|it| it.has_resolved_firing(copy))
+            && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)))
         {
             if state.now.wall <= copy.alert.ends_at.at + self.gives_up_after {
                 return Treatment::Due;

@@ -3,7 +3,7 @@
 use crate::{
     alert::{AtStop, Restored, firing},
     cluster::Cluster,
-    nflog::{Notified, hashes::has, notified::CLOCK_SKEW_MAX},
+    nflog::{Notified, Pending, hashes::has, notified::CLOCK_SKEW_MAX},
     node::context::Context,
     notify::NotificationAlert,
     time::{Now, Timestamp},
@@ -41,10 +41,26 @@ impl<'a> PeerLog<'a> {
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
-    pub(super) fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
+    fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
         self.entry
             .resolution(copy.hash)
             .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
+    }
+
+    /// As [`has_resolved_firing`](Self::has_resolved_firing), for a resolved alert that is pending.
+    /// If this member missed a resolution, the start is that of an earlier firing.
+    pub(super) fn has_resolved_pending(
+        &self,
+        copy: &NotificationAlert,
+        pending: Option<&Pending>,
+    ) -> bool {
+        let fired_at =
+            pending.map_or(Timestamp::ZERO, |it| it.since).min(firing::known_until(&copy.alert));
+        self.has_resolved_firing(copy)
+            && self
+                .entry
+                .resolution(copy.hash)
+                .is_some_and(|it| it.at + firing::POST_SPREAD >= fired_at)
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved

@@ -135,10 +135,9 @@ impl Downtime {
         }
     }
 
-    /// Records that the process runs again. Returns the end of the warm-up in Unix seconds.
-    pub(super) fn resume(&mut self, now: Now, stopped_at: Timestamp) -> u32 {
+    /// Records that the process runs again.
+    pub(super) fn resume(&mut self, now: Now, stopped_at: Timestamp) {
         (self.period, self.awaits_posts_until) = (stopped_at..now.wall, now.instant + self.warm_up);
-        seconds(now.wall + self.warm_up).map_or(0, NonZeroU32::get)
     }
 
     /// Extends the alerts that were firing when the process stopped running. Returns whether any
@@ -178,6 +177,7 @@ impl Downtime {
     }
 
     /// Returns the last time in which the process did not run.
+    #[inline]
     pub(in crate::node) fn period(&self) -> Range<Timestamp> {
         self.period.clone()
     }
@@ -193,6 +193,22 @@ impl Downtime {
     /// Returns the end of the warm-up for restored alerts, which also follows a pause.
     pub(in crate::node) const fn awaits_posts_until(&self) -> Instant {
         self.awaits_posts_until
+    }
+
+    /// As [`awaits_posts_until`](Self::awaits_posts_until), by the wall clock.
+    #[inline]
+    pub(in crate::node) fn inhibits_until(&self, now: Now) -> Timestamp {
+        if now.instant < self.awaits_posts_until {
+            now.wall + self.awaits_posts_until.since(now.instant)
+        } else {
+            Timestamp::ZERO
+        }
+    }
+
+    /// Lets a fork continue the warm-up for restored alerts.
+    pub(super) fn continue_warm_up(&mut self, now: Now, until: Timestamp) {
+        self.period = now.wall..now.wall;
+        self.awaits_posts_until = now.instant + until.since(now.wall);
     }
 
     /// Notes the start that the sender of a firing alert gave.

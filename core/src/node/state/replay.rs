@@ -117,13 +117,13 @@ impl State {
             self.alerts.set_end(id, state.ends_at, now.wall);
             let entry = self.alerts.get_mut(id).expect("just listed");
             (entry.alert.updated_at, entry.alert.timeout) = (state.updated_at, state.timeout);
-            let Restored { inhibits_until, at_stop, .. } = entry.restored;
+            let at_stop = entry.restored.at_stop;
             let at_stop = if state.is_muted && state.restored.is_unconfirmed {
                 AtStop::Muted
             } else {
                 at_stop
             };
-            entry.restored = Restored { inhibits_until, at_stop, ..state.restored };
+            entry.restored = Restored { at_stop, ..state.restored };
         }
     }
 }

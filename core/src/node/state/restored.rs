@@ -86,10 +86,10 @@ impl State {
         stopped_at: Timestamp,
         log: &NotificationLog,
     ) {
-        let inhibits_until = self.downtime.resume(now, stopped_at);
+        self.downtime.resume(now, stopped_at);
         for (id, at_stop) in self.states_at_stop(now.wall, stopped_at, log) {
             let entry = self.alerts.get_mut(id).expect("just listed");
-            (entry.restored.at_stop, entry.restored.inhibits_until) = (at_stop, inhibits_until);
+            entry.restored.at_stop = at_stop;
             if at_stop == AtStop::Muted {
                 entry.mark = Mark::Suppressed;
             }
@@ -183,6 +183,7 @@ fn deliveries(config: &Config, log: &NotificationLog) -> Map<u64, (usize, Timest
     let mut steps: BTreeSet<&str> = steps.map(|it| &*it.receiver).collect();
     config.tree.iter().for_each(|route| _ = steps.remove(&*route.receiver));
     let (mut found, mut last) = (Map::new(), None);
+    found.reserve(log.entries().len());
     for (key, entry) in log.entries().all() {
         // One integration stands for its receiver: what the others lack is pending.
         let group = (&key.group_key, &key.receiver);
