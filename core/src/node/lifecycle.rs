@@ -134,7 +134,7 @@ impl Node {
         let (restored, stopped_at) = self.state.restore_alerts(
             now.wall,
             saved.alerts,
-            LastRun::find(&saved.groups),
+            &saved.groups,
             logged_at,
         );
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));

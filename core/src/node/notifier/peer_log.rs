@@ -37,7 +37,7 @@ impl<'a> PeerLog<'a> {
 
     /// Returns whether the entry only carries the alert over from before it started to fire again.
     pub(super) fn is_earlier_firing(&self, copy: &NotificationAlert) -> bool {
-        self.entry.kept(copy.hash).is_some_and(|at| firing::started_after(&copy.alert, at))
+        self.entry.kept(copy.hash).is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
@@ -124,8 +124,10 @@ impl<'a> PeerLog<'a> {
     }
 
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
-        let stayed =
-            |at| self.cluster.have_stayed(self.now.instant.before(self.now.wall.since(at)));
+        let stayed = |at| {
+            let (now, age) = (self.now.instant, self.now.wall.since(at));
+            self.cluster.have_stayed(now.before(age)) && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
+        };
         self.last_fired(copy).is_some_and(|at| at > after && stayed(at))
     }
 }

@@ -6,18 +6,18 @@
 //! notification. A group's flush includes these receivers; between flushes, a timer wakes the
 //! group for its next step.
 
-use alloc::vec::Vec;
+use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
     alert::{
         self,
-        firing::{Cause, End},
+        firing::{Cause, End, POST_SPREAD},
     },
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     label::Labels,
-    nflog::{Key, hashes::has},
+    nflog::{Key, Notified, hashes::has},
     node::{
         context::Context,
         dispatcher,
@@ -107,6 +107,8 @@ impl Escalator {
             return Vec::new();
         };
         let (mut next, mut overdue) = (None, Vec::new());
+        let keys = config.receiver(source).filter(|_| cx.has_peers()).map(|it| it.log_keys(group_key.clone()));
+        let entries: Vec<_> = keys.into_iter().flatten().filter_map(|it| cx.log.get(&it)).collect();
         for &member in state.members(id) {
             let alert = state.alert(member);
             if alert.alert.is_resolved(now.wall)
@@ -115,7 +117,8 @@ impl Escalator {
                 continue;
             }
             let is_muted = flush.alerts.binary_search(&member).is_err();
-            update_count(state, cx.records, flush, alert, is_muted, occasion);
+            end_if_resolved(now.wall, cx.records, source, alert, &entries);
+update_count(state, cx.records, flush, alert, is_muted, occasion);
             if is_muted {
                 continue;
             }
@@ -196,6 +199,20 @@ impl Escalator {
     /// Checks all groups within a second, so that a burst of changes costs one check.
     pub(super) fn recheck_soon(&mut self, now: Instant) {
         self.recheck_at = earliest(self.recheck_at, Some(now + ESCALATION_RECHECK));
+    }
+}
+
+/// Ends the count of an alert that fires here, if the log `entries` of its first receiver show that
+/// it has resolved since its last post. The peers have not ended a count that began after that.
+fn end_if_resolved(now: Timestamp, records: &mut OnCallStore, source: &Arc<str>, alert: &alert::Entry, entries: &[&Notified]) {
+    let hash = alert.nflog_hash;
+    let resolutions = entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
+    let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
+    let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
+    let old = records.count(source, hash).unwrap_or_default();
+    if old.end.is_none_or(|it| it.at < at) {
+        let end = Some(End::new(at, at, Cause::Resolved));
+        records.write_count(now, source, hash, Count { not_before: at, since: None, end, ended_since: None });
     }
 }
 

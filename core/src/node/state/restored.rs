@@ -12,7 +12,7 @@ use crate::{
     id::AlertId,
     map::Map,
     node::{digest::is_digest, notification_log::NotificationLog},
-    persist::LastRun,
+    persist::{GroupMark, GroupState, LastRun},
     time::{Now, Timestamp},
 };
 
@@ -60,14 +60,15 @@ impl State {
         &mut self,
         now: Timestamp,
         alerts: Vec<Alert>,
-        last_run: Option<LastRun>,
+        timers: &[(GroupMark, GroupState)],
         logged_at: Timestamp,
     ) -> (Vec<AlertId>, Timestamp) {
         let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
         let restored = self.alerts.restore(alerts, now);
         restored.iter().for_each(|id| self.index_alert(*id));
         // Earlier releases did not record when they stopped running.
-        last_run.inspect(|it| Downtime::restore(&mut self.alerts, *it));
+let last_run = LastRun::find(timers);
+        last_run.inspect(|it| Downtime::restore(&mut self.alerts, *it, timers));
         (restored, last_run.map_or(logged_at, |it| it.until).max(posted_at).min(now))
     }
 
