@@ -4,7 +4,7 @@ use super::{Allowance, Findings, deadline::Path, escalation, findings::first};
 use crate::{
     facts::{Facts, PROCESSING},
     rules,
-    schedule::{Attempt, Span},
+    schedule::{Attempt, Layout, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -84,8 +84,14 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
                 .filter(|it| facts.share_group(webhook, alert, *it))
                 .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
     };
+    // A route that gets an earlier key back finds its old log entry.
+    let moved = facts.cluster.with_config(attempt.member, |it| it.layout == Layout::Moved);
     let mut peers = (0..facts.schedule.members).filter(|it| *it != attempt.member);
     first([
+        (
+            Allowance::Reload,
+            !attempt.fires(alert) && moved.may.minus(&moved.must).overlaps(between),
+        ),
         // An alert that was left out is sent again.
         (Allowance::Muted, facts.anywhere(alert, |it| &it.muted.may).overlaps(between)),
         (

@@ -57,7 +57,17 @@ fn stops(path: &Path<'_>) -> Times {
         [&muted, &ended].map(|it| it.and(&flushing).lasting(facts.tick() + facts.lateness()));
     // The member's own flush need not find an end that a peer has delivered.
     let delivered = ended.iter().filter_map(|gap| {
-        let resolves = |it: &&Attempt| gap.contains(facts.decided(it).from) && !it.fires(alert);
+        let counted =
+            state.notifiable.may.last(gap.from)?.from + facts.tick() + 2.0 * facts.cluster.skew;
+        let resolves = |it: &&Attempt| {
+            gap.contains(facts.decided(it).from)
+                && !it.fires(alert)
+                && facts.states[alert][it.member]
+                    .firing
+                    .valid
+                    .must
+                    .overlaps(Span::new(counted, it.at))
+        };
         let known = facts.known(facts.deliveries(0, alert).find(resolves)?, member);
         Some(known.and(&flushing).and(&Times::from_iter([gap])))
     });
@@ -167,9 +177,17 @@ fn steps(path: &Path<'_>, found: &mut Findings) {
             facts.shown(webhook, alert, span.from).filter(|it| facts.finished(it) > restarted);
         let met_at = shown.map_or_else(|| facts.next_firing(webhook, alert, span.from), |it| it.at);
         path.expect(found, "escalation: a due step is sent", Span::new(due, due), met_at, |it| {
-            first([(Allowance::StateLost, cluster.lost_at(member, started) < it.until)])
-                .or_else(|| path.withdrawal(it))
-                .or_else(|| unknown_resolution(path, it))
+            first([
+                // A receiver that already has the alert gets only its resolution.
+                (
+                    Allowance::Superseded,
+                    facts.shown(webhook, alert, due).is_some()
+                        && !state.firing.valid.must.covers(it),
+                ),
+                (Allowance::StateLost, cluster.lost_at(member, started) < it.until),
+            ])
+            .or_else(|| path.withdrawal(it))
+            .or_else(|| unknown_resolution(path, it))
         });
     }
 }

@@ -49,6 +49,8 @@ pub enum Allowance {
     WarmUp,
     /// The alert was muted.
     Muted,
+    /// A regular flush or a retry fell between the two halves of a peer's edit of a silence.
+    SilenceEdit,
     /// The alert was acknowledged.
     Acknowledged,
     /// A step's receiver still showed another alert of the group, which fired.

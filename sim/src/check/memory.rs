@@ -1,7 +1,7 @@
 //! Memory: an alert starts a notification only while it is valid and not muted, or pending. One
 //! that is restored and past its `endsAt`, or that a peer knows to have ended, starts nothing.
 
-use super::{Allowance, Findings, deadline::Path, duplicates::uncertainty};
+use super::{Allowance, Findings, deadline::Path, duplicates::uncertainty, muting::half_edit};
 use crate::{
     facts::{Facts, NEVER},
     schedule::{Alert, Attempt, Role, Times},
@@ -75,6 +75,15 @@ pub(super) fn has_cause(
         {
             return None;
         }
+        // A step that is still pending takes a new firing to its fallback.
+        let mut steps = facts.schedule.webhooks_of(Role::Step(0));
+        if facts.role(path.webhook) == Role::StepFallback
+            && state.notifiable.may.overlaps(decided.widened(facts.lateness(), 0.0))
+            && steps
+                .all(|it| facts.next_firing(it, alert, last.from) > decided.from - facts.lateness())
+        {
+            return Some(Allowance::Pending);
+        }
         // It is no longer pending once it was delivered and then resolved.
         let resolution =
             facts.previous(attempt, alert).filter(|it| facts.decided(it).from > last.until);
@@ -93,5 +102,5 @@ pub(super) fn has_cause(
             None => Some(Allowance::Pending),
         }
     };
-    due.overlaps(decided) || found.excuses(pending())
+    due.overlaps(decided) || found.excuses(half_edit(facts, attempt, alert).or_else(pending))
 }

@@ -1,15 +1,23 @@
 //! Muting: no notification has an alert that its sender must know to be muted, or an undelivered
 //! one that the warm-up holds.
 
-use super::Findings;
-use crate::facts::Facts;
+use super::{Allowance, Findings, findings::first};
+use crate::{
+    facts::Facts,
+    schedule::{Attempt, Span},
+};
+
+/// On a steady link, the halves of an edit arrive within a tenth of a second. With this
+/// `group_interval` or more, a flush in between is taken for an extra one, which is forbidden.
+const SPARSE_FLUSHES: f64 = 60.0;
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for it in &facts.run.attempts {
         let decided = facts.decided(it);
         for alert in it.alerts().filter(|alert| it.fires(*alert) || !facts.settings.resolve_muted) {
             let state = &facts.states[alert][it.member];
-            let is_muted = state.muted.must.covers(decided);
+            let is_muted =
+                state.muted.must.covers(decided) && !found.excuses(half_edit(facts, it, alert));
             found.require(facts, "muting: a muted alert is not sent", (it, alert), !is_muted);
             if it.fires(alert) && facts.previous(it, alert).is_none() {
                 let is_held = state.warming.must.covers(decided);
@@ -22,4 +30,21 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             }
         }
     }
+}
+
+/// Returns whether the sender of an attempt may have had only the expiry of an edited silence.
+pub(super) fn half_edit(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> Option<Allowance> {
+    let (schedule, decided) = (facts.schedule, facts.decided(attempt));
+    let silences = schedule
+        .silences
+        .iter()
+        .filter(|it| it.member != attempt.member && it.selector.matches(&schedule.alerts[alert]));
+    let mut edits = silences.flat_map(|it| &it.edits).map(|it| {
+        Span::new(it.0, it.0 + facts.cluster.gossip_time(it.0) + 2.0 * facts.cluster.skew)
+    });
+    let last = facts.attempts(attempt.webhook, alert).rfind(|it| it.at < attempt.at);
+    let may_be_regular = facts.settings.group_interval < SPARSE_FLUSHES
+        || schedule.link.jitter > 0.001
+        || last.is_some_and(|it| !it.response.is_success());
+    first([(Allowance::SilenceEdit, may_be_regular && edits.any(|it| it.overlaps(decided)))])
 }
