@@ -131,12 +131,8 @@ impl Node {
         self.records = OnCallStore::extract(&mut saved.nflog);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
-        let (restored, stopped_at) = self.state.restore_alerts(
-            now.wall,
-            saved.alerts,
-            &saved.groups,
-            logged_at,
-        );
+        let (restored, stopped_at) =
+            self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
 
         // The groups are journaled later, once their next flush times are known.

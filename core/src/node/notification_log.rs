@@ -448,7 +448,13 @@ impl NotificationLog {
         let mut firing = entry.firing.clone();
         if let Some(old) = self.pending.get(key).and_then(|_| self.get(key)) {
             // A step stays owed if the entry only carries its alert over from the last one.
-            let is_carried = |hash: u64| old.fires(hash) && old.last_fired(hash).zip(entry.last_fired(hash)).is_some_and(|(a, b)| notified::is_same(a, b));
+            let is_carried = |hash: u64| {
+                old.fires(hash)
+                    && old
+                        .last_fired(hash)
+                        .zip(entry.last_fired(hash))
+                        .is_some_and(|(a, b)| notified::is_same(a, b))
+            };
             firing = firing.iter().copied().filter(|it| !is_carried(*it)).collect();
         }
         if entry.expires_at < now || !self.entries.put(key.clone(), entry) {

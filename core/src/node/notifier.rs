@@ -488,15 +488,20 @@ impl Notifier {
             let Some(receiver) = config.receiver(&plan.log_key.receiver) else { continue };
             let (mut key, old) = (plan.log_key.clone(), plan.integration.clone());
             // The reload may have given the ID of a removed group to another one.
-            let group = self.open.get(&key).and_then(|it| cx.state.groups.get(it.group?)).filter(|it| {
-                it.labels == plan.notification.group_labels && config.receivers_of(config.tree.route(it.route)).any(|it| *it == key.receiver)
-            });
+            let group =
+                self.open.get(&key).and_then(|it| cx.state.groups.get(it.group?)).filter(|it| {
+                    it.labels == plan.notification.group_labels
+                        && config
+                            .receivers_of(config.tree.route(it.route))
+                            .any(|it| *it == key.receiver)
+                });
             let moved = group.map(|it| Key { group_key: it.key.clone(), ..key.clone() });
             if let Some(moved) = moved.filter(|moved| !self.open.contains(moved))
                 && let Some(open) = self.open.remove(&key)
             {
                 self.deliveries.rekey(id, moved.group_key.clone());
-                cx.log.rekey(&key, &moved); self.leases.forget(&key);
+                cx.log.rekey(&key, &moved);
+                self.leases.forget(&key);
                 self.open.insert(moved.clone(), open);
                 key = moved;
             }

@@ -36,7 +36,8 @@ impl Checkpoint {
     pub fn encode(self) -> Vec<u8> {
         let Self { image, pending, retention, records, groups, config, now } = self;
         let mut states = Vec::with_capacity(image.groups.len() + groups.len());
-        states.extend(&image.groups); states.extend(Downtime::own_ends(&image.alerts));
+        states.extend(&image.groups);
+        states.extend(Downtime::own_ends(&image.alerts));
         states.extend(groups.iter().map(|(_, group)| state(now, group, &config.tree)));
         let pending = pending.iter().map(|(key, it)| {
             (key.clone(), codec::encode_stored(image.nflog.notified(key), Some(it), retention))

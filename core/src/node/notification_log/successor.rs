@@ -118,7 +118,7 @@ impl Successor<'_> {
     fn resolutions(&self, old: &Notified, mut all: Vec<Resolution>) -> Vec<Resolution> {
         let earlier = old.notes().resolutions.iter();
         all.extend(
-            earlier.filter(|it| !old.is_open(it.hash) && !has(&self.plan.hashes.firing, it.hash)),
+            earlier.filter(|it| !old.fires(it.hash) && !has(&self.plan.hashes.firing, it.hash)),
         );
         all.retain(|it| self.plan.as_of.since(it.at) < RESOLUTIONS_AGE_MAX);
         all.sort_unstable_by_key(|it| (Reverse(it.at), it.hash));
@@ -129,7 +129,7 @@ impl Successor<'_> {
             at: firing::known_until(&it.alert),
             was_delivered: old.fires(it.hash),
         }));
-        all.sort_unstable();
-        all
-    }
+        all.sort_unstable_by_key(|it| (it.hash, Reverse(*it)));
+all.dedup_by_key(|it| it.hash);
+all }
 }

@@ -244,9 +244,9 @@ impl Rules<'_> {
             return false;
         };
         // A resolved alert that a peer has as firing is unknown in its new firing.
-let disputed = sorted(draft.disputed.clone());
-let members = state.members(group).iter().filter(|id| disputed.binary_search(id).is_err());
-let members = sorted(members.map(|id| state.alert(*id).nflog_hash).collect());
+        let disputed = sorted(draft.disputed.clone());
+        let members = state.members(group).iter().filter(|id| disputed.binary_search(id).is_err());
+        let members = sorted(members.map(|id| state.alert(*id).nflog_hash).collect());
         let is_unknown =
             |hash: &u64| !has(&members, *hash) && !self.cx.log.has_departed(&plan.log_key, *hash);
         // The senders post an older resolution and the firing alerts in any order.

@@ -285,8 +285,8 @@ impl Leases {
         }
         if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 {
             self.successes.entry(integration_of(key)).or_default().own = Some(now);
-// The claims of peers were for this notification, and must not delay the next one.
-self.received.remove(key);
+            // The claims of peers were for this notification, and must not delay the next one.
+            self.received.remove(key);
         }
         self.own.remove(key).is_some_and(|own| own.is_announced)
     }

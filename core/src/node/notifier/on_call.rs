@@ -73,7 +73,11 @@ impl Notifier {
                 cx.records.acknowledgements().all_active(hash, now).next().is_some();
             let steps = source.map(|it| schedule.steps(it, hash, &copy.alert));
             let due_at = schedule.last_due(&steps.unwrap_or_default(), &key.receiver);
-            let is_overdue = due_at.is_some_and(|at| !escalation::is_delivered(entry, hash, at) || has(owed, hash) && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < at));
+            let is_overdue = due_at.is_some_and(|at| {
+                !escalation::is_delivered(entry, hash, at)
+                    || has(owed, hash)
+                        && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < at)
+            });
             let is_postponed = is_overdue
                 && !has(owed, hash)
                 && (!cx.is_synced || stored().is_some_and(|it| it.is_stale(now)));

@@ -37,7 +37,9 @@ impl<'a> PeerLog<'a> {
 
     /// Returns whether the entry only carries the alert over from before it started to fire again.
     pub(super) fn is_earlier_firing(&self, copy: &NotificationAlert) -> bool {
-        self.entry.kept(copy.hash).is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
+        self.entry
+            .kept(copy.hash)
+            .is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
@@ -126,7 +128,8 @@ impl<'a> PeerLog<'a> {
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
         let stayed = |at| {
             let (now, age) = (self.now.instant, self.now.wall.since(at));
-            self.cluster.have_stayed(now.before(age)) && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
+            self.cluster.have_stayed(now.before(age))
+                && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
         };
         self.last_fired(copy).is_some_and(|at| at > after && stayed(at))
     }

@@ -107,7 +107,10 @@ impl Escalator {
             return Vec::new();
         };
         let (mut next, mut overdue) = (None, Vec::new());
-        let keys = config.receiver(source).filter(|_| cx.has_peers()).map(|it| it.log_keys(group_key.clone()));
+        let keys = config
+            .receiver(source)
+            .filter(|_| cx.has_peers())
+            .map(|it| it.log_keys(group_key.clone()));
         let entries: Vec<_> = keys.into_iter().flatten().filter_map(|it| cx.log.get(&it)).collect();
         for &member in state.members(id) {
             let alert = state.alert(member);
@@ -118,7 +121,7 @@ impl Escalator {
             }
             let is_muted = flush.alerts.binary_search(&member).is_err();
             end_if_resolved(now.wall, cx.records, source, alert, &entries);
-update_count(state, cx.records, flush, alert, is_muted, occasion);
+            update_count(state, cx.records, flush, alert, is_muted, occasion);
             if is_muted {
                 continue;
             }
@@ -204,15 +207,26 @@ update_count(state, cx.records, flush, alert, is_muted, occasion);
 
 /// Ends the count of an alert that fires here, if the log `entries` of its first receiver show that
 /// it has resolved since its last post. The peers have not ended a count that began after that.
-fn end_if_resolved(now: Timestamp, records: &mut OnCallStore, source: &Arc<str>, alert: &alert::Entry, entries: &[&Notified]) {
+fn end_if_resolved(
+    now: Timestamp,
+    records: &mut OnCallStore,
+    source: &Arc<str>,
+    alert: &alert::Entry,
+    entries: &[&Notified],
+) {
     let hash = alert.nflog_hash;
-    let resolutions = entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
+    let resolutions =
+        entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
     let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
     let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
     let old = records.count(source, hash).unwrap_or_default();
-    if old.end.is_none_or(|it| it.at < at) {
-        let end = Some(End::new(at, at, Cause::Resolved));
-        records.write_count(now, source, hash, Count { not_before: at, since: None, end, ended_since: None });
+    if old.since.is_some() || old.end.is_none_or(|it| it.at < at) { let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(at, at, Cause::Resolved)));
+        records.write_count(
+            now,
+            source,
+            hash,
+            Count { not_before: at, since: None, end, ended_since: None },
+        );
     }
 }
 

@@ -13,7 +13,8 @@ use crate::{
         Alert, Entry, Restored, Store,
         firing::{End, Update},
     },
-    cow::Snapshot, hash::Fingerprint,
+    cow::Snapshot,
+    hash::Fingerprint,
     id::AlertId,
     persist::{GroupMark, GroupState, LastRun},
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
@@ -122,7 +123,9 @@ impl Downtime {
 
     /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`], each
     /// is stored as the timer of a group that does not exist.
-    pub(in crate::node) fn own_ends(alerts: &Snapshot<Entry>) -> impl Iterator<Item = (GroupMark, GroupState)> {
+    pub(in crate::node) fn own_ends(
+        alerts: &Snapshot<Entry>,
+    ) -> impl Iterator<Item = (GroupMark, GroupState)> {
         alerts.iter().filter_map(|(_, entry)| {
             let next_flush = Timestamp::from_parts(entry.restored.stale_at?.get().into(), 0);
             Some((GroupMark(entry.nflog_hash), GroupState { next_flush, flushes: 0 }))
@@ -130,15 +133,25 @@ impl Downtime {
     }
 
     /// Marks the restored alerts whose ends were extended by the last run.
-    pub(super) fn restore(alerts: &mut Store, LastRun { resumed_at, .. }: LastRun, timers: &[(GroupMark, GroupState)]) {
-let own_ends = timers.iter().filter(|(_, it)| it.flushes == 0);
-let own_ends: BTreeMap<u64, Timestamp> = own_ends.map(|(mark, it)| (mark.0, it.next_flush)).collect();
+    pub(super) fn restore(
+        alerts: &mut Store,
+        LastRun { resumed_at, .. }: LastRun,
+        timers: &[(GroupMark, GroupState)],
+    ) {
+        let own_ends = timers.iter().filter(|(_, it)| it.flushes == 0);
+        let own_ends: BTreeMap<u64, Timestamp> =
+            own_ends.map(|(mark, it)| (mark.0, it.next_flush)).collect();
         let latest_end = resumed_at + END_GRACE_MAX + Duration::from_secs(1);
         for id in (0..alerts.end()).map(AlertId) {
-            let Some(Entry { alert, nflog_hash, .. }) = alerts.get(id).filter(|it| it.alert.updated_at < resumed_at) else { continue };
+            let Some(Entry { alert, nflog_hash, .. }) =
+                alerts.get(id).filter(|it| it.alert.updated_at < resumed_at)
+            else {
+                continue;
+            };
             // Earlier releases did not store the own end, but the extension was the validity period.
             let is_extended = alert.ends_at.at <= latest_end && validity(alert).is_some();
-            let derived = is_extended.then(|| alert.updated_at + alert.ends_at.at.since(resumed_at));
+            let derived =
+                is_extended.then(|| alert.updated_at + alert.ends_at.at.since(resumed_at));
             if let Some(end) = own_ends.get(nflog_hash).copied().or(derived) {
                 alerts.get_mut(id).expect("just seen").restored.stale_at = seconds(end);
             }

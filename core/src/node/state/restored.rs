@@ -67,7 +67,7 @@ impl State {
         let restored = self.alerts.restore(alerts, now);
         restored.iter().for_each(|id| self.index_alert(*id));
         // Earlier releases did not record when they stopped running.
-let last_run = LastRun::find(timers);
+        let last_run = LastRun::find(timers);
         last_run.inspect(|it| Downtime::restore(&mut self.alerts, *it, timers));
         (restored, last_run.map_or(logged_at, |it| it.until).max(posted_at).min(now))
     }
