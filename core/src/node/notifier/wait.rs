@@ -11,7 +11,7 @@ pub(in crate::node) enum Wait {
     PeerLease,
     /// This node has claimed the lease, and peers get a moment to object.
     OwnLease,
-    /// An alert that inhibits this one may not have been posted yet.
+    /// The senders may not have posted all alerts again yet.
     WarmUp,
     RateLimit,
     /// The circuit breaker paces retries.
@@ -26,7 +26,7 @@ impl Wait {
             Self::PeerPosition => "cluster members earlier in the notification order notify first",
             Self::PeerLease => "another cluster member may be sending it",
             Self::OwnLease => "checking that no other cluster member is sending it",
-            Self::WarmUp => "an inhibit rule could mute it, and the warm-up is not over",
+            Self::WarmUp => "an alert of the group may be muted or missing, and the warm-up is not over",
             Self::RateLimit => "the service's rate limit is reached",
             Self::EndpointDown => "the endpoint is down, so retries are paced",
         }
