@@ -219,3 +219,50 @@ pub(crate) fn number(at: Timestamp) -> u64 {
 const fn time(number: u64) -> Timestamp {
     Timestamp::from_nanos(number.cast_signed())
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::{format, vec};
+
+    use super::*;
+
+    fn entry(data: &[(&str, &str)]) -> Entry {
+        let data = data.iter().map(|(name, text)| ((*name).into(), Value::Str((*text).into())));
+        Entry::new(time(9), time(99), vec![1], vec![2], data.collect())
+    }
+
+    #[test]
+    fn a_sample_with_every_key_is_read_and_written() {
+        let [one, two, three, nine] = [1, 2, 3, 9].map(|it| format!("{it:016x}"));
+        let sample = entry(&[
+            ("campana/after", &nine),
+            ("campana/deferred", "a@x\nb@x"),
+            ("campana/deferred-alerts", &format!("{one},\n,{two}")),
+            ("campana/kept", &format!("{one}{three}")),
+            ("campana/resolutions", &format!("{two}{nine}")),
+            ("campana/resolutions-unsure", &two),
+            ("campana/unsure", &three),
+            ("thread", "7"),
+        ]);
+        let expected = Notes {
+            unconfirmed: vec![3],
+            kept: vec![(1, time(3))],
+            lineage: vec![time(9)],
+            resolutions: vec![Resolution { hash: 2, at: time(9), was_delivered: false }],
+            deferred: vec![
+                Deferred { recipient: "a@x".into(), pending: vec![1], outdated: vec![] },
+                Deferred { recipient: "b@x".into(), pending: vec![], outdated: vec![2] },
+            ],
+        };
+        let read = Notified::decode(sample.clone());
+        assert_eq!((read.notes(), read.data.len()), (&expected, 1));
+        assert_eq!(read.encode(), sample);
+    }
+
+    #[test]
+    fn a_recipient_that_a_released_version_deferred_lacks_the_last_notification() {
+        let read = Notified::decode(entry(&[("campana/deferred", "a@x")]));
+        let expected = Deferred { recipient: "a@x".into(), pending: vec![], outdated: vec![1, 2] };
+        assert_eq!(read.notes().deferred, [expected]);
+    }
+}

@@ -587,7 +587,9 @@ impl Notifier {
             cx.log.end_attempts(now.wall, plan, finished.is_unsure, cx.has_peers());
             cx.log.set_follow_up(&plan.log_key, FollowUp::default());
         }
-        self.audiences.remove(&open.id);
+        if !self.audiences.is_empty() {
+            self.audiences.remove(&open.id);
+        }
         if matches!(finished.end, End::Skipped(_))
             && !plan.integration.send_resolved
             && !plan.hashes.resolved.is_empty()

@@ -12,7 +12,10 @@ use super::{
     *,
 };
 use crate::{
-    alert::{self, AlertBatch, Store},
+    alert::{
+        self, AlertBatch, Store,
+        firing::{Cause, End, Evidence, Status},
+    },
     label::{Labels, Matcher, Matchers, Op},
     nflog::{self, Value},
     time::Timestamp,
@@ -113,7 +116,69 @@ fn count() -> impl Strategy<Value = Count> {
     })
 }
 
+#[test]
+fn the_end_of_a_firing_is_read_and_written_with_the_fields_of_later_versions() {
+    let times = [("ended", 1), ("seen", 2)].map(|(name, it)| (name, Value::Int(at(it).as_nanos())));
+    let texts = [("cause", "expired"), ("status", "revoked"), ("later", "kept")];
+    let fields = texts.map(|(name, it)| (name, Value::Str(it.into()))).into_iter().chain(times);
+    let fields = fields.chain([("format", Value::Int(1))]).map(|(name, it)| (name.into(), it));
+    let sample = nflog::Entry::new(at(2), at(9), vec![], vec![], fields.collect());
+    let record = Record::decode(&Id::AcknowledgedFiring(1, "id".into()), &sample);
+    let end = End { at: at(1), seen_at: at(2), cause: Cause::Expired, status: Status::Revoked };
+    assert_eq!((record.encode(), record.content), (sample, Content::AcknowledgedFiring(end)));
+}
+
+/// Lets members see different events, with gossip in between. Returns their stores.
+fn diverge(events: &[(usize, u8, i64)]) -> [OnCallStore; 3] {
+    let acknowledgement = accept(&draft(), &store(1)).expect("valid");
+    let (hash, chat) = (acknowledgement.alerts[0], Arc::from("chat"));
+    let mut members: [OnCallStore; 3] = Default::default();
+    members.iter_mut().for_each(|it| it.write_acknowledgement(at(10), &acknowledgement));
+    for (second, &(member, kind, age)) in (11..).zip(events) {
+        let (now, then, own) = (at(second), at(second - age), &mut members[member]);
+        let count = own.count(&chat, hash).unwrap_or_default();
+        let ended = Evidence::Ended(End::new(then, now, Cause::Resolved));
+        match kind {
+            0..3 => {
+                let evidence = [ended, Evidence::FiresSince(then), Evidence::ResolutionSent(now)]
+                    [usize::from(kind)];
+                own.update_acknowledgements(now, hash, evidence, &(now..now));
+                own.update_counts(now, hash, evidence, &(now..now));
+            }
+            3 => own.write_count(now, &chat, hash, count.muted(now)),
+            4 | 5 if count.since.is_none() => own.write_count(now, &chat, hash, count.started(now)),
+            _ => _ = gossip(&mut members, member, now),
+        }
+    }
+    members
+}
+
+/// Sends all records of one member to all. Returns whether that changed any.
+fn gossip(members: &mut [OnCallStore; 3], from: usize, now: Timestamp) -> bool {
+    let changes = |members: &[OnCallStore; 3]| members.each_ref().map(OnCallStore::unpublished);
+    let before = changes(members);
+    for (key, entry) in members[from].snapshot().encode() {
+        let id = Id::decode(&key).expect("reserved");
+        for (down_at, member) in [0, 15, 20].into_iter().zip(&mut *members) {
+            member.merge(now, &id, Record::decode(&id, &entry), &(at(down_at)..at(down_at + 5)));
+        }
+    }
+    changes(members) != before
+}
+
 proptest! {
+    #[test]
+    fn members_agree_on_an_acknowledgement_and_stop_correcting_each_other(
+        events in proptest::collection::vec((0..3_usize, 0..7_u8, 0..8_i64), 0..30),
+    ) {
+        let mut members = diverge(&events);
+        let mut round = || [0, 1, 2].map(|from| gossip(&mut members, from, at(100)));
+        prop_assert!((0..10).any(|_| round() == [false; 3]));
+        let all = members.each_ref().map(|it| it.acknowledgements());
+        let is_active = all.map(|all| all.iter().all(|it| all.is_active(it, at(100))));
+        prop_assert_eq!(is_active, [is_active[0]; 3]);
+    }
+
     #[test]
     fn any_text_survives_the_record(
         name in "\\PC{1,4}",

@@ -5,7 +5,8 @@ use std::{collections::BTreeSet, fs, path::Path, process::Command, thread};
 
 use campana_tests::{
     cluster::{
-        GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, alertmanager, wait, wait_ready,
+        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager,
+        free_address, wait, wait_ready,
     },
     drivers::built_program,
 };
@@ -248,6 +249,31 @@ fn campanas_form_a_cluster() {
 #[test]
 fn campana_clusters_with_alertmanager() {
     mixed_cluster("campana");
+}
+
+#[test]
+fn alertmanager_does_not_repeat_a_notification_for_a_resolution_that_is_posted_again() {
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    let config = CONFIG.replace("[alertname]", "[job]").replace("interval: 2s", "interval: 6s");
+    let start = |executable: &Path, name, peers: &[&Member]| {
+        let setup =
+            Setup { executable, name, gossip: free_address(), config: &config, log: "info" };
+        Member::start_as(setup, peers, &[])
+    };
+    let a = start(&built_program("campana"), "a", &[]);
+    let b = start(&alertmanager, "b", &[&a]);
+    wait_ready(&[&a, &b]);
+    for (count, name) in (1..).zip(["Old", "B", "C"]) {
+        for member in [&a, &b] {
+            member.post(name, None);
+            if name != "Old" {
+                member.post("Old", Some("2021-01-01T00:00:00Z"));
+            }
+        }
+        wait("a notifies", &[&a, &b], SETTLE_TIMEOUT, || a.notifications().len() == count);
+        thread::sleep(PEER_TIMEOUT + PEER_TIMEOUT / 3);
+    }
+    assert_eq!(b.notifications(), Vec::<String>::new());
 }
 
 #[test]

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 campana_tests::on_both! {
     data_of_released_versions_loads_completely,
+    released_on_call_records_load_completely,
 }
 
 /// How long to wait for unexpected notifications from restored groups.
@@ -41,12 +42,16 @@ fn data_of_released_versions_loads_completely(executable: &Path) {
             }
         }
     }
-    assert!(checked >= 4, "samples are missing");
+    assert!(checked >= 6, "samples are missing");
 }
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released/9b38a3d");
+    ["9b38a3d", "a01af93"].into_iter().for_each(export);
+}
+
+fn export(release: &str) {
+    let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released").join(release);
     let mut command = Command::new(built_program("campanactl"));
     command.current_dir(&release).env_clear().args(["history", "export"]);
     command.args(["--history=sample.campana", "--since=2026-01-01T00:00:00Z"]);
@@ -61,21 +66,38 @@ fn a_released_bundle_exports_the_same_history() {
     assert!(holds(&exported, &expected), "{exported:#}");
 }
 
-fn open(executable: &Path, sample: &Path, recorded: &Path) {
+fn released_on_call_records_load_completely(executable: &Path) {
+    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released/a01af93/on-call.tar.gz");
+    let flags = ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
+    let (program, _directory) = start(executable, &sample, &flags);
+    let recorded: Value =
+        serde_json::from_str(include_str!("../../data/released/a01af93/on-call.json"))
+            .expect("JSON");
+    for name in ["acknowledgements", "heartbeats"] {
+        let response = program.request("GET", &format!("/api/v2/{name}"), b"").expect("a response");
+        let response: Value = serde_json::from_slice(&response.body).expect("JSON");
+        assert!(holds(&response, &recorded[name]), "{response:#}");
+    }
+}
+
+fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
     let directory = tempfile::tempdir().expect("a directory");
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
     assert!(unpack.status().expect("there is tar").success());
     let mut command = Command::new(executable);
-    command.current_dir(directory.path()).args([
-        "--config.file=c.yml",
+    command.current_dir(directory.path()).args(flags).args([
         "--storage.path=data",
         "--data.retention=876000h",
         "--dispatch.warm-up=0s",
         "--cluster.listen-address=",
         "--web.listen-address=127.0.0.1:0",
     ]);
-    let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
+    (Program::spawn(command, "msg=\"Listening on\"").expect("it starts"), directory)
+}
+
+fn open(executable: &Path, sample: &Path, recorded: &Path) {
+    let (program, _directory) = start(executable, sample, &["--config.file=c.yml"]);
     let recorded: Value =
         serde_json::from_slice(&fs::read(recorded).expect("it is there")).expect("JSON");
     for (path, name, id) in
@@ -94,7 +116,11 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     program.request("GET", "/metrics", b"").expect("a response");
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
-    for name in include_str!("../../data/released/9b38a3d/metrics").lines() {
+    let released = [
+        include_str!("../../data/released/9b38a3d/metrics"),
+        include_str!("../../data/released/a01af93/metrics"),
+    ];
+    for name in released.into_iter().flat_map(str::lines) {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
     thread::sleep(SPAN);

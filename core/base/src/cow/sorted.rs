@@ -223,6 +223,7 @@ mod tests {
                 prop_assert_eq!(table.get(&key), map.get(&key));
             }
             for key in removed {
+                prop_assert!(table.iter_from(&key).eq(map.range(key..)));
                 prop_assert_eq!(table.remove(&key), map.remove(&key));
             }
             prop_assert_eq!(entries(&table), Vec::from_iter(map.clone()));

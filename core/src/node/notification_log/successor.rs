@@ -130,6 +130,7 @@ impl Successor<'_> {
             was_delivered: old.fires(it.hash),
         }));
         all.sort_unstable_by_key(|it| (it.hash, Reverse(*it)));
-all.dedup_by_key(|it| it.hash);
-all }
+        all.dedup_by_key(|it| it.hash);
+        all
+    }
 }

@@ -406,6 +406,7 @@ fn has_news(cx: &Context<'_>, plan: &Plan, owed: &[u64]) -> bool {
 }
 
 /// As [`dedup`], for a plan to which the rules were just applied.
+#[inline]
 fn dedup_draft(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, draft: &Draft) -> Decision {
     match dedup(cx, plan, entry, &draft.owed) {
         Decision::Notify(Reason::RepeatIntervalElapsed) if !draft.may_repeat => {
@@ -450,6 +451,7 @@ fn compare(plan: &Plan, entry: Option<&Notified>) -> Decision {
 }
 
 /// Returns whether a firing group has an alert that fired and ended since its last notification.
+#[inline]
 fn has_unreported(cx: &Context<'_>, plan: &Plan, entry: &Notified) -> bool {
     if !plan.integration.send_resolved
         || plan.hashes.firing.is_empty()

@@ -26,7 +26,9 @@ impl Wait {
             Self::PeerPosition => "cluster members earlier in the notification order notify first",
             Self::PeerLease => "another cluster member may be sending it",
             Self::OwnLease => "checking that no other cluster member is sending it",
-            Self::WarmUp => "an alert of the group may be muted or missing, and the warm-up is not over",
+            Self::WarmUp => {
+                "an alert of the group may be muted or missing, and the warm-up is not over"
+            }
             Self::RateLimit => "the service's rate limit is reached",
             Self::EndpointDown => "the endpoint is down, so retries are paced",
         }

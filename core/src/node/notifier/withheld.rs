@@ -39,7 +39,9 @@ impl Withheld {
     /// Forgets a group whose flush decides again.
     #[inline]
     pub(in crate::node) fn on_flush(&mut self, state: &StateRef<'_>, group: GroupId) {
-        self.groups.remove(&group);
+        if !self.is_empty() {
+            self.groups.remove(&group);
+        }
         if !self.warming.is_empty()
             && state.now.instant > state.downtime.warm_up_ends() + STARTUP_GRACE
         {

@@ -220,7 +220,12 @@ fn end_if_resolved(
     let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
     let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
     let old = records.count(source, hash).unwrap_or_default();
-    if old.since.is_some() || old.end.is_none_or(|it| it.at < at) { let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(at, at, Cause::Resolved)));
+    if old.since.is_some() || old.end.is_none_or(|it| it.at < at) {
+        let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(
+            at,
+            at,
+            Cause::Resolved,
+        )));
         records.write_count(
             now,
             source,

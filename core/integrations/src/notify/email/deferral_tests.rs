@@ -110,6 +110,12 @@ fn deferred_recipients_alone_get_the_same_mail_later() {
 }
 
 #[test]
+fn a_skipped_recipient_is_left_out() {
+    let run = run(&Store::from([(crate::nflog::SKIPPED.into(), Value::Str("b@x".into()))]), &[]);
+    assert_eq!((&*run.recipients, run.outcome), ("ac", Outcome::Delivered));
+}
+
+#[test]
 fn a_full_mailbox_is_deferred_after_the_second_transaction() {
     let run = run(&store(""), &[("b", 452)]);
     assert!(run.is_retry(), "{run:?}");
