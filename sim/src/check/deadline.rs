@@ -80,7 +80,7 @@ impl<'a> Path<'a> {
     pub(super) fn deadline(&self, due: f64, met_at: f64) -> (f64, BTreeSet<Allowance>) {
         let lateness = self.facts.lateness();
         let (mut deadline, mut needed) = (due + lateness, BTreeSet::new());
-        for (allowance, wait) in if met_at > deadline { self.waits() } else { Vec::new() } {
+        for (allowance, wait) in if met_at > deadline { self.waits(due) } else { Vec::new() } {
             if wait.from <= deadline && deadline < met_at.min(wait.until + lateness) {
                 deadline = wait.until + lateness;
                 needed.insert(allowance);
@@ -146,7 +146,7 @@ impl<'a> Path<'a> {
         let Self { facts, webhook, alert, member, .. } = *self;
         let outage = facts.schedule.outages_of(member).find(|it| it.span.until > due.from)?;
         let period = Span::new(due.from - facts.lateness(), outage.span.from);
-        let is_idle = !self.waits().iter().any(|it| it.1.overlaps(period))
+        let is_idle = !self.waits(due.until).iter().any(|it| it.1.overlaps(period))
             && !facts
                 .attempts(webhook, alert)
                 .any(|it| period.widened(0.0, rules::SHUTDOWN_WAIT).contains(it.at));
@@ -155,9 +155,13 @@ impl<'a> Path<'a> {
     }
 
     /// Returns the periods in which the rules let a notification wait, by their start.
-    fn waits(&self) -> Vec<(Allowance, Span)> {
+    fn waits(&self, due: f64) -> Vec<(Allowance, Span)> {
         let Self { facts, webhook, alert, member, state } = *self;
-        let mut waits = Vec::new();
+        // As in Alertmanager, the previous flush may still be waiting for the member's turn.
+        let overrun = member as f64 * facts.settings.peer_timeout - facts.settings.group_interval;
+        let mut waits = Vec::from_iter(
+            (overrun > 0.0).then_some((Allowance::InFlight, Span::new(due, due + overrun))),
+        );
         // A member that can never reach the webhook must not delay the others.
         for it in facts
             .attempts(webhook, alert)

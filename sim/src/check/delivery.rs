@@ -66,7 +66,10 @@ pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allow
         // Another receiver or group has its own log entry.
         (
             Allowance::Reload,
-            facts.cluster.regrouping.overlaps(Span { from: facts.decided(last).from, ..waiting }),
+            facts
+                .cluster
+                .regrouping
+                .overlaps(Span { from: facts.decided(last).from - facts.lateness(), ..waiting }),
         ),
         (Allowance::Unreachable, !is_own && !facts.known(last, member).covers(waiting)),
     ])
@@ -97,7 +100,8 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
 /// Checks that a firing which began while no member ran is notified, whatever the webhook shows.
 fn new_firings(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
-    let dues = facts.certain_new_starts(alert).map(|at| Span::new(at, at + facts.tick()));
+    let dues =
+        facts.certain_new_starts(alert).map(|it| Span::new(it.until, it.until + facts.tick()));
     for due in
         dues.filter(|it| state.notifiable.must.minus(&facts.cluster.reloading[member]).covers(*it))
     {
@@ -125,9 +129,7 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
     for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
         let from = facts.finished(it) + facts.settings.repeat_interval + 2.0 * facts.cluster.skew;
         let next = all.get(index + 1).map_or(NEVER, |it| it.at);
-        // As in Alertmanager, the flush before it first waits for its turn.
-        let due =
-            Span::new(from, from + facts.tick().max(member as f64 * facts.settings.peer_timeout));
+        let due = Span::new(from, from + facts.tick());
         // A restored alert causes no repeat in a cluster until it is posted again (rule 6).
         let posted = state.firing.last_post(from).map_or(from, |it| it.at);
         if next > from

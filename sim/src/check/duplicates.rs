@@ -116,6 +116,15 @@ pub(super) fn uncertainty(
     if cluster.regrouping.overlaps(between.widened(facts.lateness(), 0.0)) {
         return Some(Allowance::Reload);
     }
+    // An expired entry is not passed on to a returning member or to a new group key.
+    let is_steady = |it: usize| cluster.running[it].minus(&cluster.reloading[it]).covers(between);
+    if between.length() > 2.0 * (facts.settings.repeat_interval - cluster.skew)
+        && facts.role(attempt.webhook).replaces().is_none()
+        && !(0..facts.schedule.members).all(is_steady)
+        && (facts.schedule.members > 1 || cluster.reloading[0].overlaps(between))
+    {
+        return Some(Allowance::EntryExpired);
+    }
     let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
     // A retry waits only so long for the leases of members whose attempts fail too.
     let failure = earlier.clone().rfind(|it| it.at < before.at && !facts.is_confirmed(it));
@@ -158,6 +167,8 @@ pub(super) fn uncertainty(
                 Allowance::Unconfirmed,
                 !facts.is_confirmed(it) && (it.response.is_success() || !is_same),
             ),
+            // Nobody knows which of two overlapping requests the receiver handled last.
+            (Allowance::Unconfirmed, is_concurrent && !is_same && finished > before.at),
             (Allowance::Reload, cluster.reloading[it.member].overlaps(flight)),
             (Allowance::StateLost, !is_known && cluster.lost_at(it.member, finished) < attempt.at),
             (Allowance::Unreachable, (!is_known || is_concurrent) && !is_leased),

@@ -98,7 +98,7 @@ pub(super) fn due(path: &Path<'_>) -> Times {
             },
         )
     });
-    let firsts = facts.certain_new_starts(alert).map(|at| Span::new(at, at + after));
+    let firsts = facts.certain_new_starts(alert).map(|it| Span::new(it.until, it.from + after));
     let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
     memory::current(path)
         .minus(&stops(path).iter().map(early).chain(acknowledged).chain(firsts).collect())
@@ -114,33 +114,33 @@ pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
     let counting =
         state.notifiable.must.and(&facts.cluster.ready[member]).minus(&state.warming.may);
     counting.minus(&resets(path)).complement().iter().any(|it| {
-        let due = it.widened(-after, after + facts.tick() + 2.0 * facts.cluster.skew);
-        due.overlaps(period)
-            && facts.shown(webhook, alert, period.until.min(it.until + after)).is_some()
+        let due = it.widened(
+            2.0 * facts.cluster.skew - after,
+            after + facts.tick() + 2.0 * facts.cluster.skew,
+        );
+        let has_earlier = facts.anywhere(alert, |it| &it.notifiable.must).contains(it.until - 1.0)
+            && state.muted.may.overlaps(it);
+        let own = if has_earlier { due.until } else { it.until + after };
+        due.overlaps(period) && facts.shown(webhook, alert, period.until.min(own)).is_some()
     })
 }
 
 /// Returns the periods after which a member's count may start again.
 fn resets(path: &Path<'_>) -> Times {
     let Path { facts, alert, state, .. } = *path;
+    let reposted =
+        |at| state.firing.next_post(at).min(state.firing.valid.must.complement().next(at));
     let ends = facts.states[alert].iter().enumerate().map(|(peer, it)| {
         let new_starts = facts.cluster.new_starts(peer, &it.firing);
-        it.firing.ends().or(&new_starts.map(|it| Span::new(it.at, it.at + 0.001)).collect())
+        // A peer's end holds until the member is posted the alert again.
+        let held = |end: Span| Span { until: end.until.max(reposted(end.from)), ..end };
+        Times::from_iter(it.firing.ends().iter().map(held))
+            .or(&new_starts.map(|it| Span::new(it.at, it.at + 0.001)).collect())
     });
     let resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
     Times::from_iter(ends)
         .or(&resolutions
-            .map(|it| {
-                Span::new(
-                    it.at,
-                    facts.finished(it).max(
-                        state
-                            .firing
-                            .next_post(it.at)
-                            .min(state.firing.valid.must.complement().next(it.at)),
-                    ),
-                )
-            })
+            .map(|it| Span::new(it.at, facts.finished(it).max(reposted(it.at))))
             .collect())
         .or(&state.muted.may)
         .or(&state.acknowledged.may)

@@ -35,7 +35,7 @@ pub struct Violation {
 pub enum Allowance {
     /// The group's timer has another phase than Alertmanager's.
     TimerPhase,
-    /// An earlier request for the group was still in flight.
+    /// An earlier notification of the group was in flight, or waiting for its turn.
     InFlight,
     /// All slots of the integration were busy.
     SlotWait,
@@ -133,7 +133,11 @@ pub(super) fn describe(facts: &Facts<'_>, alert: usize, member: usize) -> String
     let lines = all.into_iter().filter(|it| it.1.may.iter().next().is_some());
     lines
         .map(|(name, Bounds { must, may })| {
-            let more = if must == may { String::new() } else { format!(", possibly {may:?}") };
+            let more = if format!("{must:?}") == format!("{may:?}") {
+                String::new()
+            } else {
+                format!(", possibly {may:?}")
+            };
             format!("\n            {label} is {name} at m{member}: {must:?}{more}")
         })
         .collect()

@@ -90,13 +90,12 @@ pub(super) fn has_cause(
         let delivery =
             facts.deliveries(path.webhook, alert).rfind(|it| it.fires(alert) && it.at < attempt.at);
         match resolution.zip(delivery.filter(|it| facts.decided(it).from > last.from)) {
-            Some((resolution, _))
-                if facts.role(path.webhook).replaces().is_none()
-                    && resolution.member != member
-                    && attempt.at - resolution.at
-                        > 2.0 * (facts.settings.repeat_interval - facts.cluster.skew) =>
+            Some((_, delivery))
+                if facts.attempts(path.webhook, alert).any(|it| {
+                    it.firing.is_empty() && it.at > delivery.at && last.contains(it.at)
+                }) =>
             {
-                Some(Allowance::EntryExpired)
+                Some(Allowance::PeerOverride)
             }
             Some((_, delivery)) => uncertainty(facts, delivery, attempt),
             None => Some(Allowance::Pending),

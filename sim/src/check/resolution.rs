@@ -15,8 +15,16 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for it in &facts.run.attempts {
         for &alert in &it.resolved {
             let path = Path::new(facts, it.webhook, alert, it.member);
+            let (firing, decided) = (&path.state.firing, facts.decided(it));
+            // A peer's record of an end overrides the extension of a restored alert.
+            let is_extended =
+                firing.kept.must.covers(decided) && !firing.valid.must.covers(decided);
+            let posted = Span::new(firing.last_post(it.at).map_or(0.0, |it| it.at), decided.until);
+            let has_ended = is_extended
+                && facts.states[alert].iter().any(|it| it.firing.ends().overlaps(posted));
             let holds = facts.schedule.webhooks[it.webhook].send_resolved
-                && !path.state.firing.kept.must.covers(facts.decided(it))
+                && (!firing.kept.must.covers(decided)
+                    || found.excuses(first([(Allowance::PeerOverride, has_ended)])))
                 && !fires_at_peer(&path, it);
             found.require(facts, "resolution: a firing alert is not resolved", (it, alert), holds);
         }
@@ -39,7 +47,10 @@ fn fires_at_peer(path: &Path<'_>, attempt: &Attempt) -> bool {
         let since = Span::new(facts.decided(shown).from, decided.until);
         state.firing.next_post(outage.span.until) > attempt.at
             && attempt.at < outage.span.until + rules::RESEND_DELAY
-            && since.from > outage.span.from + rules::SHUTDOWN_WAIT + skew
+            && facts.states[alert][shown.member]
+                .firing
+                .next_post(outage.span.from + rules::SHUTDOWN_WAIT + skew)
+                < since.from
             && facts.states[alert][shown.member].notifiable.must.covers(since)
             && since.length() + skew < 2.0 * facts.settings.repeat_interval
             && facts.known(shown, member).covers(decided)
@@ -99,7 +110,9 @@ pub(super) fn has_alert(path: &Path<'_>, last: &Attempt, until: f64) -> bool {
 pub(super) fn waiver(path: &Path<'_>, last: &Attempt, waiting: Span) -> Option<Allowance> {
     let Path { facts, webhook, member, state, .. } = *path;
     let since = Span::new(facts.decided(last).from, waiting.until);
-    let ended = state.firing.valid.must.last(waiting.from).map_or(since.from, |it| it.until);
+    // A later firing need not have reached a step.
+    let firing_at = if facts.role(webhook).is_routed() { waiting.from } else { last.at };
+    let ended = state.firing.valid.must.last(firing_at).map_or(since.from, |it| it.until);
     let ending = Span::new(ended.min(waiting.from), waiting.until);
     let configs = facts.schedule.reloads.iter().map(|it| &it.1).chain([&facts.schedule.config]);
     let quiet = Times::from_iter(configs.filter_map(|it| it.quiet))
@@ -139,7 +152,12 @@ fn short_alerts(path: &Path<'_>, found: &mut Findings) {
                 let is_regrouped = facts.cluster.regrouping.overlaps(Span { from: 0.0, ..it });
                 first([
                     (Allowance::Superseded, !is_open(it)),
-                    (Allowance::Muted, state.muted.may.overlaps(it.widened(facts.tick(), 0.0))),
+                    (
+                        Allowance::Muted,
+                        facts
+                            .anywhere(alert, |it| &it.muted.may)
+                            .overlaps(it.widened(facts.tick(), 0.0)),
+                    ),
                     (Allowance::Reload, is_regrouped),
                 ])
                 .or_else(|| path.withdrawal(it))

@@ -3,7 +3,7 @@
 use super::{Bounds, Cluster, Facts, Firing, NEVER, firing::Update, muted};
 use crate::{
     rules,
-    schedule::{Acknowledgement, OutageKind, Span, Times},
+    schedule::{Acknowledgement, Outage, OutageKind, Span, Times},
 };
 
 /// Returns the facts of an alert by member.
@@ -88,14 +88,19 @@ impl Cluster<'_> {
         member: usize,
         firing: &'a Firing,
     ) -> impl Iterator<Item = &'a Update> {
-        self.schedule.outages_of(member).filter_map(move |outage| {
+        // A forward step of the clock looks like a pause.
+        let steps = self.schedule.clock_steps.iter().filter(move |it| it.1 == member && it.2 > 0.0);
+        let steps = steps
+            .map(move |it| Outage::new(member, Span::new(it.0, it.0 + it.2), OutageKind::Pause));
+        self.schedule.outages_of(member).copied().chain(steps).filter_map(move |outage| {
             let Span { from, until } = outage.span;
-            let post = firing.posts.iter().find(|it| it.at >= until && it.fires())?;
+            let post = firing.posts.iter().find(|it| it.at > from && it.fires())?;
             let stored =
-                firing.last_post(from.min(self.durable_until(outage) - rules::SYNC_INTERVAL));
+                firing.last_post(from.min(self.durable_until(&outage) - rules::SYNC_INTERVAL));
             let joined = Span::new(until, until + self.gossip_time(until));
             let has_witness = (0..self.schedule.members).any(|peer| {
-                self.running[peer].covers(outage.span)
+                peer != member
+                    && self.running[peer].covers(outage.span)
                     && self.is_connected(member, peer, joined)
                     && self.running[member]
                         .and(&self.running[peer])
@@ -109,9 +114,9 @@ impl Cluster<'_> {
 }
 
 impl Facts<'_> {
-    /// Returns the times of the posts that must begin a new firing of an alert that never ended: a
-    /// single server has restarted, and all later posts start after its stop.
-    pub(crate) fn certain_new_starts(&self, alert: usize) -> impl Iterator<Item = f64> {
+    /// Returns the periods from a restart of a single server to a post that must begin a new
+    /// firing, because it and all later ones start after the stop.
+    pub(crate) fn certain_new_starts(&self, alert: usize) -> impl Iterator<Item = Span> {
         let firing = &self.states[alert][0].firing;
         let restarts = self
             .schedule
@@ -124,7 +129,7 @@ impl Facts<'_> {
             let is_new = later
                 .all(|it| it.has_start && it.times.from > outage.span.from + self.cluster.skew);
             (is_new && firing.kept.must.covers(Span::new(outage.span.from, at + 0.001)))
-                .then_some(at)
+                .then_some(Span::new(outage.span.until, at))
         })
     }
 }

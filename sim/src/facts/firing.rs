@@ -1,6 +1,6 @@
 //! When an alert fires at a member, according to the posts that the member got.
 
-use super::{Bounds, Cluster, NEVER, PROCESSING};
+use super::{Bounds, Cluster, INSTANT, NEVER, PROCESSING};
 use crate::{
     rules,
     schedule::{OutageKind, Span, Times, Timestamps},
@@ -100,7 +100,8 @@ fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
     };
     let erased = outages().find(|it| cluster.durable_until(it) == -NEVER);
     let erased = erased.map_or(NEVER, |it| it.span.until);
-    let may_until = later.iter().find(is_effective).map_or(erased, |it| it.at.min(erased));
+    let may_until =
+        later.iter().find(is_effective).map_or(erased, |it| erased.min(it.at + INSTANT));
     // A renewal is written in a batch.
     let lost = outages().find(|it| cluster.durable_until(it) < post.at + rules::SYNC_INTERVAL);
     let must_until =

@@ -31,8 +31,20 @@ pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
         for it in schedule.outages_of(member) {
             // On an empty disk, the timeout counts from the start.
             let durable = cluster.durable_until(it).min(it.span.from);
-            may_wait
-                .push(it.span.widened(0.0, margin + if durable < 0.0 { timeout } else { grace }));
+            may_wait.push(
+                it.span.widened(
+                    0.0,
+                    margin
+                        + if cluster.running[member]
+                            .last(it.span.from)
+                            .is_none_or(|run| durable < run.from)
+                        {
+                            timeout
+                        } else {
+                            grace
+                        },
+                ),
+            );
             let was_live = must_live.covers(Span::new(durable - margin, it.span.from - 0.001));
             if it.kind != OutageKind::Pause && (was_live || durable == -NEVER) {
                 must_live =

@@ -191,12 +191,13 @@ impl Model<'_> {
             let is_finished = |alert: &usize| flush.finished.contains(alert);
             current.alerts.retain(|alert, (_, posted)| !is_finished(alert) || *posted > began);
         }
+        let is_reposted = flush.firing.is_empty() && current.alerts.values().any(|it| it.0 < began);
         let (id, is_empty) = (current.id, current.alerts.is_empty());
         if is_empty {
             groups.remove(&group);
         }
         let next = self.timer(member, began, self.schedule.settings.group_interval);
-        if flush.has_failed || next < self.now {
+        if flush.has_failed || is_reposted || next < self.now {
             self.prediction.phase_shifts.entry(group).or_insert(began);
         }
         if !is_empty {

@@ -14,7 +14,7 @@ pub struct Prediction {
     pub resolutions: BTreeMap<(usize, usize), Vec<f64>>,
     /// Since when a group's timer depends on more than its firing alerts: a flush failed or lasted
     /// longer than `group_interval`, or a firing alert joined a group that a repeated post of a
-    /// resolved alert had created. campana creates no group for such a post.
+    /// resolved alert had created or kept. campana creates no group for such a post.
     pub phase_shifts: BTreeMap<usize, f64>,
 }
 
