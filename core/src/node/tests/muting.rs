@@ -113,12 +113,13 @@ fn an_inhibited_alert_that_comes_first_after_a_start_does_not_page() {
     rig.until(603_000);
     post_old(&mut rig, &CRIT, "http://prom/b");
     rig.until(677_000);
-    assert_eq!(rig.sent_at(), [603_000], "no rule can mute C, so it does not wait");
-    assert!(rig.world.sent[0].1.contains("\"alertname\":\"C\""));
+    let repeats = [603_000, 618_000, 633_000, 648_000, 663_000];
+    assert_eq!(rig.sent_at(), repeats, "no rule can mute C, so it does not wait");
+    assert!(rig.world.sent.iter().all(|it| it.1.contains("\"alertname\":\"C\"")));
     // An old alert that is posted after the warm-up is notified at once.
     post_old(&mut rig, &[("alertname", "D"), ("sev", "warn")], "http://prom/a");
     rig.until(677_001);
-    assert_eq!(rig.sent_at(), [603_000, 677_000]);
+    assert_eq!(rig.sent_at()[repeats.len()..], [677_000]);
 }
 
 #[test]
@@ -136,7 +137,8 @@ fn the_warm_up_holds_only_inhibitable_alerts_and_ignores_senders() {
     rig.until(601_000);
     post_old(&mut rig, &WARN, "http://prom:9090/graph");
     rig.until(674_999);
-    assert_eq!(rig.sent_at(), [600_000], "R at once, and W not at its sender's first post");
+    assert_eq!(rig.sent_at(), [600_000, 615_000, 630_000, 645_000, 660_000], "R at once");
+    assert!(!rig.world.sent.iter().any(|it| it.1.contains("\"W\"")), "W waits despite its post");
     rig.until(675_000);
     assert!(rig.world.sent.iter().any(|(ms, body)| *ms == 675_000 && body.contains("\"W\"")));
 }
