@@ -80,7 +80,16 @@ pub(crate) fn reconciled(
             AlertState::Absent => {}
         }
     }
+    let mut resolutions = later.notes().resolutions.clone();
+    resolutions.extend(
+        earlier
+            .notes()
+            .resolutions
+            .iter()
+            .filter(|it| !later.is_open(it.hash) && later.resolution(it.hash).is_none()),
+    );
     if *firing == *later.firing
+        && resolutions.len() == later.notes().resolutions.len()
         && *resolved == *later.resolved
         && unconfirmed == later.notes().unconfirmed
     {
@@ -97,6 +106,7 @@ pub(crate) fn reconciled(
     let (mut both, at) = (later.clone(), next(later.timestamp));
     (both.timestamp, both.firing, both.resolved) = (at, firing.into(), resolved.into());
     let notes = both.notes_mut();
+    notes.resolutions = sorted(resolutions);
     (notes.unconfirmed, notes.kept, notes.lineage) = (unconfirmed, kept, lineage(at, &known));
     Some(both)
 }

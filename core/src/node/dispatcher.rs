@@ -15,13 +15,13 @@ use super::{
     submission::Submission,
 };
 use crate::{
-    alert::{Mark, firing::End},
+    alert::{self, Mark, firing::End},
     config::{Config, Receiver},
     event::Event,
     group::{FlushInProgress, Group},
     id::{AlertId, GroupId},
     label::Labels,
-    nflog::hashes::has,
+    nflog::hashes::{has, sorted},
     notify::{Notification, route_labels},
     route::Route,
     silence::{self, Silence},
@@ -245,16 +245,14 @@ impl Dispatcher {
         Submission::of_group(id, route, notification)
     }
 
-    /// Records when a silence expires, if that flushes groups or restarts escalations.
-    pub(super) fn track_silence(&mut self, silence: &Silence, config: &Config) {
-        if self.flushes_on_unmute || !config.extensions().escalations.is_empty() {
-            self.silence_ends.insert((silence.ends_at, silence.id.clone()));
-        }
+    /// Records when a silence expires.
+    pub(super) fn track_silence(&mut self, silence: &Silence) {
+        self.silence_ends.insert((silence.ends_at, silence.id.clone()));
     }
 
     /// As [`track_silence`](Self::track_silence), for a silence from a peer.
-    pub(super) fn track_peer_silence(&mut self, now: Instant, silence: &Silence, config: &Config) {
-        self.track_silence(silence, config);
+    pub(super) fn track_peer_silence(&mut self, now: Instant, silence: &Silence) {
+        self.track_silence(silence);
         if self.flushes_on_unmute {
             self.peer_expiries.on_merged(now, silence);
         }
@@ -364,21 +362,13 @@ impl Dispatcher {
     /// Tracks the ends of all silences and maintenance windows.
     pub(super) fn start(&mut self, now: Timestamp, state: &State) {
         self.window_ends.recheck(now, state.config());
-        self.track_silences(now, state);
-    }
-
-    /// Applies a reload. Silences were not tracked if nothing in the `old` configuration needed it.
-    pub(super) fn configure(&mut self, now: Timestamp, state: &State, old: &Config) {
-        self.window_ends.recheck(now, state.config());
-        if old.extensions().escalations.is_empty() && !self.flushes_on_unmute {
-            self.track_silences(now, state);
-        }
-    }
-
-    fn track_silences(&mut self, now: Timestamp, state: &State) {
         let table = state.silences().table();
-        let unexpired = table.iter().filter(|it| it.ends_at > now);
-        unexpired.for_each(|it| self.track_silence(it, state.config()));
+        table.iter().filter(|it| it.ends_at > now).for_each(|it| self.track_silence(it));
+    }
+
+    /// Applies a reload.
+    pub(super) fn configure(&mut self, now: Timestamp, config: &Config) {
+        self.window_ends.recheck(now, config);
     }
 }
 
@@ -387,14 +377,26 @@ impl Dispatcher {
 pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, id: GroupId) {
     let Some(group) = state.groups.get(id).filter(|it| it.flushes == 1) else { return };
     let (now, since) = (state.now.wall, state.downtime.resumed_at());
-    let mut alerts = group.members.iter().map(|id| &state.alert(*id).alert);
-    if !alerts.all(|it| !it.is_resolved(now) && End::before(it, since).is_some()) {
+    let route = state.config.tree.route(group.route);
+    let is_new = |entry: &alert::Entry| {
+        let alert = &entry.alert;
+        // Without a start from the sender, the group's creation shows when the posts began.
+        !alert.is_resolved(now)
+            && End::before(alert, since).is_some()
+            && since + alert.ends_at.at.since(alert.updated_at) + route.group_wait <= now
+    };
+    let members = group.members.iter().map(|id| state.alert(*id));
+    if !members.clone().all(is_new) {
         return;
     }
-    for key in group_keys(state.config, state.config.tree.route(group.route), group.key.clone()) {
+    // The validity period of any other alert is unknown.
+    let has_waited = since + state.config.resolve_timeout <= now;
+    let own = sorted(members.map(|it| it.nflog_hash).collect());
+    for key in group_keys(state.config, route, group.key.clone()) {
         let Some(entry) = log.get(&key) else { continue };
         let old = entry.firing.iter().copied().filter(|it| entry.last_fired(*it) < Some(since));
-        log.mark_unconfirmed(now, &key, &old.collect::<Vec<_>>());
+        let expired: Vec<u64> = old.filter(|it| has_waited || has(&own, *it)).collect();
+        log.mark_unconfirmed(now, &key, &expired);
     }
 }
 

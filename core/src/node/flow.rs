@@ -823,7 +823,7 @@ impl Node {
             .silences()
             .table()
             .get(&id.0)
-            .inspect(|silence| self.dispatcher.track_silence(silence, self.state.config()));
+            .inspect(|silence| self.dispatcher.track_silence(silence));
     }
 
     /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
@@ -982,7 +982,7 @@ impl Node {
         let id = silence.id.clone();
         if self.state.merge_silence(now.wall, silence) {
             if let Some(silence) = self.state.silences().table().get(&id.0) {
-                self.dispatcher.track_peer_silence(now.instant, silence, self.state.config());
+                self.dispatcher.track_peer_silence(now.instant, silence);
             }
             self.storage.note_silence(now.instant, self.state.silences(), &id);
             self.replication.relay_silence(now.instant, self.state.silences(), &id, source);

@@ -255,7 +255,7 @@ impl Node {
         self.notifier.configure_fallbacks(now.instant, self.state.config());
         self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.publish_log(now);
-        self.dispatcher.configure(now.wall, &self.state, old);
+        self.dispatcher.configure(now.wall, self.state.config());
         self.observers.configure(now, self.state.config(), &self.options, &mut self.effects);
         self.record(now, |history, cx| history.record_config(cx));
     }
@@ -280,6 +280,10 @@ impl Node {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.reconfigure(&mut cx);
         cx.log.follow_integrations(now.wall, old, cx.state.config);
+        // Members reload one after the other, and each mark would cause a notification.
+        if cx.cluster.is_none_or(|it| it.position() == 0) {
+            cx.log.mark_inserted(now.wall, old, cx.state.config);
+        }
         self.move_owed(now, is_regrouped)
             .iter()
             .for_each(|it| self.report(now, &Observation::Abandoned(it)));

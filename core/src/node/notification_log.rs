@@ -90,6 +90,7 @@ pub(super) struct Accepted<'a> {
     pub(super) deferred: Vec<Deferred>,
     /// Whether there are peers, or will be.
     pub(super) has_peers: bool,
+    pub(super) resolve_timeout: Duration,
 }
 
 /// Returns whether one entry has an alert as firing that the other has as resolved.
@@ -280,7 +281,7 @@ impl NotificationLog {
         accepted: Accepted<'_>,
         members: impl Iterator<Item = &'a alert::Entry>,
     ) -> Option<Notified> {
-        let Accepted { plan, reason, store, deferred, has_peers } = accepted;
+        let Accepted { plan, reason, store, deferred, has_peers, resolve_timeout } = accepted;
         let key = &plan.log_key;
         let old = self.entries.notified(key);
         let old_at = old.map(|old| old.timestamp);
@@ -291,7 +292,8 @@ impl NotificationLog {
         let is_revised = old_at.zip(plan.basis.entry).is_some_and(|(a, b)| notified::is_same(a, b));
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let departed = self.departed.remove(key);
-        let successor = Successor { plan, old, departed: departed.as_ref(), at, has_peers };
+        let successor =
+            Successor { plan, old, departed: departed.as_ref(), at, has_peers, resolve_timeout };
         let (firing, mut notes) = successor.build(members);
         notes.deferred = deferred;
         nflog::wire::remove_unknown_fields(&mut data);
@@ -484,6 +486,28 @@ impl NotificationLog {
             |it: &&Notified| it.expires_at <= now + life / 2 && it.open().next().is_some();
         if let Some(entry) = self.get(&plan.log_key).filter(expires_soon) {
             self.renew(now, &plan.log_key, entry.clone(), now + life);
+        }
+    }
+
+    /// Records the last posts of alerts that fire without repeats, so that peers which lack them
+    /// keep carrying them.
+    pub(super) fn keep_carried(&mut self, now: Timestamp, plan: &Plan, quiet: &[u64]) {
+        let Some(old) = self.get(&plan.log_key).filter(|it| !it.notes().kept.is_empty()) else {
+            return;
+        };
+        let mut entry = old.clone();
+        let alerts = plan.notification.alerts.iter().filter(|it| !it.resolved);
+        for copy in alerts.filter(|it| has(quiet, it.hash) && old.fires(it.hash)) {
+            let kept = &old.notes().kept;
+            if let Ok(index) = kept.binary_search_by_key(&copy.hash, |it| it.0)
+                && kept[index].1 + plan.repeat_interval < copy.alert.updated_at
+                && !firing::started_after(&copy.alert, kept[index].1)
+            {
+                entry.notes_mut().kept[index].1 = copy.alert.updated_at;
+            }
+        }
+        if entry != *old {
+            self.renew(now, &plan.log_key, entry, old.expires_at);
         }
     }
 

@@ -644,7 +644,8 @@ impl Notifier {
         if let Some(Audience::Only(..)) = audience {
             return cx.log.set_deferred(now, key, deferred);
         }
-        let accepted = Accepted { plan, reason, store, deferred, has_peers };
+        let resolve_timeout = cx.state.config.resolve_timeout;
+        let accepted = Accepted { plan, reason, store, deferred, has_peers, resolve_timeout };
         if let Some(other) = cx.log.record_delivery(now, accepted, members) {
             cx.log.reconcile(now, key, &other, flush_time_max(cx.state.config));
         }

@@ -114,3 +114,16 @@ fn a_shutdown_sends_what_waits_for_its_turn_unless_a_peer_is_sending_it() {
     test.until(100.0);
     test.assert_delivered("pager", &[(1, "+Slow/a"), (6, "+A/a")]);
 }
+
+#[test]
+fn an_integration_that_is_inserted_before_another_gets_the_firing_alerts_once() {
+    for members in [1, 3] {
+        let old = config("group_interval: 1m", "");
+        let mut test = Test::new(members, &old, &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        test.until(50.0);
+        test.fleet.reload(&old.replace("[{url:", "[{url: 'http://added/'}, {url:")).expect("valid");
+        test.until(300.0);
+        assert_eq!(test.alerts("added"), ["+A/a"]);
+    }
+}

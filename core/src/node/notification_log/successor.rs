@@ -28,6 +28,7 @@ pub(super) struct Successor<'a> {
     /// The timestamp of the new entry.
     pub(super) at: Timestamp,
     pub(super) has_peers: bool,
+    pub(super) resolve_timeout: Duration,
 }
 
 impl Successor<'_> {
@@ -62,7 +63,11 @@ impl Successor<'_> {
             let fired_at = old.filter(|it| it.fires(hash)).and_then(|it| it.last_fired(hash));
             let departed = self.departed.and_then(|it| it.get(&hash));
             match (marks.get(&hash), fired_at) {
-                (Some(Mark::Suppressed), _) | (Some(_), None) => notes.unconfirmed.push(hash),
+                (Some(Mark::Suppressed), _) => notes.unconfirmed.push(hash),
+                (Some(_), None) => {
+                    notes.unconfirmed.push(hash);
+                    notes.kept.extend(old.and_then(|it| it.kept(hash)).map(|at| (hash, at)));
+                }
                 // An alert that is gone from here may be known to a peer, or come back.
                 (None, None) => notes.unconfirmed.extend(room.next().map(|_| hash)),
                 (None, Some(_)) if !has_peers => {}
@@ -75,13 +80,7 @@ impl Successor<'_> {
                 }
                 (mark, Some(fired_at)) => {
                     notes.kept.push((hash, fired_at));
-                    // A peer that had the alert would have repeated it by now.
-                    let is_forgotten = mark.is_none()
-                        && at.since(fired_at)
-                            > plan
-                                .repeat_interval
-                                .saturating_add(plan.deadline.since(plan.due))
-                                .saturating_mul(2);
+                    let is_forgotten = mark.is_none() && at.since(fired_at) > self.carry_limit();
                     // A notification without firing alerts closes the whole group.
                     let stays = !sent.firing.is_empty() && !is_forgotten;
                     if stays { &mut carried } else { &mut notes.unconfirmed }.push(hash);
@@ -94,6 +93,15 @@ impl Successor<'_> {
             notes.resolutions = self.resolutions(old, ended);
         }
         (with(&sent.firing, &carried), notes)
+    }
+
+    /// Returns after how long an alert has expired, or a peer that has it has repeated it.
+    fn carry_limit(&self) -> Duration {
+        let Plan { repeat_interval, deadline, due, .. } = *self.plan;
+        repeat_interval
+            .saturating_add(deadline.since(due))
+            .saturating_mul(2)
+            .max(self.resolve_timeout)
     }
 
     /// Returns when an alert that was sent as firing was last known to fire. Peers must not take
@@ -122,7 +130,10 @@ impl Successor<'_> {
         );
         all.retain(|it| self.plan.as_of.since(it.at) < RESOLUTIONS_AGE_MAX);
         all.sort_unstable_by_key(|it| (Reverse(it.at), it.hash));
-        all.truncate(RESOLUTIONS_MAX);
+        // A digest would forward the others again after a restart.
+        if self.plan.errand != DeliveryPurpose::StandIn {
+            all.truncate(RESOLUTIONS_MAX);
+        }
         let alerts = self.plan.notification.alerts.iter();
         all.extend(alerts.filter(|it| it.resolved && old.is_open(it.hash)).map(|it| Resolution {
             hash: it.hash,

@@ -380,6 +380,7 @@ impl Notifier {
         {
             // No repeat renews the entry, and a new member would notify again without it.
             cx.log.keep_alive(now.wall, plan);
+            cx.log.keep_carried(now.wall, plan, &on_call.quiet);
         }
         if draft.keeps_resolved {
             cx.state.groups.hold(plan.flight);

@@ -146,13 +146,6 @@ impl Rules<'_> {
         }) {
             return Treatment::LeftOut;
         }
-        let held = || {
-            if self.entry.is_some_and(|it| it.is_open(hash)) {
-                Treatment::Withheld
-            } else {
-                Treatment::LeftOut
-            }
-        };
         let hold = restored.filter(|_| !is_owed).and_then(|it| state.hold(it));
         if hold == Some(Hold::Muted) {
             draft.warm_until(state.downtime.awaits_posts_until());
@@ -162,14 +155,28 @@ impl Rules<'_> {
             // It was undelivered at the stop, but the receiver has had it since.
             let was_delivered = || {
                 self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
+                    || self.peers.as_ref().is_some_and(|it| it.has_resolved_firing(copy))
             };
             let is_stale = hold == Some(Hold::Stale)
                 || !is_owed
                     && restored.is_some_and(|it| it.is_stale(state.now.wall))
                     && was_delivered();
             draft.awaits_post |= is_stale;
-            let waits = is_stale || has(&self.on_call.waiting, hash);
-            return if waits { held() } else { Treatment::Due };
+            if !is_stale && !has(&self.on_call.waiting, hash) {
+                return Treatment::Due;
+            }
+            let Some(entry) = self.entry.filter(|it| it.is_open(hash)) else {
+                return Treatment::LeftOut;
+            };
+            if is_stale && !entry.fires(hash) {
+                // Neither the receiver nor a sender is known to have it as firing.
+                let until = state.downtime.awaits_posts_until();
+                if state.now.instant >= until {
+                    return Treatment::LeftOut;
+                }
+                draft.warm_until(until);
+            }
+            return Treatment::Withheld;
         }
         let is_in_doubt = restored.is_some_and(|it| {
             let awaits_posts = state.now.wall < state.downtime.started_at() + RESEND_DELAY;

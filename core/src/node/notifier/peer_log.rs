@@ -1,7 +1,7 @@
 //! What a log entry, which a peer may have written, proves about the alerts of this member.
 
 use crate::{
-    alert::{AtStop, Restored, firing},
+    alert::{Alert, AtStop, Restored, firing},
     cluster::Cluster,
     nflog::{Notified, Pending, hashes::has, notified::CLOCK_SKEW_MAX},
     node::context::Context,
@@ -16,6 +16,16 @@ pub(super) struct PeerLog<'a> {
     cluster: &'a Cluster,
     /// Entries from after this time are newer than restored alerts.
     log_known_until: Timestamp,
+}
+
+/// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
+/// gave no start, members have different ones, each by its own clock.
+pub(super) fn has_outlasted(entry: &Notified, hash: u64, alert: &Alert) -> bool {
+    let is_recent = |at| at + CLOCK_SKEW_MAX >= firing::start(alert);
+    alert.starts_at.at >= alert.updated_at
+        && entry.timestamp >= alert.ends_at.at
+        && has(&entry.resolved, hash)
+        && entry.resolution(hash).is_some_and(|it| it.was_delivered && is_recent(it.at))
 }
 
 impl<'a> PeerLog<'a> {
@@ -43,7 +53,7 @@ impl<'a> PeerLog<'a> {
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
-    fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
+    pub(super) fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
         self.entry
             .resolution(copy.hash)
             .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
@@ -63,6 +73,7 @@ impl<'a> PeerLog<'a> {
                 .entry
                 .resolution(copy.hash)
                 .is_some_and(|it| it.at + firing::POST_SPREAD >= fired_at)
+            || has_outlasted(self.entry, copy.hash, &copy.alert)
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved

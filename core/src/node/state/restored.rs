@@ -140,7 +140,7 @@ impl State {
                 _ if routes == 0 || was_muted || sources.inhibited_by(labels).is_some() => {
                     AtStop::Muted
                 }
-                Some(&(count, at)) if count >= routes && at >= firing::start(&entry.alert) => {
+                Some(&(count, at)) if count >= routes && firing::started_by(entry, at) => {
                     AtStop::Delivered
                 }
                 _ => AtStop::Undelivered,

@@ -17,7 +17,7 @@ use crate::{
     node::{
         context::Context,
         digest::PREFIX,
-        notifier::Notifier,
+        notifier::{Notifier, peer_log::has_outlasted},
         submission::{NO_FLUSH, Submission, hashes},
     },
     notify::Notification,
@@ -144,8 +144,11 @@ impl Notifier {
                 let hash = entry.nflog_hash;
                 // A peer, or the last run, may have forwarded it.
                 let was_resolved = |key: &Key| {
-                    let resolution = cx.log.get(key).and_then(|it| it.resolution(hash));
-                    resolution.is_some_and(|it| it.at >= firing::earliest_start(&entry.alert))
+                    let start = firing::earliest_start(&entry.alert);
+                    cx.log.get(key).is_some_and(|it| {
+                        it.resolution(hash).is_some_and(|it| it.at >= start)
+                            || has_outlasted(it, hash, &entry.alert)
+                    })
                 };
                 let is_new = || {
                     !entry.alert.is_resolved(now.wall)
