@@ -371,7 +371,7 @@ impl NotificationLog {
             receiver.integrations.iter().any(|it| has_same_settings(it, one))
         };
         let by_name: BTreeMap<_, _> = new.receivers.iter().map(|it| (&it.name, it)).collect();
-let mut inserted = Vec::new();
+        let mut inserted = Vec::new();
         for (before, after) in
             old.receivers.iter().filter_map(|it| Some((it, *by_name.get(&it.name)?)))
         {

@@ -3,7 +3,11 @@
 use crate::{
     alert::{Alert, AtStop, Restored, firing},
     cluster::Cluster,
-    nflog::{Notified, Pending, hashes::has, notified::CLOCK_SKEW_MAX},
+    nflog::{
+        Notified, Pending,
+        hashes::has,
+        notified::{CLOCK_SKEW_MAX, SAME_WITHIN},
+    },
     node::context::Context,
     notify::NotificationAlert,
     time::{Now, Timestamp},
@@ -142,6 +146,7 @@ impl<'a> PeerLog<'a> {
             self.cluster.have_stayed(now.before(age))
                 && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
         };
-        self.last_fired(copy).is_some_and(|at| at > after && stayed(at))
+        // The renewal of an entry moves its timestamp a little, and proves nothing.
+        self.last_fired(copy).is_some_and(|at| at > after + SAME_WITHIN && stayed(at))
     }
 }
