@@ -12,7 +12,8 @@ use super::{
 use crate::history::local_zone;
 
 impl Options {
-    /// Returns the values of the flags that a history file omits: the defaults of its first version.
+    /// Returns the values of the flags that a history file omits: the defaults of its first
+    /// version.
     fn unrecorded() -> Self {
         Self { dispatch_warm_up: Duration::from_secs(15), ..Self::default() }
     }

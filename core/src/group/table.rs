@@ -258,7 +258,8 @@ impl Groups {
         None
     }
 
-    /// Schedules a flush at `at`, in addition to the group's ticks, unless it is in its `group_wait`.
+    /// Schedules a flush at `at`, in addition to the group's ticks, unless it is in its
+    /// `group_wait`.
     pub fn schedule_flush(&mut self, id: GroupId, at: Instant) {
         if self.has_flushed(id) {
             self.force_flush(id, at);

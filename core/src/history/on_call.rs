@@ -34,7 +34,8 @@ pub struct AcknowledgementEvent {
     pub alerts: Vec<u32>,
 }
 
-/// An acknowledgement ended for some of its alerts without anybody expiring it, or covers them again.
+/// An acknowledgement ended for some of its alerts without anybody expiring it, or covers them
+/// again.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CoverageEvent {

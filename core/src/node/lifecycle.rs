@@ -279,11 +279,8 @@ impl Node {
     fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.reconfigure(&mut cx);
-        cx.log.follow_integrations(now.wall, old, cx.state.config);
-        // Members reload one after the other, and each mark would cause a notification.
-        if cx.cluster.is_none_or(|it| it.position() == 0) {
-            cx.log.mark_inserted(now.wall, old, cx.state.config);
-        }
+        let is_first = cx.cluster.is_none_or(|it| it.position() == 0);
+        cx.log.follow_integrations(now.wall, (old, cx.state.config), is_first);
         self.move_owed(now, is_regrouped)
             .iter()
             .for_each(|it| self.report(now, &Observation::Abandoned(it)));

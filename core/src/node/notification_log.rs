@@ -6,6 +6,7 @@
 //! firing.
 
 mod inherit;
+mod positions;
 mod successor;
 
 use alloc::{

@@ -268,7 +268,7 @@ impl Incident {
                 match event {
                     // An alert that is older than the history has a later event.
                     IncidentEvent::Fires(labels, age) if *at - *age <= it.starts_at => {
-                        firing.insert(labels.nflog_hash(), (labels.clone(), *at));
+                        firing.entry(labels.nflog_hash()).or_insert_with(|| (labels.clone(), *at));
                     }
                     IncidentEvent::Resolves(labels) if *at <= it.starts_at => {
                         firing.remove(&labels.nflog_hash());

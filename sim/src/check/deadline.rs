@@ -70,8 +70,10 @@ impl<'a> Path<'a> {
             found.excuses(waiver(waiting).or_else(|| self.interruption(due.until, waiting)))
         };
         found.case(name, deadline, holds, || {
-            let (label, more) = (facts.schedule.alerts[alert].label(), describe(facts, alert, member));
-            format!("{label} from m{member} to webhook {webhook}: due in {due:?}, delivered at {met_at:.3}{more}")
+            let (label, more) =
+                (facts.schedule.alerts[alert].label(), describe(facts, alert, member));
+            let path = format!("{label} from m{member} to webhook {webhook}");
+            format!("{path}: due in {due:?}, delivered at {met_at:.3}{more}")
         });
     }
 

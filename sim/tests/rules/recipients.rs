@@ -125,5 +125,39 @@ fn an_integration_that_is_inserted_before_another_gets_the_firing_alerts_once() 
         test.fleet.reload(&old.replace("[{url:", "[{url: 'http://added/'}, {url:")).expect("valid");
         test.until(300.0);
         assert_eq!(test.alerts("added"), ["+A/a"]);
+        assert_eq!(test.alerts("pager"), ["+A/a"]);
+    }
+}
+
+#[test]
+fn an_integration_that_moves_gets_its_resolution() {
+    for (members, reload_at) in [(1, 50.0), (1, 70.0), (3, 50.0), (3, 70.0)] {
+        let old = config("group_interval: 1m", "");
+        let mut test = Test::new(members, &old, &[]);
+        test.post_at(0.0, "A/a", 0.0, 40.0);
+        test.until(30.0);
+        test.set("pager", responds(503, None, 0.0));
+        test.until(reload_at);
+        test.fleet.reload(&old.replace("[{url:", "[{url: 'http://added/'}, {url:")).expect("valid");
+        test.set("pager", responds(200, None, 0.0));
+        test.until(300.0);
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{members} {reload_at}");
+        assert_eq!(test.alerts("added"), [""; 0]);
+    }
+}
+
+#[test]
+fn a_new_integration_does_not_inherit_the_entries_of_a_removed_one() {
+    for members in [1, 3] {
+        let one = config("group_interval: 1m", "");
+        let two = |name| one.replace("pager/'}", &format!("pager/'}}, {{url: 'http://{name}/'}}"));
+        let mut test = Test::new(members, &two("removed"), &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        for (at, text) in [(50.0, &one), (100.0, &two("added"))] {
+            test.until(at);
+            test.fleet.reload(text).expect("valid");
+        }
+        test.until(300.0);
+        assert_eq!(["pager", "removed", "added"].map(|it| test.alerts(it)), [["+A/a"]; 3]);
     }
 }

@@ -197,14 +197,13 @@ fn afternoon(name: &str) -> PathBuf {
 fn a_real_recording_is_replayed_compared_and_tested() {
     let directory = tempfile::tempdir().expect("a directory");
     let home = directory.path();
-    // Version 0.1.0 recorded both. In the second it held a page for the warm-up although no rule
-    // could inhibit it, which shifted that group's ticks, and it never delivered a `TargetDown`
-    // that resolved during an outage of the receiver. The replay reports exactly that.
-    let differences = fs::read_to_string(afternoon("campana-std.replay.txt")).expect("it is there");
-    for (program, replayed) in [
-        ("campana", (Some(0), "1272 notifications in history, 1272 identical in the replay\n")),
-        ("campana-std", (Some(1), &*differences)),
-    ] {
+    // Version 0.1.0 recorded both. In the first, the end of a silence cut a `group_wait` short. In
+    // the second it held a page for the warm-up although no rule could inhibit it, which shifted
+    // that group's ticks, left out two alerts that ended between flushes, and never delivered a
+    // `TargetDown` that resolved during an outage of the receiver. The replay reports exactly that.
+    for program in ["campana", "campana-std"] {
+        let differences =
+            fs::read_to_string(afternoon(&format!("{program}.replay.txt"))).expect("it is there");
         let history = format!("--history={}", afternoon(program).display());
         let all = ["--since=2000-01-01T00:00:00Z", &history];
         let (code, out, err) =
@@ -212,7 +211,7 @@ fn a_real_recording_is_replayed_compared_and_tested() {
         assert_eq!((code, &*err), (Some(0), ""));
         assert!(out.contains("FIRING") && out.contains("UTC  delivered  duty webhook[0]"), "{out}");
         let (code, out, err) = ctl(home, &[&["replay"], &all[..]].concat());
-        assert_eq!((code, &*out), replayed, "{err}");
+        assert_eq!((code, out), (Some(1), differences), "{err}");
 
         // This configuration has a route that diverts pages from the on-call receiver.
         let changed = afternoon("changed.yml");
@@ -221,8 +220,7 @@ fn a_real_recording_is_replayed_compared_and_tested() {
             ctl(home, &[&["what-if", changed, "--fail-if=lost"], &all[..]].concat());
         assert_eq!(code, Some(1), "{out}{err}");
         assert!(err.contains("would reach no receiver"), "{err}");
-        let is_announced = out.contains("differ from history: ");
-        assert_eq!(is_announced, program == "campana-std", "{out}");
+        assert!(out.contains("differ from history: "), "{out}");
 
         let (code, test, err) =
             ctl(home, &[&["history", "test", "team=db", "severity=page"], &all[..]].concat());

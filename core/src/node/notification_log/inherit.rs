@@ -18,7 +18,7 @@ use crate::{
         hashes::{has, union},
     },
     node::{digest::is_digest, state::StateRef},
-    notify::{Integration, NotificationAlert},
+    notify::NotificationAlert,
     route::Route,
     time::Timestamp,
 };
@@ -327,72 +327,6 @@ impl NotificationLog {
         }
     }
 
-    /// Moves owed alerts along with an integration that has another position in its receiver. The
-    /// entry of that position is another integration's, so they become unconfirmed there.
-    pub(in crate::node) fn follow_integrations(
-        &mut self,
-        now: Timestamp,
-        old: &Config,
-        new: &Config,
-    ) {
-        let mut moves = Vec::new();
-        for (key, pending) in self.all_pending().filter(|(_, pending)| !pending.owed.is_empty()) {
-            let (Some(before), Some(after)) =
-                (old.receiver(&key.receiver), new.receiver(&key.receiver))
-            else {
-                continue;
-            };
-            let is_own =
-                |it: &&Arc<Integration>| *it.name == *key.integration && it.index == key.index;
-            let Some(own) = before.integrations.iter().find(is_own) else { continue };
-            let same = after.integrations.iter().filter(|it| has_same_settings(it, own));
-            if let Some(moved) = same
-                .min_by_key(|it| it.index.abs_diff(key.index))
-                .filter(|it| it.index != key.index)
-            {
-                moves.push((
-                    key.clone(),
-                    Key { index: moved.index, ..key.clone() },
-                    pending.owed.clone(),
-                ));
-            }
-        }
-        moves.iter().for_each(|(from, ..)| self.set_owed(now, from, Arc::default(), None));
-        for (_, to, owed) in moves {
-            self.mark_unconfirmed(now, &to, &owed);
-            self.add_owed(now, &to, &owed);
-        }
-    }
-
-    /// Marks the firing alerts as unconfirmed for each new integration that was inserted before an
-    /// existing one, and so has taken over its entries.
-    pub(in crate::node) fn mark_inserted(&mut self, now: Timestamp, old: &Config, new: &Config) {
-        let contains = |receiver: &Receiver, one: &Integration| {
-            receiver.integrations.iter().any(|it| has_same_settings(it, one))
-        };
-        let by_name: BTreeMap<_, _> = new.receivers.iter().map(|it| (&it.name, it)).collect();
-        let mut inserted = Vec::new();
-        for (before, after) in
-            old.receivers.iter().filter_map(|it| Some((it, *by_name.get(&it.name)?)))
-        {
-            for added in after.integrations.iter().filter(|it| !contains(before, it)) {
-                let displaced = before
-                    .integrations
-                    .iter()
-                    .find(|it| (it.name, it.index) == (added.name, added.index));
-                if displaced.is_some_and(|it| contains(after, it)) {
-                    inserted.push(added.log_key(&Arc::default(), &after.name));
-                }
-            }
-        }
-        let entries = self.entries.all().take_while(|_| !inserted.is_empty());
-        let marks: Vec<_> = entries
-            .filter(|(key, _)| inserted.iter().any(|it| is_same_integration(it, key)))
-            .map(|(key, entry)| (key.clone(), entry.firing.clone()))
-            .collect();
-        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(now, key, hashes));
-    }
-
     /// Moves owed alerts to the keys that they have now: those of the same integration or, if they
     /// are routed elsewhere, of all their receivers. Returns the alerts that are still owed, and
     /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
@@ -465,10 +399,6 @@ impl NotificationLog {
         });
         (still_owed, orphans.collect())
     }
-}
-
-fn has_same_settings(one: &Integration, other: &Integration) -> bool {
-    one.kind == other.kind && one.http == other.http
 }
 
 /// Returns the hashes of a group's alerts, ascending.

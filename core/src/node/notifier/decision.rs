@@ -201,7 +201,8 @@ impl Notifier {
         self.decided = Some((id, basis, decision, stored));
     }
 
-    /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to them.
+    /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to
+    /// them.
     #[cold]
     fn choose_audience(
         &mut self,

@@ -81,8 +81,8 @@ impl<'a> PeerLog<'a> {
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved
-    /// after its last post here, or it was restored and a newer entry has it as resolved. For an owed
-    /// alert, only a resolution that followed its delivery counts.
+    /// after its last post here, or it was restored and a newer entry has it as resolved. For an
+    /// owed alert, only a resolution that followed its delivery counts.
     pub(super) fn overrules_firing(
         &self,
         copy: &NotificationAlert,

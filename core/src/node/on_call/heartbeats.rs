@@ -244,8 +244,8 @@ impl HeartbeatMonitor {
         }
     }
 
-    /// Handles up to `count` timers that are due, and returns the alerts to post. A firing one waits
-    /// until the cluster `is_settled`, because peers may know a later beat.
+    /// Handles up to `count` timers that are due, and returns the alerts to post. A firing one
+    /// waits until the cluster `is_settled`, because peers may know a later beat.
     pub(super) fn due(
         &mut self,
         state: &StateRef<'_>,

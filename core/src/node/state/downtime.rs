@@ -121,8 +121,8 @@ impl Downtime {
         LastRun { resumed_at: self.resumed_at(), until: now }.encode()
     }
 
-    /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`], each
-    /// is stored as the timer of a group that does not exist.
+    /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`],
+    /// each is stored as the timer of a group that does not exist.
     pub(in crate::node) fn own_ends(
         alerts: &Snapshot<Entry>,
     ) -> impl Iterator<Item = (GroupMark, GroupState)> {
@@ -148,7 +148,8 @@ impl Downtime {
             else {
                 continue;
             };
-            // Earlier releases did not store the own end, but the extension was the validity period.
+            // Earlier releases did not store the own end, but the extension was the validity
+            // period.
             let is_extended = alert.ends_at.at <= latest_end && validity(alert).is_some();
             let derived =
                 is_extended.then(|| alert.updated_at + alert.ends_at.at.since(resumed_at));
