@@ -977,6 +977,7 @@ impl Node {
         }
         self.abort_regrouping(now);
         self.follow_acknowledgements(now);
+        self.state.stop(now.wall);
         self.on_call.stop(now, &mut self.records);
         self.publish_log(now);
         self.record_detail(now, Detail::Stopping);

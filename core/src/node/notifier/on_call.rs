@@ -86,8 +86,11 @@ impl Notifier {
             let waits = if is_step_receiver {
                 // A pending step survives a new firing, but not an end that the peers have handled.
                 let stays = || {
+                    let resolution =
+                        entry.and_then(|it| it.resolution(hash)).filter(|it| it.was_delivered);
                     has(owed, hash)
                         && !is_acknowledged
+                        && resolution.map(|it| it.at) < cx.log.pending(key).map(|it| it.since)
                         && stored().is_some_and(|it| !it.restored.is_unconfirmed)
                 };
                 is_postponed || due_at.is_none() && !stays()

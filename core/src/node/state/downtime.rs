@@ -49,6 +49,8 @@ pub(in crate::node) struct Downtime {
     warm_up_ends: Instant,
     /// The last time in which the process did not run: it ends at the start, or after a pause.
     period: Range<Timestamp>,
+    /// When the shutdown began.
+    stopping_at: Option<Timestamp>,
     /// Until when the senders have time to post the alerts from before that.
     awaits_posts_until: Instant,
     /// The restored alerts that were posted with a new start, until it is known whether a peer ran
@@ -83,6 +85,7 @@ impl Downtime {
             started_at: now.wall,
             warm_up_ends: now.instant + warm_up,
             period: now.wall..now.wall,
+            stopping_at: None,
             awaits_posts_until: now.instant + warm_up,
             new_starts: Some(BTreeMap::new()),
         }
@@ -118,7 +121,12 @@ impl Downtime {
 
     /// Returns the record that the process is running.
     pub(in crate::node) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
-        LastRun { resumed_at: self.resumed_at(), until: now }.encode()
+        LastRun { resumed_at: self.resumed_at(), until: self.stopping_at.unwrap_or(now) }.encode()
+    }
+
+    /// Records the start of a shutdown, during which posts are refused.
+    pub(super) const fn stop(&mut self, now: Timestamp) {
+        self.stopping_at = Some(now);
     }
 
     /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`],

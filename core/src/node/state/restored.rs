@@ -79,6 +79,11 @@ impl State {
         self.downtime.wake_up(now)
     }
 
+    /// Begins the downtime: an alert that expires during a shutdown could not be renewed.
+    pub(in crate::node) const fn stop(&mut self, now: Timestamp) {
+        self.downtime.stop(now);
+    }
+
     /// Records that the process runs again, and which alerts were muted or delivered when it
     /// stopped.
     pub(in crate::node) fn resume(

@@ -4,9 +4,10 @@
 use std::{collections::BTreeSet, fs};
 
 use campana_sim::{
-    Fleet, SimRng,
+    Fleet, HostSpec, SimRng,
     workload::{Faults, Workload, accepted, history},
 };
+use serde_json::json;
 
 use super::{ctl, json_of};
 
@@ -101,4 +102,35 @@ fn a_test_of_outages_and_crashes_passes_for_its_own_configuration() {
         crashes += test.matches("restart: kill").count();
     }
     assert!(retries > 0 && crashes > 0, "{retries} retries, {crashes} crashes");
+}
+
+#[test]
+fn a_generated_test_acknowledges_the_firing_that_was_acknowledged() {
+    let config = "{route: {receiver: a}, receivers: [{name: a, log_configs: [{}]}]}";
+    let spec = HostSpec { keeps_history: true, ..HostSpec::new(config) };
+    let mut fleet = Fleet::standalone(1, spec).expect("it starts");
+    fleet.run(10.0);
+    let stamp = |second| fleet.stamp(fleet.world.now(), second);
+    let alert = |end| json!([{"labels": {"a": "b"}, "startsAt": stamp(0.0), "endsAt": stamp(end)}]);
+    let matchers = json!([{"name": "a", "value": "b", "isRegex": false}]);
+    for (path, body) in [
+        ("/api/v2/alerts", alert(9000.0)),
+        ("/api/v2/acknowledgements", json!({"matchers": matchers, "createdBy": "a"})),
+        ("/api/v2/alerts", alert(799.0)),
+        ("/api/v2/alerts", alert(9000.0)),
+    ] {
+        let response =
+            fleet.world.request(fleet.host(0), "POST", path, body.to_string().as_bytes());
+        assert_eq!(response.expect("it runs").status, 200);
+        fleet.run(400.0);
+    }
+    let directory = tempfile::tempdir().expect("a directory");
+    let home = directory.path();
+    for (name, bytes) in history(&mut fleet, 0).expect("it runs") {
+        fs::write(home.join(name), bytes).expect("a file");
+    }
+    let history = format!("--history={}", home.display());
+    let (_, test, _) = ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
+    let (first_firing, _) = test.split_once(" resolve:").expect("the alert resolves");
+    assert!(first_firing.contains(" ack:"), "{test}");
 }
