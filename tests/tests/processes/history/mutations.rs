@@ -111,8 +111,9 @@ fn a_generated_test_acknowledges_the_firing_that_was_acknowledged() {
     let mut fleet = Fleet::standalone(1, spec).expect("it starts");
     fleet.run(10.0);
     let stamp = |second| fleet.stamp(fleet.world.now(), second);
-    let alert = |end| json!([{"labels": {"a": "b"}, "startsAt": stamp(0.0), "endsAt": stamp(end)}]);
-    let matchers = json!([{"name": "a", "value": "b", "isRegex": false}]);
+    let alert =
+        |end| json!([{"labels": {"alertname": "A"}, "startsAt": stamp(0.0), "endsAt": stamp(end)}]);
+    let matchers = json!([{"name": "alertname", "value": "A", "isRegex": false}]);
     for (path, body) in [
         ("/api/v2/alerts", alert(9000.0)),
         ("/api/v2/acknowledgements", json!({"matchers": matchers, "createdBy": "a"})),
@@ -130,7 +131,8 @@ fn a_generated_test_acknowledges_the_firing_that_was_acknowledged() {
         fs::write(home.join(name), bytes).expect("a file");
     }
     let history = format!("--history={}", home.display());
-    let (_, test, _) = ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
+    let (_, test, err) = ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
+    assert!(test.contains(" resolve:"), "{err}{test}");
     let (first_firing, _) = test.split_once(" resolve:").expect("the alert resolves");
     assert!(first_firing.contains(" ack:"), "{test}");
 }
