@@ -68,11 +68,11 @@ fn delivery_schedules_are_no_worse_than_the_model() {
 #[test]
 fn seeds_that_have_found_bugs_pass() {
     let mixed = [
-        984, 1316, 2253, 2652, 2750, 2811, 2918, 3387, 3677, 3972, 4402, 4480, 4949, 5336, 5928,
-        6236, 6424, 6776, 8426, 9153, 9760,
+        984, 1316, 2253, 2652, 2750, 2811, 2918, 3387, 3677, 3972, 4402, 4480, 4949, 5005, 5336,
+        5928, 6236, 6424, 6776, 8426, 9153, 9760,
     ];
     let schedules = (mixed.map(|it| (Profile::Mixed, it)).into_iter())
-        .chain([791, 1278, 2486, 2734, 3135].map(|it| (Profile::Delivery, it)))
+        .chain([791, 987, 1278, 2486, 2734, 3135, 5353].map(|it| (Profile::Delivery, it)))
         .chain([(Profile::Flushes, 8934), (Profile::OnCall, 41)]);
     assert!(passing_cases(DELIVERED, schedules.map(|(profile, seed)| generate(profile, seed))) > 0);
 }

@@ -8,6 +8,8 @@ use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
 use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
+use core::time::Duration;
+
 use super::{
     notification_log::{NotificationLog, group_keys},
     pipeline::Flush,
@@ -159,7 +161,10 @@ impl Dispatcher {
             // After this flush they are no longer owed, and the next one can resolve them at the
             // integrations that got them.
             held = receiver.is_some_and(|it| it.resolve_muted) && muted.iter().any(is_owed);
-            muted.retain(|_| !held);
+            if held {
+                muted.clear();
+                state.groups.schedule_flush(id, state.now.instant + Duration::from_secs(1));
+            }
             for key in &keys {
                 let mut delivered = Vec::new();
                 for &id in &muted {

@@ -89,10 +89,11 @@ fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
         return [post.at; 4];
     }
     let outages = || cluster.schedule.outages_of(member).filter(|it| it.span.from >= post.at);
+    let lag = |at| skew.min(0.002 - cluster.schedule.clock_error(member, at));
     // A clock that is behind takes a resolution for a renewal, and a lost write undoes it.
     let is_effective = |it: &&Update| {
         let mut undone = outages().filter(|outage| outage.span.from >= it.at);
-        it.times.until + skew <= it.at
+        it.times.until + lag(it.at) <= it.at
             && it.times.until >= post.times.from.min(post.at - 0.3)
             && !undone.any(|outage| {
                 (post.at - rules::RUNNING_PRECISION..it.at).contains(&cluster.durable_until(outage))

@@ -20,6 +20,7 @@ pub(super) struct PeerLog<'a> {
     cluster: &'a Cluster,
     /// Entries from after this time are newer than restored alerts.
     log_known_until: Timestamp,
+    stopped_at: Timestamp,
 }
 
 /// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
@@ -46,6 +47,7 @@ impl<'a> PeerLog<'a> {
             entry,
             cluster: cx.cluster.filter(|it| it.has_company())?,
             log_known_until,
+            stopped_at: cx.state.downtime.period().start,
         })
     }
 
@@ -137,7 +139,16 @@ impl<'a> PeerLog<'a> {
         if firing::is_posted_resolved(&copy.alert) {
             return self.last_fired(copy).is_some_and(|at| at > copy.alert.updated_at);
         }
+        if self.is_replaced(copy) {
+            return true;
+        }
         self.has_fired_at_peer(copy, copy.alert.ends_at.at) || self.is_left_to_peer(copy, restored)
+    }
+
+    /// Returns whether an alert expired before this member stopped, and has fired at a peer since.
+    pub(super) fn is_replaced(&self, copy: &NotificationAlert) -> bool {
+        copy.alert.ends_at.at < self.log_known_until
+            && self.last_fired(copy).is_some_and(|at| at > self.stopped_at + firing::POST_SPREAD)
     }
 
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
