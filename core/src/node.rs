@@ -75,7 +75,7 @@ use crate::{
     id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId},
     nflog::{self, Log},
     on_call::{OnCallStore, record},
-    persist::{Image, Round},
+    persist::{Image, Round, Volume},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
     view::{self, ClusterView, View},
 };
@@ -138,7 +138,10 @@ impl Node {
                 let has_changed = self.resume_alerts(now, before, before);
                 self.record(now, |history, cx| history.record_extension(cx, has_changed));
             }
-            Some(false) => self.note_running(now),
+            Some(false) if self.state.take_expired(now.wall) => self.note_running(now),
+            Some(false) => {
+                self.storage.note_routine_timer(now.instant, self.state.downtime().mark(now.wall))
+            }
             None => {}
         }
         if let Some(input) = self.reloader.postpone(input) {
@@ -280,6 +283,34 @@ impl Node {
         self.storage.allow_overtaking();
     }
 
+    /// Reports a new measurement of the data directory's volume, so that the node keeps room for
+    /// its next checkpoint. Poll afterwards.
+    #[doc(hidden)]
+    pub fn set_volume(&mut self, volume: Volume) {
+        let (alerts, is_saving) =
+            (self.state.alerts().len(), self.storage.is_saving() && self.storage.error().is_none());
+        let space = self.storage.space_mut();
+        space.on_measured(volume);
+        self.observers.metrics_mut().journal.set_space(
+            volume,
+            space.journal_limit(alerts),
+            space.reserve(alerts),
+        );
+        // A checkpoint in progress uses the reserve.
+        if let Some(history) = self.observers.history_mut().filter(|_| !is_saving) {
+            history.fit(self.now, volume, space.shortage(alerts), &mut self.effects);
+        }
+    }
+
+    /// Returns the first journal file that the checkpoint in progress does not cover, if only the
+    /// earlier ones can still make room for it: the journal has failed, and no history is left.
+    #[doc(hidden)]
+    pub fn replaceable_journal(&self) -> Option<u64> {
+        self.storage
+            .failed_journal()
+            .filter(|_| self.observers.history().is_none_or(|it| it.size().bytes == 0))
+    }
+
     /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
     /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of
     /// reading it.
@@ -291,11 +322,12 @@ impl Node {
     }
 
     /// Sets the maximum number of items that an incremental task visits per call, and scales the
-    /// size limit for decoding peer messages inline to match. Simulations use it so that a few
-    /// alerts exercise the same code as many.
+    /// size limits of the journal and of inline peer messages to match. Simulations use it so that
+    /// a few alerts exercise the same code as many.
     pub fn set_batch_size(&mut self, batch_size: usize) {
         self.scheduler.set_batch_size(batch_size);
         self.replication.scale_inline_limit(batch_size, TASK_BATCH_SIZE);
+        self.storage.space_mut().scale(batch_size, TASK_BATCH_SIZE);
     }
 
     #[deprecated(note = "renamed to `set_batch_size`")]
@@ -688,6 +720,15 @@ impl Node {
         }
     }
 
+    /// As [`note_group`](Self::note_group), after a flush. Without the record, a restart only
+    /// flushes the group again.
+    fn note_flushed(&mut self, now: Now, id: GroupId) {
+        if let Some(group) = self.state.groups().get(id) {
+            let timer = resume::state(now, group, &self.state.config().tree);
+            self.storage.note_routine_timer(now.instant, timer);
+        }
+    }
+
     /// Records in the journal that the process is running.
     fn note_running(&mut self, now: Now) {
         self.storage.note_timer(now.instant, self.state.downtime().mark(now.wall));
@@ -713,7 +754,15 @@ impl Node {
     fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
         match self.storage.on_appended(now.instant, id, result) {
             None => self.ignore("append", id.0),
-            Some(true) => self.storage.release_acks(now.instant, &mut self.effects),
+            Some(true) => {
+                self.storage.release_acks(now.instant, &mut self.effects);
+                if self.storage.is_journal_full(self.state.alerts().len())
+                    && !self.reloader.is_regrouping()
+                    && !self.scheduler.is_shutting_down()
+                {
+                    self.checkpoint();
+                }
+            }
             Some(false) => self.on_journal_failed(now),
         }
     }
@@ -771,6 +820,7 @@ impl Node {
             return self.ignore("checkpoint", work.0);
         }
         self.report(self.now, &Observation::CheckpointEncoded(bytes.len()));
+        self.storage.space_mut().on_encoded(bytes.len(), self.state.alerts().len());
         self.storage.write_checkpoint(bytes, &mut self.effects);
     }
 

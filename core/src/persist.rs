@@ -1,8 +1,9 @@
 //! Persistence: checkpoints, the journal of changes since the last one, and their scheduling.
 //!
-//! A change is [`Record`]ed in the [`Journal`]. At the maintenance interval a [`Checkpoint`] saves
-//! the full state, and the journal starts a new file. `recover` combines the two. A checkpoint
-//! takes these steps, and a crash after any of them loses nothing:
+//! A change is [`Record`]ed in the [`Journal`]. At the maintenance interval, or when the journal
+//! has outgrown the state, a [`Checkpoint`] saves the full state, and the journal starts a new
+//! file. `recover` combines the two. A checkpoint takes these steps, and a crash after any of them
+//! loses nothing:
 //!
 //! 1. The snapshot is taken; from here on changes go to a new journal file, number n.
 //! 2. The checkpoint, which records that only the files from n on apply to it, replaces the old
@@ -24,6 +25,7 @@ mod record;
 mod recover;
 mod replay;
 pub(crate) mod schedule;
+mod space;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -32,16 +34,17 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::record::LastRun;
 pub use self::{
     directory::{DataFile, Recovery, Step},
     import::{Exported, export},
-    journal::{AckCondition, Append, Journal, Sync, Urgency},
+    journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     record::{GroupMark, GroupState, Record, Refreshed},
     recover::{is_state, recover, recover_after},
     schedule::{Round, Schedule},
+    space::Volume,
     stream::decode_stream,
 };
+pub(crate) use self::{record::LastRun, space::Space};
 use crate::{
     alert::{Alert, Entry},
     cow::{Snapshot, Sorted},

@@ -120,8 +120,7 @@ fn serve(started: Started) -> Result<(), Event> {
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
     let dialer: &'static Dialer = leak(Dialer { resolver, egress: options.egress.clone(), log });
     let journal = journal.map_err(|e| startup_failed("threads", &e))?;
-    let storage = options.storage_path.as_str().into();
-    let resources = Resources { clock, log, journal, storage, access: started.access };
+    let resources = Resources { clock, log, journal, access: started.access };
     let driver = leak(Driver::new(dialer));
     let runtime = Runtime {
         senders,

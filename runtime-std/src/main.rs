@@ -71,8 +71,7 @@ fn serve(started: Started) -> Result<(), Event> {
     server.start(requests).map_err(|e| startup_failed("threads", &e))?;
     let gossip = started.sockets.map(|sockets| Gossip::start(sockets, mailbox.clone(), log));
     let journal = writer(&options, mailbox.clone())?;
-    let storage = options.storage_path.as_str().into();
-    let resources = Resources { clock, log, journal, storage, access: started.access };
+    let resources = Resources { clock, log, journal, access: started.access };
     let runtime = Runtime {
         compute: Pool::new("compute", cores, COMPUTE_STACK)
             .map_err(|e| startup_failed("threads", &e))?,

@@ -42,7 +42,10 @@ pub const FALLBACK_INTERVAL: f64 = 60.0;
 /// How long a member that has just started waits for a beat at most.
 pub const HEARTBEAT_GRACE_MAX: f64 = 180.0;
 
-/// How long a renewal stays unwritten, and a write unsynced.
+/// How long a routine resend stays unwritten.
+pub const RESEND_WRITE_DELAY: f64 = 60.0;
+
+/// How long any other renewal stays unwritten, and a write unsynced.
 pub const SYNC_INTERVAL: f64 = 1.0;
 
 /// The time between two attempts to write a checkpoint to a failed disk.

@@ -20,6 +20,15 @@ use crate::{
 /// How far apart the times can be at which members record the same post.
 pub(crate) const POST_SPREAD: Duration = Duration::from_secs(2);
 
+/// How long a routine resend may stay unwritten, so that a quiet server syncs once a minute.
+pub(crate) const RESEND_WRITE_DELAY: Duration = Duration::from_secs(60);
+
+/// The longest validity period of a routine resend. A restart extends an alert by no more.
+pub(crate) const RESENT_VALIDITY_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// By how much the validity period may grow from one routine resend to the next.
+const RESEND_JITTER: Duration = Duration::from_secs(1);
+
 /// The effect of a post on an alert's firing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Transition {
@@ -40,6 +49,12 @@ pub(crate) struct Update {
     pub(crate) transition: Transition,
     pub(crate) change: Change,
     pub(crate) before: LastPost,
+    /// The end that the alert has now.
+    pub(crate) ends_at: Timestamp,
+    /// Whether it is a [routine resend](LastPost::is_resent).
+    pub(crate) is_resend: bool,
+    /// Whether the generator URL names another sender of the same rule. `change` ignores that.
+    pub(crate) has_new_sender: bool,
 }
 
 /// A stored alert before a post. It has default values for a new one.
@@ -47,6 +62,7 @@ pub(crate) struct Update {
 pub(crate) struct LastPost {
     pub(crate) at: Timestamp,
     pub(crate) starts_at: Timestamp,
+    pub(crate) ends_at: Timestamp,
     /// Whether the process has been stopped or paused since.
     pub(crate) is_restored: bool,
 }
@@ -97,6 +113,13 @@ pub(crate) enum Evidence {
     ResolutionSent(Timestamp),
 }
 
+impl Update {
+    /// Returns the change, including one of the sender.
+    pub(crate) const fn exact_change(&self) -> Change {
+        if self.has_new_sender { Change::Life } else { self.change }
+    }
+}
+
 impl Transition {
     /// Classifies a post of a known alert, after which the alert `fires` or not.
     #[inline]
@@ -113,7 +136,24 @@ impl LastPost {
     #[inline]
     pub(super) const fn of(entry: &Entry) -> Self {
         let (at, starts_at) = (entry.alert.updated_at, entry.alert.starts_at.at);
-        Self { at, starts_at, is_restored: entry.restored.is_unconfirmed }
+        Self {
+            at,
+            starts_at,
+            ends_at: entry.alert.ends_at.at,
+            is_restored: entry.restored.is_unconfirmed,
+        }
+    }
+
+    /// Returns whether a renewal with these times is one that a restart can do without: the alert
+    /// would be extended by as much, and the start would not look like a new one.
+    #[inline]
+    pub(super) fn is_resent(self, start: Option<Stamp>, end: Timestamp, now: Timestamp) -> bool {
+        !self.is_restored
+            && end <= now + RESENT_VALIDITY_MAX
+            && end.as_nanos().saturating_sub(self.ends_at.as_nanos())
+                <= (now + RESEND_JITTER).as_nanos().saturating_sub(self.at.as_nanos())
+            && start
+                .is_none_or(|it| it.at == self.starts_at || it.at + RESEND_WRITE_DELAY < self.at)
     }
 
     /// Returns the end that a post with this start shows, provided that no server ran at some time

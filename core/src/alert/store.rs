@@ -202,7 +202,7 @@ impl Store {
     ) -> Result<Upserted, Rejected> {
         Ok(match self.post(known, posted, times, now)? {
             Update { id, transition: Transition::New, .. } => Upserted::New(id),
-            Update { id, change, .. } => Upserted::Known(id, change),
+            update => Upserted::Known(update.id, update.exact_change()),
         })
     }
 
@@ -231,7 +231,15 @@ impl Store {
             return Err(Rejected::NameLimit { max: self.limit.max() });
         }
         let (id, before) = (self.insert(alert, posted.fingerprint), LastPost::default());
-        Ok(Update { id, transition: Transition::New, change: Change::Life, before })
+        Ok(Update {
+            id,
+            transition: Transition::New,
+            change: Change::Life,
+            before,
+            ends_at: ends_at.at,
+            is_resend: false,
+            has_new_sender: false,
+        })
     }
 
     /// Restores the alerts of a checkpoint and returns their ids. Of two alerts with the same
@@ -429,6 +437,9 @@ impl Store {
             entry.mark = Mark::Unprocessed;
         }
         let mut change = change_of(old, (starts_at, ends_at, timeout), now);
+        let is_resend = transition == Transition::Renewed
+            && change != Change::Life
+            && before.is_resent(posted.starts_at, ends_at.at, now);
         old.starts_at = starts_at;
         old.ends_at = ends_at;
         old.timeout = timeout;
@@ -442,11 +453,22 @@ impl Store {
             old.annotations = shared_set(posted.annotations, &mut self.last_annotations);
             change = Change::Life;
         }
-        if &*old.generator_url != posted.generator_url {
+        let has_new_sender = &*old.generator_url != posted.generator_url;
+        if has_new_sender {
+            if !is_same_rule(&old.generator_url, posted.generator_url) {
+                change = Change::Life;
+            }
             old.generator_url = shared(posted.generator_url, &mut self.last_url);
-            change = Change::Life;
         }
-        Ok(Update { id, transition, change, before })
+        Ok(Update {
+            id,
+            transition,
+            change,
+            before,
+            ends_at: ends_at.at,
+            is_resend,
+            has_new_sender,
+        })
     }
 
     fn take(&mut self, id: AlertId) -> Entry {
@@ -470,6 +492,16 @@ impl Store {
         self.limit.release(&entry.alert.labels, entry.fingerprint, entry.alert.ends_at.at);
         entry
     }
+}
+
+/// Returns whether two generator URLs differ only in the address of the sender: the host, or the
+/// path before the same query.
+fn is_same_rule(one: &str, other: &str) -> bool {
+    fn rule(url: &str) -> Option<&str> {
+        let (_, address) = url.split_once("://")?;
+        Some(address.split_once('?').or_else(|| address.split_once('/')).map_or("", |it| it.1))
+    }
+    rule(one).is_some_and(|it| Some(it) == rule(other))
 }
 
 /// Computes the fingerprints of alerts, several at a time.

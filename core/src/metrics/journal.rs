@@ -1,6 +1,14 @@
 //! Metrics of the journal.
 
 use super::{Counter, text::Page};
+use crate::persist::Volume;
+
+const SPACE: [(&str, &str); 4] = [
+    ("campana_journal_size_bytes", "Size of the journal files."),
+    ("campana_journal_size_limit_bytes", "Size of the journal that triggers a checkpoint."),
+    ("campana_storage_free_bytes", "Free space on the volume of the data directory."),
+    ("campana_storage_reserve_bytes", "Free space below which history is deleted."),
+];
 
 /// The journal's counters and health.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -10,6 +18,8 @@ pub struct Journal {
     bytes: Counter,
     failures: Counter,
     has_failed: bool,
+    /// The values of [`SPACE`], if the runtime measures its volume.
+    space: Option<[u64; 4]>,
 }
 
 impl Journal {
@@ -38,7 +48,14 @@ impl Journal {
         self.has_failed = false;
     }
 
+    pub(crate) const fn set_space(&mut self, volume: Volume, journal_limit: u64, reserve: u64) {
+        self.space = Some([volume.journal, journal_limit, volume.free, reserve]);
+    }
+
     pub(super) fn collect(&self, page: &mut Page) {
+        for (index, (name, help)) in SPACE.into_iter().enumerate() {
+            page.gauge(name, help, self.space.map_or(0.0, |it| it[index] as f64));
+        }
         page.counter("campana_journal_appends_total", "Writes to the journal.", self.appends);
         page.counter("campana_journal_syncs_total", "Calls of fsync on the journal.", self.syncs);
         page.counter("campana_journal_bytes_total", "Bytes written to the journal.", self.bytes);

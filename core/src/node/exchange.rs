@@ -14,7 +14,7 @@ use crate::{
     cluster::{Record, RecordInfo, StateChunk, StateRequest},
     hash::{xxh64, xxh64_seeded},
     nflog::{self, Notified},
-    on_call::OnCallSnapshot,
+    on_call::{OnCallSnapshot, record},
     silence::{self, Silences},
     time::Timestamp,
     wire::{
@@ -57,6 +57,7 @@ pub struct EncodedState(pub(super) StateChunk);
 enum StateRecord<'a> {
     Silence(&'a silence::Silence, Timestamp),
     Sent(&'a nflog::Key, &'a Notified),
+    OnCall(&'a record::Id, &'a record::Record),
 }
 
 /// The order in which the state is sent to peers. Without an active or pending silence a node sends
@@ -72,6 +73,7 @@ impl Record for StateRecord<'_> {
                 silence::wire::to_wire(silence, *expires_at).encode(out);
             }
             Self::Sent(key, entry) => nflog::wire::to_wire(key, &entry.encode()).encode(out),
+            Self::OnCall(id, it) => nflog::wire::to_wire(&id.encode(), &it.encode()).encode(out),
         }
     }
 
@@ -79,6 +81,7 @@ impl Record for StateRecord<'_> {
         match self {
             Self::Silence(silence, _) => silence.id.to_string(),
             Self::Sent(key, _) => key.to_string(),
+            Self::OnCall(id, _) => id.encode().to_string(),
         }
     }
 }
@@ -86,13 +89,14 @@ impl Record for StateRecord<'_> {
 impl FullState {
     /// Selects and encodes the records for the peer.
     pub fn encode(self) -> EncodedState {
-        let on_call: Vec<_> =
-            self.records.encode().map(|(key, it)| (key, Notified::decode(it))).collect();
         let mut records =
-            Vec::with_capacity(self.silences.len() + self.nflog.len() + on_call.len());
-        let entries = on_call.iter().map(|(key, entry)| (key, entry)).chain(self.nflog.all());
-        for (key, entry) in entries.filter(|(_, entry)| entry.expires_at >= self.now) {
-            records.push(list_entry(key, entry));
+            Vec::with_capacity(self.silences.len() + self.nflog.len() + self.records.len());
+        for (id, it) in self.records.iter().filter(|(_, it)| it.expires_at >= self.now) {
+            let entry = Notified::empty(it.timestamp, it.expires_at);
+            records.push(list_entry(&id.encode(), &entry, StateRecord::OnCall(id, it)));
+        }
+        for (key, entry) in self.nflog.all().filter(|(_, it)| it.expires_at >= self.now) {
+            records.push(list_entry(key, entry, StateRecord::Sent(key, entry)));
         }
         for silence in self.silences.iter() {
             let expires_at = silence.ends_at + self.retention;
@@ -104,7 +108,12 @@ impl FullState {
     }
 }
 
-fn list_entry<'a>(key: &'a nflog::Key, entry: &'a Notified) -> RecordInfo<StateRecord<'a>> {
+#[inline]
+fn list_entry<'a>(
+    key: &nflog::Key,
+    entry: &Notified,
+    record: StateRecord<'a>,
+) -> RecordInfo<StateRecord<'a>> {
     let texts = [&key.group_key, &key.receiver, &key.integration];
     let name =
         texts.iter().fold(key.index.into(), |seed, text| xxh64_seeded(text.as_bytes(), seed));
@@ -119,7 +128,7 @@ fn list_entry<'a>(key: &'a nflog::Key, entry: &'a Notified) -> RecordInfo<StateR
         name,
         version,
         changed_at: entry.timestamp,
-        record: StateRecord::Sent(key, entry),
+        record,
     }
 }
 

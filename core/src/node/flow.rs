@@ -117,9 +117,9 @@ impl Node {
                     continue;
                 }
             };
-            let Update { id, transition, change, before } = update;
+            let Update { id, transition, change, before, .. } = update;
             let start = firing::posted_start(&posted).map(|it| it.at);
-            self.storage.note_alert(now.instant, id, change);
+            self.storage.note_post(now, &update);
             waits |= transition == Transition::New || self.storage.holds_up(id);
             if fires && transition != Transition::Renewed {
                 repeated.drain(..).for_each(|id| self.rejoin(now, id));
@@ -602,7 +602,7 @@ impl Node {
         self.report(now, &Observation::FlushEnded(flush_id, flush_result));
         self.state.release(&flush_result.left);
         let Some(group) = &flush_result.gone else {
-            return self.note_group(now, flush_result.flight.group);
+            return self.note_flushed(now, flush_result.flight.group);
         };
         let config = self.state.config();
         self.nflog

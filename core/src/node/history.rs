@@ -25,7 +25,7 @@ use crate::{
         file_name,
     },
     id::{Counter, RecordId, WorkId},
-    persist::{HistoryFile, Saved},
+    persist::{HistoryFile, Saved, Volume},
     time::{Deadline, Instant, Now, Reason, Timestamp},
     view,
 };
@@ -45,6 +45,9 @@ pub const HISTORY_FILE_PERIOD: Duration = Duration::from_secs(86_400);
 
 /// How long history writes pause after a failure, to leave disk space for more important data.
 pub const HISTORY_PAUSE: Duration = Duration::from_secs(600);
+
+/// How long a file system may take to free the space of a removed file.
+const REMOVAL_TIME: Duration = Duration::from_secs(1);
 
 /// The id bit that distinguishes history writes from those of the event recorder.
 const HISTORY_ID_BIT: u64 = 1 << 63;
@@ -77,6 +80,11 @@ pub(super) struct History {
     directory: Arc<str>,
     retention: Duration,
     size_max: u64,
+    /// The size at which a new file is started.
+    file_bytes: u64,
+    /// The free space when files were last removed for lack of it, and until when a measurement may
+    /// not show their removal yet.
+    removing: Option<(u64, Instant)>,
     /// The existing files; the last one is being written.
     files: VecDeque<HistoryFile>,
     /// Encoded blocks that are not written yet, with their file numbers.
@@ -141,6 +149,8 @@ impl History {
             directory: options.storage_path.trim_end_matches('/').into(),
             retention: options.history_retention,
             size_max: options.history_size_max,
+            file_bytes: HISTORY_FILE_BYTES,
+            removing: None,
             files: files.into(),
             packed: VecDeque::new(),
             ids: Counter::default(),
@@ -260,8 +270,7 @@ impl History {
         let Some(file) = self.files.back() else { return true };
         let age = Duration::from_micros(u64::try_from(now.as_micros() - file.began).unwrap_or(0));
         // A file with a large initial state may hold as many bytes of later events.
-        self.appended_bytes > self.initial_bytes.max(HISTORY_FILE_BYTES)
-            || age > HISTORY_FILE_PERIOD
+        self.appended_bytes > self.initial_bytes.max(self.file_bytes) || age > HISTORY_FILE_PERIOD
     }
 
     /// Returns the files to remove because they exceed the retention or the size limit. A file with
@@ -319,6 +328,38 @@ impl History {
         let size: u64 = self.files.iter().map(|file| file.bytes).sum();
         let gone = self.sweep(now.wall, size / 2);
         fx.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
+    }
+
+    /// Removes the oldest files until they make up for a `shortage` of free space. If that takes
+    /// the current file too, history pauses.
+    pub(super) fn fit(&mut self, now: Now, volume: Volume, shortage: u64, fx: &mut Effects) {
+        self.file_bytes = HISTORY_FILE_BYTES.min(volume.file_bytes());
+        let is_stale =
+            self.removing.is_some_and(|(free, until)| volume.free <= free && now.instant < until);
+        if shortage == 0 || is_stale {
+            return;
+        }
+        let before = self.size().bytes;
+        let mut gone = self.sweep(now.wall, before.saturating_sub(shortage));
+        if before - self.size().bytes < shortage {
+            self.pause(now.instant);
+        }
+        // A write in flight would create its file again.
+        if before - self.size().bytes < shortage && self.busy.is_none() {
+            gone.extend(self.files.iter().filter(|it| it.bytes > 0).map(|it| it.number));
+            // The last one stays in the list, so that its number is not used again.
+            let last = self.files.pop_back().map(|it| HistoryFile {
+                bytes: 0,
+                began: now.wall.as_micros(),
+                ..it
+            });
+            self.files = last.into_iter().collect();
+        }
+        if !gone.is_empty() {
+            self.removing = Some((volume.free, now.instant + REMOVAL_TIME));
+            fx.log(Event::HistoryDeleted { bytes: before - self.size().bytes, free: volume.free });
+            fx.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
+        }
     }
 
     /// Encodes and writes the notes, if enough have accumulated or they are due.

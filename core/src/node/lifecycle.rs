@@ -128,7 +128,7 @@ impl Node {
             .collect();
         ignored.iter().for_each(|id| self.warn_if_ignored(id));
         let logged_at = saved.nflog.iter().map(|(_, it)| it.timestamp).max().unwrap_or_default();
-        self.records = OnCallStore::extract(&mut saved.nflog);
+        self.records = OnCallStore::extract(&mut saved.nflog, self.options.data_retention);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
         let (restored, stopped_at) =
@@ -484,7 +484,7 @@ impl Node {
         let retention = self.options.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
         let mut entries = restart.saved.nflog.clone();
-        self.records = OnCallStore::extract(&mut entries);
+        self.records = OnCallStore::extract(&mut entries, self.options.data_retention);
         self.nflog.restore(entries, false);
         self.continue_groups(now, &running.timers, states);
     }

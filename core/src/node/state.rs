@@ -1,6 +1,7 @@
 //! The configuration, alerts, groups and silences of a node, and muting over them.
 
 pub(crate) mod downtime;
+mod expiries;
 mod grouping;
 mod replay;
 mod restored;
@@ -149,6 +150,7 @@ impl State {
     ) -> Result<Update, Rejected> {
         self.downtime.track_expiry(now, times.1.at);
         let update = self.alerts.post(known, posted, times, now)?;
+        self.downtime.count_expiry(now, &update);
         if let (Transition::Renewed, Some(start)) =
             (update.transition, firing::posted_start(posted))
         {

@@ -26,7 +26,7 @@ use super::{
     resume::{self, Checkpoint},
 };
 use crate::{
-    alert::{Change, Store},
+    alert::{Change, Store, firing::Update},
     call::Reply,
     cli::Options,
     delivery::{IntentWrite, StepWork, TokenFileError},
@@ -36,7 +36,7 @@ use crate::{
     nflog,
     persist::{
         AckCondition, Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Record, Round,
-        Saved, Schedule, Urgency,
+        Saved, Schedule, Space, Urgency,
     },
     route::Tree,
     silence::{self, Silences},
@@ -64,6 +64,7 @@ pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
 pub(super) struct Storage {
     journal: Journal,
     schedule: Schedule,
+    space: Space,
     /// The job that encodes the checkpoint in progress.
     encoding: Option<WorkId>,
     /// Acknowledgements that wait for an append to be synced, ordered by append number.
@@ -172,6 +173,7 @@ impl Storage {
         Self {
             journal: Journal::new(options.storage_journal.then_some(options.storage_sync), saved),
             schedule,
+            space: Space::new(),
             encoding: None,
             until_synced: VecDeque::new(),
             until_written: VecDeque::new(),
@@ -195,6 +197,11 @@ impl Storage {
         self.journal.note_alert(now, id, change);
     }
 
+    #[inline]
+    pub(super) fn note_post(&mut self, now: Now, update: &Update) {
+        self.journal.note_post(now, update);
+    }
+
     /// Returns whether the response to a post of this alert must wait for the journal.
     pub(super) fn holds_up(&self, id: AlertId) -> bool {
         self.journal.holds_up(id)
@@ -213,6 +220,15 @@ impl Storage {
 
     pub(super) fn note_timer(&mut self, now: Instant, (mark, state): (GroupMark, GroupState)) {
         self.note(now, &Record::Group(mark, state), Urgency::Later);
+    }
+
+    /// As [`note_timer`](Self::note_timer), for a time that a restart can do without.
+    pub(super) fn note_routine_timer(
+        &mut self,
+        now: Instant,
+        (mark, state): (GroupMark, GroupState),
+    ) {
+        self.journal.note_routine(now, &Record::Group(mark, state));
     }
 
     /// Journals a change of the notification log. If it is the intent of a delivery that must wait
@@ -391,6 +407,21 @@ impl Storage {
 
     pub(super) const fn schedule_mut(&mut self) -> &mut Schedule {
         &mut self.schedule
+    }
+
+    pub(super) const fn space_mut(&mut self) -> &mut Space {
+        &mut self.space
+    }
+
+    /// Returns whether the journal has outgrown a state with this many alerts, or its volume.
+    pub(super) fn is_journal_full(&self, alerts: usize) -> bool {
+        self.space.needs_checkpoint(self.journal.size(), alerts)
+    }
+
+    /// While the journal cannot be written, returns the first file that the checkpoint in progress
+    /// does not cover.
+    pub(super) fn failed_journal(&self) -> Option<u64> {
+        self.error().map(|_| self.covered_to)
     }
 
     /// Takes the next maintenance round that is due.

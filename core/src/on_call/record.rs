@@ -22,8 +22,8 @@ use crate::{
     time::Timestamp,
 };
 
-/// How long the record of an acknowledgement outlives it, and that of an escalation its last write.
-/// A member that is down for longer starts its escalations again.
+/// How long the record of a running count or a heartbeat outlives its last renewal. A member that
+/// is down for longer starts its escalations again.
 pub(crate) const ON_CALL_RETENTION: Duration = Duration::from_secs(5 * 24 * 3600);
 
 // The reserved group keys.

@@ -1,7 +1,7 @@
 //! The store of on-call records, and the rules for merging those of peers.
 
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
-use core::{cell::Cell, ops::Range};
+use core::{cell::Cell, ops::Range, time::Duration};
 
 use super::{
     Acknowledgement, Acknowledgements,
@@ -16,8 +16,10 @@ use crate::{
 };
 
 /// All on-call records, and the changes to journal and gossip. Clones are cheap (copy-on-write).
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct OnCallStore {
+    /// How long the records of stopped counts and of ended acknowledgements are kept.
+    retention: Duration,
     records: Sorted<Id, Record>,
     /// An index of the records of acknowledgements.
     acknowledgements: Acknowledgements,
@@ -29,6 +31,14 @@ pub(crate) struct OnCallStore {
 pub(crate) struct OnCallSnapshot(Sorted<Id, Record>);
 
 impl OnCallSnapshot {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&Id, &Record)> {
+        self.0.iter()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     /// Returns all records as entries of the notification log.
     pub(crate) fn encode(&self) -> impl Iterator<Item = (Key, Entry)> {
         self.0.iter().map(|(id, record)| (id.encode(), record.encode()))
@@ -44,10 +54,21 @@ pub(crate) struct Changed {
     pub(crate) old: Option<Content>,
 }
 
+impl Default for OnCallStore {
+    fn default() -> Self {
+        Self {
+            retention: ON_CALL_RETENTION,
+            records: Sorted::default(),
+            acknowledgements: Acknowledgements::default(),
+            changes: VecDeque::new(),
+        }
+    }
+}
+
 impl OnCallStore {
     /// Takes the records out of the stored entries of the notification log.
-    pub(crate) fn extract(entries: &mut Vec<(Key, Entry)>) -> Self {
-        let mut store = Self::default();
+    pub(crate) fn extract(entries: &mut Vec<(Key, Entry)>, retention: Duration) -> Self {
+        let mut store = Self { retention, ..Self::default() };
         entries.retain(|(key, entry)| {
             let Some(id) = Id::decode(key) else { return true };
             let record = Record::decode(&id, entry);
@@ -114,10 +135,16 @@ impl OnCallStore {
     }
 
     /// Writes an acknowledgement. One that ends early is kept as long as its earlier version, which
-    /// a peer could otherwise bring back.
-    pub(crate) fn write_acknowledgement(&mut self, now: Timestamp, new: &Acknowledgement) {
+    /// a peer could otherwise bring back. Steps count from its end, so it outlives the `last_step`.
+    pub(crate) fn write_acknowledgement(
+        &mut self,
+        now: Timestamp,
+        new: &Acknowledgement,
+        last_step: Duration,
+    ) {
         let id = Id::Acknowledgement(new.id.clone());
-        let expires_at = self.get(&id).map_or(new.ends_at + ON_CALL_RETENTION, |it| it.expires_at);
+        let expires_at =
+            self.get(&id).map_or(new.ends_at + self.retention.max(last_step), |it| it.expires_at);
         self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
     }
 
@@ -129,7 +156,8 @@ impl OnCallStore {
         count: Count,
     ) {
         let id = Id::Count(hash, receiver.clone());
-        self.write(now, id, now + ON_CALL_RETENTION, Content::Count(count));
+        let life = if count.since.is_some() { ON_CALL_RETENTION } else { self.retention };
+        self.write(now, id, now + life, Content::Count(count));
     }
 
     /// Writes a record that replaces the stored one, even if a faster clock wrote that.
@@ -164,10 +192,11 @@ impl OnCallStore {
         let all = all.filter(|it| now < it.ends_at && !misses.contains(&it.starts_at));
         let changed = all.filter_map(|it| {
             let end = evidence.apply(self.acknowledgements.end(it, hash), it.starts_at, now)?;
-            Some((Id::AcknowledgedFiring(hash, it.id.clone()), it.ends_at, end))
+            let expires_at = self.get(&Id::Acknowledgement(it.id.clone()))?.expires_at;
+            Some((Id::AcknowledgedFiring(hash, it.id.clone()), expires_at, end))
         });
-        for (id, ends_at, end) in changed.collect::<Vec<_>>() {
-            self.write(now, id, ends_at + ON_CALL_RETENTION, Content::AcknowledgedFiring(end));
+        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
+            self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
         }
     }
 
@@ -222,7 +251,13 @@ impl OnCallStore {
         // The peer's version would otherwise win wherever records are merely passed on.
         if merged != own.content || corrects_peer && is_newer {
             let at = next(own.timestamp.max(theirs.timestamp));
-            self.write(at, id.clone(), own.expires_at.max(theirs.expires_at), merged);
+            let latest = own.expires_at.max(theirs.expires_at);
+            let expires_at = match merged {
+                Content::Count(Count { since: None, .. }) => latest.min(now + self.retention),
+                Content::Count(_) => latest.max(now + ON_CALL_RETENTION / 2),
+                _ => latest,
+            };
+            self.write(at, id.clone(), expires_at, merged);
         }
         false
     }

@@ -69,7 +69,7 @@ fn records_in_format_1_are_read() {
         let (key, entry) = nflog::wire::from_wire(record.expect("a record")).expect("valid");
         entries.push((key, entry));
     }
-    let records = OnCallStore::extract(&mut entries);
+    let records = OnCallStore::extract(&mut entries, Duration::ZERO);
     let (store, index) = (store(2), records.acknowledgements());
     let [first, second] = [0, 1].map(|id| store.get(crate::id::AlertId(id)).expect("stored"));
     let found = index.active(first.nflog_hash, &first.alert, at(30)).expect("acknowledged");
@@ -133,7 +133,9 @@ fn diverge(events: &[(usize, u8, i64)]) -> [OnCallStore; 3] {
     let acknowledgement = accept(&draft(), &store(1)).expect("valid");
     let (hash, chat) = (acknowledgement.alerts[0], Arc::from("chat"));
     let mut members: [OnCallStore; 3] = Default::default();
-    members.iter_mut().for_each(|it| it.write_acknowledgement(at(10), &acknowledgement));
+    members
+        .iter_mut()
+        .for_each(|it| it.write_acknowledgement(at(10), &acknowledgement, Duration::ZERO));
     for (second, &(member, kind, age)) in (11..).zip(events) {
         let (now, then, own) = (at(second), at(second - age), &mut members[member]);
         let count = own.count(&chat, hash).unwrap_or_default();

@@ -20,9 +20,12 @@ use super::{
     record::{Record, Refreshed},
 };
 use crate::{
-    alert::{Change, Store},
+    alert::{
+        Change, Store,
+        firing::{RESEND_WRITE_DELAY, Transition, Update},
+    },
     id::{AlertId, AppendId, Counter},
-    time::{Deadline, Instant, Reason},
+    time::{Deadline, Instant, Now, Reason},
 };
 
 /// Interval between fsyncs of changes that need not be durable immediately. This much is lost on
@@ -52,6 +55,7 @@ pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Sync {
     /// Silences and log entries at once, and their responses wait for it; alerts every second.
+    /// In this mode and the last two, routine resends of alerts take up to a minute.
     #[default]
     Mixed,
     /// Everything at once, and every response to a change waits for it.
@@ -163,7 +167,8 @@ pub(super) fn file_name(generation: u64) -> String {
 }
 
 /// Returns the number of a journal file, if `name` is that of one.
-pub(super) fn generation_of(name: &str) -> Option<u64> {
+#[doc(hidden)]
+pub fn generation_of(name: &str) -> Option<u64> {
     let digits = name.strip_prefix("campana.journal.")?;
     let is_number = digits.len() >= 8 && digits.bytes().all(|byte| byte.is_ascii_digit());
     digits.parse().ok().filter(|_| is_number)
@@ -196,28 +201,56 @@ impl Journal {
 
     /// Notes that an alert changed.
     pub fn note_alert(&mut self, now: Instant, id: AlertId, change: Change) {
-        let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
-        if change > Change::Nothing && self.changes.note(id, change) {
-            self.raise_urgency(
-                now,
-                match (sync, change) {
-                    (Sync::Always, _) => Urgency::Promised,
-                    (_, Change::Life) => Urgency::Soon,
-                    _ => Urgency::Later,
-                },
-            );
+        self.note_change(id, change, now + JOURNAL_SYNC_INTERVAL);
+    }
+
+    /// Notes the post of an alert. A renewal is on disk long before the stored end, so that the
+    /// stored alert never looks expired while it fires.
+    #[inline]
+    pub(crate) fn note_post(&mut self, now: Now, update: &Update) {
+        let delay = if update.is_resend { RESEND_WRITE_DELAY } else { JOURNAL_SYNC_INTERVAL };
+        let mut nanos = delay.as_nanos() as u64;
+        if update.transition == Transition::Renewed {
+            nanos = nanos.min(update.before.ends_at.as_nanos().abs_diff(now.wall.as_nanos()) / 3);
         }
+        let change =
+            if self.sync == Some(Sync::Always) { update.exact_change() } else { update.change };
+        self.note_change(update.id, change, Instant::from_nanos(now.instant.as_nanos() + nanos));
+    }
+
+    #[inline]
+    fn note_change(&mut self, id: AlertId, change: Change, due: Instant) {
+        let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
+        let urgency = match (sync, change) {
+            (_, Change::Nothing) => return,
+            (Sync::Always, _) => Urgency::Promised,
+            (_, Change::Life) => Urgency::Soon,
+            (_, Change::End) => Urgency::Later,
+        };
+        self.changes.note(id, change);
+        self.raise_urgency(urgency, due);
     }
 
     /// Notes a change to anything other than an alert.
     pub fn note(&mut self, now: Instant, record: &Record<'_>, urgency: Urgency) {
+        self.note_record(record, urgency, now + JOURNAL_SYNC_INTERVAL);
+    }
+
+    /// Notes a change that a restart can do without. It goes with the next append, or with the
+    /// routine resends.
+    pub(crate) fn note_routine(&mut self, now: Instant, record: &Record<'_>) {
+        self.note_record(record, Urgency::Later, now + RESEND_WRITE_DELAY);
+    }
+
+    #[inline]
+    fn note_record(&mut self, record: &Record<'_>, urgency: Urgency, due: Instant) {
         let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
         record.encode(&mut self.pending);
         if self.pending.len() > JOURNAL_PENDING_BYTES_MAX {
             return self.fail("the disk cannot keep up with journal writes");
         }
         let may_sync = matches!(sync, Sync::Mixed | Sync::Always);
-        self.raise_urgency(now, if may_sync { urgency } else { urgency.min(Urgency::Soon) });
+        self.raise_urgency(if may_sync { urgency } else { urgency.min(Urgency::Soon) }, due);
     }
 
     /// Returns the condition for durably acknowledging the changes noted so far. Alerts are fsynced
@@ -302,9 +335,9 @@ impl Journal {
             self.next += 1;
             return None;
         }
-        let has_backlog = !self.is_clean();
-        let rest = (has_backlog || !is_synced).then(|| now + JOURNAL_SYNC_INTERVAL);
-        self.due = if is_due { rest } else { rest.map(|at| self.due.unwrap_or(at).min(at)) };
+        if is_synced && self.is_clean() {
+            self.due = None;
+        }
         let (in_flight, append) = self.start_next_append(now, bytes, wants_sync);
         self.in_flight = Some(in_flight);
         Some(append)
@@ -325,7 +358,7 @@ impl Journal {
         if !is_free || !is_awaited && !self.has_large_backlog() {
             return None;
         }
-        self.encode_alerts(alerts, false);
+        self.encode_alerts(alerts, self.due.is_some_and(|due| due <= now));
         // Changes that need a durable acknowledgement still need their fsync.
         if self.urgency == Urgency::Soon {
             self.urgency = Urgency::Later;
@@ -441,6 +474,11 @@ impl Journal {
         (old.map(file_name).collect(), recovered)
     }
 
+    /// Returns the bytes that were appended since the last checkpoint began.
+    pub(crate) const fn size(&self) -> u64 {
+        self.offset
+    }
+
     /// Returns the error while changes cannot be written.
     pub fn error(&self) -> Option<&Arc<str>> {
         match &self.health {
@@ -463,9 +501,9 @@ impl Journal {
         Some(Deadline { at: in_flight.or(self.due)?, reason: Reason::Journal })
     }
 
-    fn raise_urgency(&mut self, now: Instant, urgency: Urgency) {
+    fn raise_urgency(&mut self, urgency: Urgency, due: Instant) {
         self.urgency = self.urgency.max(urgency);
-        self.due.get_or_insert(now + JOURNAL_SYNC_INTERVAL);
+        self.due = Some(self.due.map_or(due, |at| at.min(due)));
     }
 
     fn is_healthy(&self) -> bool {

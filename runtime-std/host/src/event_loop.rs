@@ -119,8 +119,6 @@ pub struct Resources {
     pub log: Log,
     /// Writes the journal.
     pub journal: Writer,
-    /// The data directory.
-    pub storage: Arc<str>,
     /// Receives the access rules of each new configuration.
     pub access: Arc<AccessControl>,
 }
@@ -167,7 +165,15 @@ impl<'a, B: Backend> EventLoop<'a, B> {
     ) -> Option<Instant> {
         let Self { backend, resources, pending, node, consolidator, stopped_at } = self;
         let next_input = || pending.borrow_mut().next_input(&mut next_message);
-        let mut executor = OutputExecutor { backend: *backend, resources, pending, stopped_at };
+        resources.journal.volume().take().into_iter().for_each(|it| node.set_volume(it));
+        let replaceable_journal = node.replaceable_journal();
+        let mut executor = OutputExecutor {
+            backend: *backend,
+            resources,
+            pending,
+            stopped_at,
+            replaceable_journal,
+        };
         let now = resources.clock.now();
         let deadline = drive::turn(node, now, next_input, &mut executor);
         resources.access.update(node.access_rules());
@@ -239,12 +245,13 @@ struct OutputExecutor<'a, B: Backend> {
     resources: &'a Resources,
     pending: &'a RefCell<Pending<B>>,
     stopped_at: &'a mut Option<std::time::Instant>,
+    replaceable_journal: Option<u64>,
 }
 
 impl<B: Backend> Execute for OutputExecutor<'_, B> {
     fn execute(&mut self, output: Output) {
         let backend = self.backend;
-        let Resources { log, journal, storage, .. } = self.resources;
+        let Resources { log, journal, .. } = self.resources;
         let mut pending = self.pending.borrow_mut();
         match output {
             Output::Append(append) => journal.append(append),
@@ -274,8 +281,11 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                 backend.spawn_disk_io(move || Input::Read(id, files::read(&path)));
             }
             Output::Record(id, path, bytes) => {
+                let volume = journal.volume().clone();
                 backend.spawn_disk_io(move || {
-                    Input::Recorded(id, files::record(path.as_deref(), &bytes))
+                    let result = files::record(path.as_deref(), &bytes);
+                    volume.on_written(bytes.len(), result.is_ok());
+                    Input::Recorded(id, result)
                 });
             }
             Output::Remove(name) => journal.remove(name),
@@ -290,9 +300,11 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             }
             Output::Resolve(id, host) => backend.resolve(id, host),
             Output::Save(id, name, bytes) => {
-                let storage = storage.clone();
-                backend
-                    .spawn_disk_io(move || Input::Saved(id, files::save(&storage, name, &bytes)));
+                let (volume, replaceable, log) =
+                    (journal.volume().clone(), self.replaceable_journal, *log);
+                backend.spawn_disk_io(move || {
+                    Input::Saved(id, volume.save(name, &bytes, replaceable, log))
+                });
             }
             Output::Send(id, exchange, at) => {
                 pending.deliveries.insert(id, backend.start_request(id, exchange, at));

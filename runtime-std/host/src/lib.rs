@@ -32,5 +32,6 @@ pub mod start;
 pub mod storage;
 pub mod trust;
 pub mod unwind;
+mod volume;
 pub mod web;
 pub mod zone;

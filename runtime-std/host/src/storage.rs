@@ -21,7 +21,7 @@ use campana_core::{
     persist::{self, Append, DataFile, Recovery, Saved, Step},
 };
 
-use crate::{files, history, log::Log, pool::Pool};
+use crate::{files, history, log::Log, pool::Pool, volume::Monitor};
 
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
@@ -167,6 +167,7 @@ enum Job {
 
 struct Shared {
     journal: Mutex<Journal>,
+    volume: Arc<Monitor>,
     done: Box<dyn Fn(Input) + Send + Sync>,
 }
 
@@ -192,8 +193,16 @@ impl Writer {
             failed: None,
             jobs,
         });
-        let shared = Arc::new(Shared { journal, done: Box::new(done) });
+        let shared = Arc::new(Shared {
+            journal,
+            volume: Arc::new(Monitor::new(directory)),
+            done: Box::new(done),
+        });
         Ok(Self { threads: Pool::new("campana-journal", 2, WRITER_STACK)?, jobs: sender, shared })
+    }
+
+    pub(crate) fn volume(&self) -> &Arc<Monitor> {
+        &self.shared.volume
     }
 
     /// Queues an append.
@@ -230,10 +239,11 @@ impl Shared {
                 let result =
                     written.and_then(|file| if append.sync { file.sync_data() } else { Ok(()) });
                 let result = result.map_err(|e| format!("write {}: {e}", append.file));
+                self.volume.on_written(append.bytes.len(), result.is_ok());
                 (self.done)(Input::Appended(append.id, result));
             }
             Job::Finish(sender) => drop(sender.send(())),
-            Job::Remove(name) => journal.remove(&name),
+            Job::Remove(name) => journal.remove(&name, self.volume.clone()),
         }
     }
 }
@@ -241,7 +251,7 @@ impl Shared {
 impl Journal {
     /// Removes a file without delaying appends: it is unlinked immediately, and its blocks,
     /// possibly hundreds of megabytes, are freed when it is last closed.
-    fn remove(&mut self, name: &str) {
+    fn remove(&mut self, name: &str, volume: Arc<Monitor>) {
         let file = match self.open.take_if(|(open, _)| open == name) {
             Some((_, file)) => Ok(file),
             None => File::open(self.directory.join(name)).map(Arc::new),
@@ -250,7 +260,12 @@ impl Journal {
         remove(&self.directory, name).ok();
         let closer = thread::Builder::new().name("campana-remove".into()).stack_size(WRITER_STACK);
         // If the thread cannot be spawned, the file is closed here.
-        closer.spawn(move || drop(file)).ok();
+        closer
+            .spawn(move || {
+                drop(file);
+                volume.measure();
+            })
+            .ok();
     }
 
     /// Writes the bytes of an append, and returns the file for its sync.

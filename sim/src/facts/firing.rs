@@ -70,7 +70,7 @@ pub(super) fn of_all(cluster: &Cluster<'_>) -> Vec<Vec<Firing>> {
     }
     for (member, it) in all.iter_mut().flat_map(|it| it.iter_mut().enumerate()) {
         let effects: Vec<_> =
-            (0..it.posts.len()).map(|at| effect(cluster, member, &it.posts[at..])).collect();
+            (0..it.posts.len()).map(|at| effect(cluster, member, it.posts.split_at(at))).collect();
         let times = |part: usize| {
             it.posts.iter().zip(&effects).map(|(it, ends)| Span::new(it.at, ends[part])).collect()
         };
@@ -80,9 +80,13 @@ pub(super) fn of_all(cluster: &Cluster<'_>) -> Vec<Vec<Firing>> {
     all
 }
 
-/// Returns until when the first of some posts must be valid, may be valid, must be kept and may be
-/// kept.
-fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
+/// Returns until when the post after the `earlier` ones must be valid, may be valid, must be kept
+/// and may be kept.
+fn effect(
+    cluster: &Cluster<'_>,
+    member: usize,
+    (earlier, posts): (&[Update], &[Update]),
+) -> [f64; 4] {
     let (post, later, skew) = (posts[0], &posts[1..], cluster.skew);
     let (earliest, latest) = (post.times.until - skew, post.times.until + skew);
     if latest <= post.at {
@@ -117,8 +121,9 @@ fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
         it.kind != OutageKind::Pause
             || it.span.until > latest && it.span.length() > 3.0 * rules::RUNNING_PRECISION
     });
+    let stored = stored_end(cluster, member, earlier, post) - skew;
     let must_keep =
-        first.map_or(earliest, |it| earliest.max(it.span.until + extension - 2.0 * skew - 1.0));
+        first.map_or(stored, |it| stored.max(it.span.until + extension - 2.0 * skew - 1.0));
     let mut breaks: Vec<Span> = outages()
         .map(|it| Span { from: it.span.from.min(cluster.durable_until(it)), ..it.span })
         .filter(|it| it.from > -NEVER)
@@ -133,9 +138,26 @@ fn effect(cluster: &Cluster<'_>, member: usize, posts: &[Update]) -> [f64; 4] {
     // A restored alert has its own end in whole seconds.
     let rounding = if breaks.iter().any(|it| it.from < earliest) { 1.0 } else { 0.0 };
     [
-        (earliest - rounding).min(must_until),
+        (stored - rounding).min(must_until),
         latest.min(may_until),
         must_keep.min(must_until),
         may_keep.min(may_until),
     ]
+}
+
+/// Returns the earliest end that an alert can have after a post: a crash can lose the resends of
+/// the last minute, but not so many that the stored alert has expired.
+fn stored_end(cluster: &Cluster<'_>, member: usize, earlier: &[Update], post: Update) -> f64 {
+    let mut stops = cluster.schedule.outages_of(member).filter(|it| it.kind != OutageKind::Pause);
+    let Some(stop) = stops.find(|it| it.span.from >= post.at) else { return post.times.until };
+    let (durable_until, mut stored) = (cluster.durable_until(stop), post);
+    for &before in earlier.iter().rev() {
+        let is_lost = (durable_until - rules::RESEND_WRITE_DELAY * 1.002 < stored.at)
+            && durable_until <= stop.span.from;
+        if !is_lost || before.times.until <= stop.span.from {
+            break;
+        }
+        stored = before;
+    }
+    stored.times.until.min(post.times.until)
 }

@@ -36,7 +36,8 @@ pub(super) fn before_now(span: Duration) -> String {
     at(SystemTime::now() - span)
 }
 
-fn at(time: SystemTime) -> String {
+/// Returns the RFC 3339 timestamp of a time.
+pub(super) fn at(time: SystemTime) -> String {
     let mut text = String::new();
     write_millis(&mut text, Stamp::utc(timestamp(time)));
     text

@@ -10,6 +10,7 @@ mod pauses;
 mod query;
 mod restart;
 mod silences;
+mod steady;
 mod templates;
 
 use super::Bench;
@@ -25,7 +26,7 @@ pub struct Scenario {
     pub play: fn(&mut Bench) -> Result<(), String>,
 }
 
-const ALL: [Scenario; 17] = [
+const ALL: [Scenario; 18] = [
     Scenario {
         name: "idle",
         about: "A server with one route and no alerts, two seconds after startup. Most of \
@@ -130,6 +131,18 @@ const ALL: [Scenario; 17] = [
                 Alertmanager sends fewer bytes because it leaves most changes to its next full \
                 state exchange.",
         play: gossip::gossip,
+    },
+    Scenario {
+        name: "steady",
+        about: "All servers run at the same time, in one round of 30 minutes after two of warm-up, \
+                with default timers. Two senders post each rule once a minute. The small \
+                installation has 200 alerts of 20 rules; its figures are scaled to a day, and \
+                `strace` counts the writes and syncs of a second instance. Under churn, three \
+                members have 2,000 alerts of 100 rules; each gets a new pod name after ten \
+                minutes, and is posted as resolved for 15 more. With on-call, every alert has an \
+                escalation step after 15 minutes; Alertmanager has none. Gossip is the size of \
+                the messages before compression.",
+        play: steady::steady,
     },
     Scenario {
         name: "growth",

@@ -3,6 +3,8 @@
 //! server reports the fault.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
+mod space;
+
 use std::{
     fs,
     io::Write as _,
@@ -69,6 +71,34 @@ impl Test {
         let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
         let executable = executable.to_owned();
         Some(Self { executable, directory, sink, shim: Some(shim), program, confirmed: Vec::new() })
+    }
+
+    /// Starts a server on a file system of this many bytes, in a private mount namespace. It gets as
+    /// much as fits of the files that `fill` writes to a directory.
+    fn on_volume(executable: &Path, size: usize, fill: impl FnOnce(&Path)) -> Option<Self> {
+        let may_mount = Command::new("unshare").args(["-m", "true"]).output();
+        if !may_mount.is_ok_and(|output| output.status.success()) {
+            eprintln!("skipped: no file system can be mounted here");
+            return None;
+        }
+        let (directory, sink) = prepare();
+        let [data, old] = ["data", "old"].map(|it| directory.path().join(it));
+        fs::create_dir(&old).expect("the directory is writable");
+        fill(&old);
+        let mut command = Command::new("unshare");
+        let script = format!(
+            r#"mount -t tmpfs -o size={size} tmpfs data || exit; cp old/* data; exec "$@""#
+        );
+        command.current_dir(&directory).args(["-m", "sh", "-c", &script, "sh"]).arg(executable);
+        command.args(arguments(directory.path(), &data));
+        let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+        let executable = executable.to_owned();
+        Some(Self { executable, directory, sink, shim: None, program, confirmed: Vec::new() })
+    }
+
+    /// Returns the data directory as seen from outside the server's namespace.
+    fn volume(&self) -> PathBuf {
+        format!("/proc/{}/root{}", self.program.pid(), self.data().display()).into()
     }
 
     fn data(&self) -> PathBuf {
@@ -321,25 +351,11 @@ fn copy_all(from: &Path, to: &Path) {
 
 /// Uses a real file system of 512 KiB in a private mount namespace.
 fn a_small_file_system_that_fills_up(executable: &Path) {
-    let may_mount = Command::new("unshare").args(["-m", "true"]).output();
-    if !may_mount.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: no file system can be mounted here");
-        return;
-    }
-    let (directory, sink) = prepare();
-    let data = directory.path().join("data");
-    let mut command = Command::new("unshare");
-    let script = r#"mount -t tmpfs -o size=512k tmpfs "$1" && shift && exec "$@""#;
-    command.args(["-m", "sh", "-c", script, "sh"]).arg(&data).arg(executable);
-    command.args(arguments(directory.path(), &data));
-    let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
-    let executable = executable.to_owned();
-    let mut test = Test { executable, directory, sink, shim: None, program, confirmed: Vec::new() };
+    let Some(mut test) = Test::on_volume(executable, 512 << 10, |_| {}) else { return };
     assert_eq!((test.silence("Before"), test.post(&["A"])), (200, 200));
     test.wait("it notifies", |test| test.notification_count("A") == 1);
     // Fill the file system from outside the namespace, as another process would.
-    let pid = test.program.pid();
-    let inside = PathBuf::from(format!("/proc/{pid}/root{}", data.display()));
+    let inside = test.volume();
     let ballast = inside.join("ballast");
     let mut file = fs::File::create(&ballast).expect("we may look into it");
     while file.write_all(&[b'x'; 4096]).is_ok() {}

@@ -184,6 +184,12 @@ events! {
     /// History could not be written; logged once until a write succeeds.
     HistoryNotWritten { err: String }
         => Warn, "history", "History write failed; some events were not recorded";
+    /// History files were removed to keep room for the next checkpoint.
+    HistoryDeleted { bytes: u64, free: u64 }
+        => Warn, "history", "Deleted the oldest history because the disk is nearly full";
+    /// The end of a journal file was cut off to make room for the checkpoint that replaces it.
+    JournalTruncated { file: String, bytes: u64 }
+        => Warn, "storage", "The journal has filled the disk; truncating it to write a checkpoint";
     /// A change could not be written to disk.
     AppendFailed { part: Part, err: String }
         => Error, part.as_str(), "Journal write failed; requests that need durability return 503";

@@ -80,10 +80,16 @@ impl StateMerge<'_> {
             }
             None => transfers.complete_transfer(local, now, peer),
         }
-        if let (None, Some(cursor), Some(member)) = (outline, next, member)
-            && reason != SyncReason::Periodic
-        {
-            transfers.start_push(local, now, member, cursor);
+        if let (Some(cursor), Some(member)) = (next, member) {
+            let digest = outline.and_then(|it| Digest::decode(it.sums));
+            let is_due = if reason == SyncReason::Periodic {
+                digest.is_some() && cursor == FrameCursor::default()
+            } else {
+                outline.is_none()
+            };
+            if is_due {
+                transfers.start_push(local, now, member, cursor, digest);
+            }
         }
         Ok(())
     }
@@ -119,7 +125,7 @@ impl StateMerge<'_> {
                 self.rejoin.note_listing(local, initiator.addr, listing);
             }
             if let Some(cursor) = next.filter(|_| theirs.join) {
-                transfers.start_push(local, now, member, cursor);
+                transfers.start_push(local, now, member, cursor, None);
             }
         }
         Ok(())
@@ -215,7 +221,7 @@ pub(super) fn state_wanted(
             StateMessage::Response { join: peer.join, nodes, requests_chunks: outline.is_some() }
         }
         Kind::ChunkPush(member) => {
-            after = transfers.pushed_to(*member)?;
+            (after, theirs) = transfers.pushed_to(*member)?;
             StateMessage::ChunkPush
         }
         _ => return None,

@@ -33,6 +33,10 @@ pub const GOSSIP_CHUNK_BYTES_PER_RECORD: usize = 8;
 /// Maximum bytes of records per chunk: at 10 Mbit/s it arrives within the usual stream timeout.
 pub const GOSSIP_CHUNK_BYTES_MAX: usize = 8 << 20;
 
+/// Maximum bytes of records in the request of a periodic exchange between members that compare
+/// digests. Of a larger state, only the differing records are pushed, after the response.
+const PERIODIC_STATE_BYTES: usize = 4 << 10;
+
 /// The size of the length prefix of a record near the maximum size.
 pub(super) const LENGTH_BYTES: usize = 4;
 
@@ -135,7 +139,7 @@ impl StateRequest {
         keys: &[&'static str],
         mut records: Vec<RecordInfo<R>>,
     ) -> StateChunk {
-        let sums = self.sums(&records);
+        let mut sums = self.sums(&records);
         let budget = self.budget(records.len());
         let mut differs = false;
         if let Some(theirs) = &self.theirs {
@@ -143,6 +147,9 @@ impl StateRequest {
             records.iter().for_each(|record| ours.add(record.name, record.version));
             differs = ours != *theirs;
             records.retain(|record| ours.differ_at(theirs, record.name));
+            if differs && matches!(self.form, StateMessage::Response { join: false, .. }) {
+                sums = ours.encode();
+            }
         }
         if matches!(self.form, StateMessage::ChunkRequest { .. }) {
             records.clear();
@@ -178,6 +185,7 @@ impl StateRequest {
             StateMessage::Request { requests_chunks: false, .. }
             | StateMessage::Response { requests_chunks: false, .. } => GOSSIP_STATE_SENT_MAX,
             StateMessage::ChunkPush => GOSSIP_BULK_MESSAGE_BYTES,
+            StateMessage::Request { join: false, .. } => PERIODIC_STATE_BYTES,
             StateMessage::Request { .. } | StateMessage::ChunkRequest { .. } => GOSSIP_CHUNK_BYTES,
             StateMessage::Response { .. } => (records * GOSSIP_CHUNK_BYTES_PER_RECORD)
                 .clamp(GOSSIP_CHUNK_BYTES, GOSSIP_CHUNK_BYTES_MAX),
@@ -244,7 +252,17 @@ impl StateRequest {
         if has_outline {
             let after =
                 matches!(self.form, StateMessage::ChunkRequest { .. }).then_some(self.after);
-            let outline = Outline { from: &self.from, sums: &sums, after, next: chosen.next };
+            // The peer need not request what is pushed to it.
+            let will_push = matches!(
+                self.form,
+                StateMessage::Request { join: false, requests_chunks: true, .. }
+            );
+            let outline = Outline {
+                from: &self.from,
+                sums: &sums,
+                after,
+                next: chosen.next.filter(|_| !will_push),
+            };
             outline.encode(&mut user_state);
             write_uptime(&mut user_state, self.uptime);
         }

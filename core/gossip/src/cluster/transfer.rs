@@ -4,7 +4,8 @@
 //! one member at a time. Each request carries a digest of the requester's records, so a second
 //! member sends only records that the first did not. Other implementations never request chunks.
 //! They get as much as they accept in one exchange, and if one joins or returns, the remainder is
-//! pushed to it in chunks.
+//! pushed to it in chunks. After a periodic exchange, a campana member is pushed the records in
+//! which its digest differs.
 //!
 //! A node that has not settled waits for the outstanding chunks: see `settle`.
 
@@ -16,6 +17,7 @@ use alloc::{
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
+    digest::Digest,
     error::ExchangeError,
     local::{Leaving, Local},
     member::{Member, MemberId},
@@ -64,8 +66,10 @@ struct Outstanding {
     retry_at: Option<Instant>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct ChunkPush {
+    /// The digest of the member's records, if it sent one.
+    digest: Option<Digest>,
     after: FrameCursor,
     is_busy: bool,
     retry_at: Option<Instant>,
@@ -84,9 +88,9 @@ impl Transfers {
         self.requested_after(peer).is_some()
     }
 
-    /// Returns the cursor up to which the local state was pushed to a member.
-    pub(super) fn pushed_to(&self, member: MemberId) -> Option<FrameCursor> {
-        Some(self.pushes.get(&member)?.after)
+    /// Returns the cursor up to which the local state was pushed to a member, and its digest.
+    pub(super) fn pushed_to(&self, member: MemberId) -> Option<(FrameCursor, Option<Digest>)> {
+        self.pushes.get(&member).map(|it| (it.after, it.digest.clone()))
     }
 
     /// Returns when the last chunk arrived.
@@ -213,8 +217,9 @@ impl Transfers {
         now: Instant,
         member: MemberId,
         after: FrameCursor,
+        digest: Option<Digest>,
     ) {
-        let new = ChunkPush { after, is_busy: false, retry_at: None };
+        let new = ChunkPush { digest, after, is_busy: false, retry_at: None };
         self.pushes.entry(member).or_insert(new);
         local.timers.set(Timer::Chunk, now);
     }

@@ -125,7 +125,7 @@ impl History {
         posted: &PostedRef<'_>,
         has_revoked: bool,
     ) {
-        let Update { id, transition, change, before } = *update;
+        let Update { id, transition, change, before, .. } = *update;
         let Some(entry) = cx.alerts.get(id) else { return };
         let (hash, starts_at) = (entry.nflog_hash, entry.alert.starts_at.at);
         match transition {

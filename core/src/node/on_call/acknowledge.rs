@@ -1,6 +1,7 @@
 //! Creates and expires acknowledgements.
 
 use alloc::sync::Arc;
+use core::time::Duration;
 
 use crate::{
     node::state::State,
@@ -26,7 +27,8 @@ pub(in crate::node) fn create(
     let id = state.next_id();
     let (settings, alerts) = (&state.config().extensions().acknowledgements, state.alerts().iter());
     let new = draft.accept(now, settings, alerts.map(|(_, it)| it), id)?;
-    records.write_acknowledgement(now, &new);
+    let steps = state.config().extensions().escalations.iter().flat_map(|it| &it.steps);
+    records.write_acknowledgement(now, &new, steps.map(|it| it.after).max().unwrap_or_default());
     Ok(new)
 }
 
@@ -42,6 +44,6 @@ pub(in crate::node) fn expire(
         return Ok(None);
     }
     ended.ends_at = now;
-    records.write_acknowledgement(now, &ended);
+    records.write_acknowledgement(now, &ended, Duration::ZERO);
     Ok(Some(ended))
 }

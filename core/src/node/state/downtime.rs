@@ -8,10 +8,11 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::{num::NonZeroU32, ops::Range, time::Duration};
 
+use super::expiries::{Expiries, second_after};
 use crate::{
     alert::{
         Alert, Entry, Restored, Store,
-        firing::{End, Update},
+        firing::{End, RESENT_VALIDITY_MAX, Update},
     },
     cow::Snapshot,
     hash::Fingerprint,
@@ -27,7 +28,7 @@ pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
 
 /// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
 /// while the process was down.
-pub const END_GRACE_MAX: Duration = Duration::from_secs(15 * 60);
+pub const END_GRACE_MAX: Duration = RESENT_VALIDITY_MAX;
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -43,6 +44,7 @@ pub(in crate::node) struct Downtime {
     wake_ups: BTreeSet<i64>,
     /// The second of the last tracked expiry. The alerts of one post usually share it.
     last_expiry: i64,
+    expiries: Expiries,
     warm_up: Duration,
     /// When the process started, and when its warm-up ends.
     started_at: Timestamp,
@@ -81,6 +83,7 @@ impl Downtime {
         Self {
             wake_ups: BTreeSet::new(),
             last_expiry: 0,
+            expiries: Expiries::default(),
             warm_up,
             started_at: now.wall,
             warm_up_ends: now.instant + warm_up,
@@ -94,12 +97,25 @@ impl Downtime {
     /// Records when a firing alert expires.
     #[inline]
     pub(in crate::node) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
-        let second = expiry.as_nanos() / 1_000_000_000 + 1;
+        let second = second_after(expiry);
         if second != self.last_expiry && expiry <= now + RENEWABLE_EXPIRY_MAX {
             self.last_expiry = second;
             self.wake_ups
                 .extend([second - LEAD, second].into_iter().filter(|it| *it > now.parts().0));
         }
+    }
+
+    /// Records that a post has moved the end of an alert.
+    #[inline]
+    pub(super) fn count_expiry(&mut self, now: Timestamp, update: &Update) {
+        let counted =
+            |end, posted_at| (now < end && end <= posted_at + RENEWABLE_EXPIRY_MAX).then_some(end);
+        self.expiries
+            .shift(counted(update.before.ends_at, update.before.at), counted(update.ends_at, now));
+    }
+
+    pub(super) fn take_expired(&mut self, now: Timestamp) -> bool {
+        self.expiries.take_expired(now)
     }
 
     pub(in crate::node) fn deadline(&self, now: Now) -> Option<Deadline> {
@@ -199,6 +215,7 @@ impl Downtime {
                 Restored { is_unconfirmed: true, has_expired, stale_at, ..old };
             has_changed |= end > old_end;
             self.track_expiry(now, end);
+            self.expiries.shift(None, (end <= now + RENEWABLE_EXPIRY_MAX).then_some(end));
         }
         has_changed
     }

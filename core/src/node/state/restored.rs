@@ -79,6 +79,11 @@ impl State {
         self.downtime.wake_up(now)
     }
 
+    /// Returns whether an alert has expired since the last call. Most are renewed in time.
+    pub(in crate::node) fn take_expired(&mut self, now: Timestamp) -> bool {
+        self.downtime.take_expired(now)
+    }
+
     /// Begins the downtime: an alert that expires during a shutdown could not be renewed.
     pub(in crate::node) const fn stop(&mut self, now: Timestamp) {
         self.downtime.stop(now);

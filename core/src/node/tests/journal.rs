@@ -1,10 +1,16 @@
 //! Crash recovery: acknowledged changes survive, and no notification is sent twice.
 
+mod economy;
+
 use super::*;
 use crate::{
     event::Event,
     persist::{DataFile, Sync, journal::JOURNAL_REPETITIONS, recover},
 };
+
+/// A configuration with default intervals.
+const QUIET: &str = "route: {receiver: r, group_by: [alertname], group_wait: 0s}
+receivers: [{name: r, webhook_configs: [{url: 'http://127.0.0.1:9/'}]}]";
 
 /// Ends the run abruptly, and starts another from the files on disk.
 fn crash(rig: Rig, config: &str, now_ms: u64) -> Rig {
@@ -167,14 +173,15 @@ fn a_received_resolution_is_sent_after_a_crash() {
 }
 
 #[test]
-fn a_refresh_is_written_within_a_second() {
-    let mut rig = Rig::new(CONFIG);
+fn a_refresh_is_written_within_a_minute() {
+    let mut rig = Rig::new(QUIET);
     rig.post(&[("alertname", "A")], None);
     rig.until(2500);
     let before: usize = rig.world.journals.values().map(Vec::len).sum();
     rig.post(&[("alertname", "A")], None);
+    rig.until(62_400);
     assert_eq!(rig.world.journals.values().map(Vec::len).sum::<usize>(), before);
-    rig.until(3600);
+    rig.until(62_500);
     let after: usize = rig.world.journals.values().map(Vec::len).sum();
     assert!((1..70).contains(&(after - before)), "{} bytes for a refresh", after - before);
     let rig = crash(rig, CONFIG, 70_000);
@@ -541,7 +548,7 @@ fn an_intent_overtakes_a_sync() {
 }
 
 #[test]
-fn many_refreshes_are_written_without_the_one_second_delay() {
+fn many_refreshes_are_written_without_delay() {
     let mut rig = Rig::new(CONFIG);
     let post = |rig: &mut Rig, n: usize| {
         rig.post(&[("alertname", "A"), ("n", &alloc::format!("{n}"))], None);

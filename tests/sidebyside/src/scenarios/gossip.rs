@@ -37,19 +37,24 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn gossip(bench: &mut Bench) -> Result<(), String> {
     bench.each("three members", |bench, which| {
-        let members = start(bench, which, &quiet())?;
+        let members = start(bench, which, &quiet(), &[])?;
         spread(bench, &members, "idle", 40)?;
         change(bench, &members)
     })?;
     let storm = if bench.has_size(STORM) { STORM } else { 500 };
     bench.each("a storm", |bench, which| {
         let sink = Sink::open().map_err(|e| e.to_string())?;
-        let members = start(bench, which, &config(&sink.url(), "5s", "10h"))?;
+        let members = start(bench, which, &config(&sink.url(), "5s", "10h"), &[])?;
         fire(bench, &members, &sink, storm)
     })
 }
 
-fn start(bench: &Bench, which: Implementation, config: &str) -> Result<Vec<Server>, String> {
+pub(super) fn start(
+    bench: &Bench,
+    which: Implementation,
+    config: &str,
+    more: &[&str],
+) -> Result<Vec<Server>, String> {
     let addresses: Vec<_> = (0..3).map(|_| free_address()).collect();
     let mut members = Vec::new();
     for (number, address) in addresses.iter().enumerate() {
@@ -58,7 +63,8 @@ fn start(bench: &Bench, which: Implementation, config: &str) -> Result<Vec<Serve
             format!("--cluster.peer-name=member{number}"),
         ];
         flags.extend(addresses[..number].iter().map(|peer| format!("--cluster.peer={peer}")));
-        let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
+        let flags: Vec<&str> =
+            flags.iter().map(String::as_str).chain(more.iter().copied()).collect();
         members.push(bench.start(which, config, &flags)?);
     }
     let end = Instant::now() + SETTLE_TIMEOUT;
@@ -202,12 +208,12 @@ fn fire(bench: &mut Bench, members: &[Server], sink: &Sink, groups: usize) -> Re
     Ok(())
 }
 
-fn cpu(members: &[Server]) -> Result<f64, String> {
+pub(super) fn cpu(members: &[Server]) -> Result<f64, String> {
     members.iter().map(Server::cpu).sum()
 }
 
 /// Returns the bytes of gossip that the members sent.
-fn sent(members: &[Server]) -> Result<f64, String> {
+pub(super) fn sent(members: &[Server]) -> Result<f64, String> {
     let name = "alertmanager_cluster_messages_sent_size_total";
     members.iter().map(|member| metric(member, name)).sum()
 }

@@ -1,0 +1,51 @@
+//! How many alerts expire in each second of the next hour, unless they are posted again.
+
+use alloc::collections::BTreeMap;
+
+use crate::time::Timestamp;
+
+/// Stands for an end that is not counted. It is in the past of every clock.
+const UNCOUNTED: i64 = 0;
+
+/// The counts, by the Unix second after the expiry.
+#[derive(Debug, Default)]
+pub(super) struct Expiries {
+    counts: BTreeMap<i64, u32>,
+    /// The last move, and how often it is still to be applied. The alerts of one post usually share
+    /// it.
+    last: ([i64; 2], u32),
+}
+
+/// Returns the first whole Unix second after a time.
+pub(super) const fn second_after(at: Timestamp) -> i64 {
+    at.as_nanos() / 1_000_000_000 + 1
+}
+
+impl Expiries {
+    /// Moves the end of one alert.
+    #[inline]
+    pub(super) fn shift(&mut self, from: Option<Timestamp>, to: Option<Timestamp>) {
+        let seconds = [from.map_or(UNCOUNTED, second_after), to.map_or(UNCOUNTED, second_after)];
+        if seconds != self.last.0 {
+            self.apply_last();
+            self.last.0 = seconds;
+        }
+        self.last.1 = self.last.1.saturating_add(1);
+    }
+
+    /// Returns whether an alert has expired since the last call.
+    pub(super) fn take_expired(&mut self, now: Timestamp) -> bool {
+        self.apply_last();
+        let later = self.counts.split_off(&second_after(now));
+        core::mem::replace(&mut self.counts, later).values().any(|count| *count > 0)
+    }
+
+    fn apply_last(&mut self) {
+        let ([from, to], count) = core::mem::take(&mut self.last);
+        if to != UNCOUNTED {
+            let total = self.counts.entry(to).or_default();
+            *total = total.saturating_add(count);
+        }
+        self.counts.entry(from).and_modify(|it| *it = it.saturating_sub(count));
+    }
+}
