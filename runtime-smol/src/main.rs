@@ -29,6 +29,7 @@ use campana_core::{api::Site, event::Event, limits::SHUTDOWN_GRACE, metrics::Tra
 use campana_host::{
     event_loop::Resources,
     listen::CONNECTIONS_SHARE,
+    pool::Pool,
     refusals::Refusals,
     service_manager,
     start::{self, Started, startup_failed},
@@ -52,6 +53,10 @@ const CONNECTIONS_MAX: usize = 8192;
 /// Maximum large bodies held at once; further ones wait before they are read. Bounds the total
 /// memory of requests.
 const LARGE_BODIES_MAX: usize = 8;
+
+/// Maximum threads for disk I/O; further jobs wait. Each read of a file that hangs holds one.
+const DISK_THREADS_MAX: usize = 500;
+const DISK_STACK: usize = 2 << 20;
 
 #[cfg(target_env = "musl")]
 #[global_allocator]
@@ -125,6 +130,8 @@ fn serve(started: Started) -> Result<(), Event> {
     let runtime = Runtime {
         senders,
         compute,
+        disk: Pool::new("campana-disk", DISK_THREADS_MAX, DISK_STACK)
+            .map_err(|e| startup_failed("threads", &e))?,
         mailbox,
         client: leak(Client::new(senders, dialer)),
         driver,

@@ -17,6 +17,7 @@ use campana_core::{
 use campana_host::{
     clock::Clock,
     event_loop::{Backend, EventLoop, Resources},
+    pool::Pool,
 };
 use smol::{Executor, Task, channel};
 
@@ -30,6 +31,8 @@ pub(crate) struct Runtime {
     pub(crate) senders: &'static Executor<'static>,
     /// Runs CPU-bound work.
     pub(crate) compute: &'static Executor<'static>,
+    /// Runs disk I/O. An idle thread of smol's own pool wakes up twice a second.
+    pub(crate) disk: Pool,
     pub(crate) mailbox: &'static Mailbox,
     pub(crate) client: &'static Client,
     pub(crate) driver: &'static Driver,
@@ -75,7 +78,7 @@ impl Backend for Runtime {
 
     fn spawn_disk_io(&self, job: impl FnOnce() -> Input + Send + 'static) {
         let mailbox = self.mailbox;
-        smol::unblock(move || mailbox.push(job())).detach();
+        self.disk.run(move || mailbox.push(job()));
     }
 
     fn spawn_compute(&self, job: impl FnOnce() -> Input + Send + 'static) {

@@ -1,4 +1,4 @@
-//! Members that join a cluster with more silences than one state exchange can carry.
+//! State exchanges with more silences than one message carries.
 
 use std::time::Duration;
 
@@ -80,4 +80,41 @@ fn loss_and_broken_streams_delay_the_join_deterministically() {
         fleet.world.trace().digest()
     };
     assert_eq!(run(2), run(2));
+}
+
+/// Returns the bytes of gossip that all members have sent.
+fn sent(fleet: &mut Fleet) -> f64 {
+    let mut total = 0.0;
+    for host in fleet.hosts().to_vec() {
+        let page = fleet.world.request(host, "GET", "/metrics", b"").expect("it responds").body;
+        let page = String::from_utf8_lossy(&page);
+        let lines =
+            page.lines().filter(|it| it.starts_with("alertmanager_cluster_messages_sent_size"));
+        total += lines.filter_map(|it| it.rsplit_once(' ')?.1.parse::<f64>().ok()).sum::<f64>();
+    }
+    total
+}
+
+#[test]
+fn a_periodic_exchange_transfers_only_the_differences_in_both_directions() {
+    let plain = config("5s", "30s", "4h");
+    let mut fleet = Fleet::new(1, 1, &plain).expect("it settles");
+    for number in 0..1000 {
+        fleet.silence(0, &format!("Old{number}"), 36_000.0).expect("made");
+    }
+    // This member starts no exchange of its own.
+    let flags = vec!["--cluster.pushpull-interval=100h".to_owned()];
+    fleet.join(HostSpec { flags, ..HostSpec::new(plain) }).expect("it starts");
+    fleet.run(200.0);
+    let before = sent(&mut fleet);
+    fleet.cut(&[1]);
+    (0..2).for_each(|member| drop(fleet.silence(member, "New", 3600.0).expect("made")));
+    fleet.run(1.5);
+    fleet.world.network.heal();
+    fleet.run(1.0);
+    assert_eq!([count(&fleet, 0), count(&fleet, 1)], [1001; 2], "the packets are lost");
+    fleet.run(600.0);
+    fleet.compare().expect("the same everywhere");
+    let bytes = sent(&mut fleet) - before;
+    assert!(bytes < before / 3.0, "{bytes} bytes in ten exchanges, {before} for the state");
 }

@@ -326,7 +326,23 @@ impl Cluster {
     /// because a member that joins gets the full state.
     pub fn broadcast(&mut self, now: Instant, key: &'static str, record: &[u8], bytes: Vec<u8>) {
         self.local.now = now;
-        if self.gossip.queue_own(&mut self.local, key, record, bytes) {
+        if self.gossip.queue_own(&mut self.local, key, record, bytes, false) {
+            self.finish(now);
+        }
+    }
+
+    /// As [`broadcast`](Self::broadcast), for numerous records. In a small cluster they go on
+    /// streams, where each member gets one copy; packets are repeated and relayed.
+    #[doc(hidden)]
+    pub fn broadcast_once(
+        &mut self,
+        now: Instant,
+        key: &'static str,
+        record: &[u8],
+        bytes: Vec<u8>,
+    ) {
+        self.local.now = now;
+        if self.gossip.queue_own(&mut self.local, key, record, bytes, true) {
             self.finish(now);
         }
     }

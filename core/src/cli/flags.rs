@@ -111,7 +111,7 @@ pub(super) const TABLE: &[Row] = &[
         "When changes are flushed to disk with fsync. mixed: silences and sent notifications \
          before they are acknowledged, alerts every second. always: everything before it is \
          acknowledged. interval: everything every second. never: when the operating system \
-         decides.",
+         decides. Except with always, routine resends of alerts take up to a minute.",
     ),
     flag(
         "storage.journal",
@@ -146,8 +146,8 @@ pub(super) const TABLE: &[Row] = &[
         "120h",
         set!(data_retention, parsers::data_retention),
         Recorded(|it| format_go_duration(it.data_retention)),
-        "How long to retain the notification log and expired silences. 0 means 24h, since less \
-         would repeat notifications.",
+        "How long to retain the notification log, expired silences and the on-call records of \
+         resolved alerts. 0 means 24h, since less would repeat notifications.",
     ),
     flag(
         "data.maintenance-interval",

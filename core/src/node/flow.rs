@@ -966,10 +966,13 @@ impl Node {
         source: Source,
     ) {
         let record = Record::decode(id, entry);
-        if self.records.get(id) == Some(&record) {
+        // The sender of a stream reaches every member, so the same record need not be sent again.
+        let is_known = self.records.get(id) == Some(&record);
+        if is_known && source != Source::Stream {
             return;
         }
-        let is_stored = self.on_call.merge(&self.state.lend(now), &mut self.records, id, record);
+        let is_stored =
+            is_known || self.on_call.merge(&self.state.lend(now), &mut self.records, id, record);
         self.record_beat_gaps(now);
         if is_stored {
             self.replication.relay_entry(now.instant, key, source, || entry.clone());

@@ -14,6 +14,7 @@ use crate::{
     event::Event,
     metrics::Metrics,
     nflog,
+    on_call::record,
     rng::{Rng, Seed, Stream},
     silence::{self, Silences},
     time::{Deadline, Instant, Now},
@@ -108,7 +109,10 @@ impl Replication {
         if cluster.member_count() > 1 {
             metrics.nflog.record_propagated();
         }
-        cluster.broadcast(now, NFLOG_KEY, key.to_string().as_bytes(), bytes);
+        // Each member writes its own counts, so they need no relaying.
+        let is_count = matches!(record::Id::decode(key), Some(record::Id::Count(..)));
+        let broadcast = if is_count { Cluster::broadcast_once } else { Cluster::broadcast };
+        broadcast(cluster, now, NFLOG_KEY, key.to_string().as_bytes(), bytes);
     }
 
     /// Gossips the current version of a silence.

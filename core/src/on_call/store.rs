@@ -9,7 +9,7 @@ use super::{
     record::{Content, Id, ON_CALL_RETENTION, Record},
 };
 use crate::{
-    alert::firing::Evidence,
+    alert::firing::{Evidence, POST_SPREAD},
     cow::Sorted,
     nflog::{Entry, Key, notified::next},
     time::Timestamp,
@@ -168,15 +168,18 @@ impl OnCallStore {
 
     /// Stores a record if it wins over the stored one, and returns whether it did.
     pub(crate) fn put(&mut self, id: Id, record: Record, is_shared: bool) -> bool {
-        let old = self.get(&id);
-        if old.is_some_and(|old| !record.wins_over(old)) {
-            return false;
+        let wins = self.get(&id).is_none_or(|old| record.wins_over(old));
+        if wins {
+            self.replace(id, record, is_shared);
         }
-        let old = old.map(|it| it.content.clone());
+        wins
+    }
+
+    fn replace(&mut self, id: Id, record: Record, is_shared: bool) {
+        let old = self.get(&id).map(|it| it.content.clone());
         self.acknowledgements.insert(&id, &record.content);
         self.records.put(id.clone(), record, |_, _| true);
         self.changes.push_back(Changed { id, is_shared, old });
-        true
     }
 
     /// Applies evidence to the acknowledgements of an alert, except those given at a time that the
@@ -245,11 +248,16 @@ impl OnCallStore {
             _ => return self.put(id.clone(), theirs, false),
         };
         let is_newer = theirs.wins_over(own);
-        if merged == theirs.content && is_newer {
-            return self.put(id.clone(), theirs, false);
+        // Members start and end a count at about the same time. Each gets the versions of the
+        // others, so they agree on one without writing another.
+        let is_concurrent = matches!((&own.content, &theirs.content), (Content::Count(a), Content::Count(b)) if a.since.is_some() == b.since.is_some())
+            && now.since(own.timestamp.min(theirs.timestamp)) < POST_SPREAD;
+        if merged == theirs.content && (is_newer || is_concurrent && merged != own.content) {
+            self.replace(id.clone(), theirs, false);
+            return true;
         }
         // The peer's version would otherwise win wherever records are merely passed on.
-        if merged != own.content || corrects_peer && is_newer {
+        if merged != own.content || corrects_peer && is_newer && !is_concurrent {
             let at = next(own.timestamp.max(theirs.timestamp));
             let latest = own.expires_at.max(theirs.expires_at);
             let expires_at = match merged {

@@ -206,3 +206,37 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_what_has_ended_follows_the_data_retention() {
+    let mut records = OnCallStore::extract(&mut vec![], Duration::from_secs(5));
+    let (acknowledgement, chat) = (accept(&draft(), &store(1)).expect("valid"), Arc::from("chat"));
+    records.write_acknowledgement(at(10), &acknowledgement, Duration::from_secs(60));
+    (1..=2).for_each(|hash| {
+        records.write_count(at(10), &chat, hash, Count::default().started(at(10)))
+    });
+    let ended = Evidence::Ended(End::new(at(20), at(20), Cause::Resolved));
+    records.update_counts(at(20), 1, ended, &(at(0)..at(0)));
+    let after_end = |seconds| acknowledgement.ends_at + Duration::from_secs(seconds);
+    let left = [at(24), at(25), after_end(59), after_end(60)].map(|now| {
+        records.sweep(now, None, usize::MAX);
+        records.len()
+    });
+    assert_eq!(left, [3, 2, 2, 1]);
+    assert_eq!(records.count(&chat, 2).and_then(|it| it.since), Some(at(10)));
+}
+
+#[test]
+fn concurrent_counts_converge_without_further_broadcasts() {
+    let (mut members, chat): ([OnCallStore; 3], _) = (Default::default(), Arc::from("chat"));
+    for (millis, member) in (0..).zip(&mut members) {
+        let now = at(10) + Duration::from_millis(millis);
+        member.write_count(now, &chat, 1, Count::default().started(now));
+        member.poll();
+    }
+    (0..3).rev().for_each(|from| _ = gossip(&mut members, from, at(11)));
+    for mut member in members {
+        assert_eq!(member.count(&chat, 1).and_then(|it| it.since), Some(at(10)));
+        assert!(core::iter::from_fn(|| member.poll()).all(|it| !it.is_shared));
+    }
+}

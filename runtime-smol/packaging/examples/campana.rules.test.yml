@@ -92,3 +92,34 @@ tests:
             exp_annotations:
               summary: Maintenance window move has been active for a day
               description: If that is not intended, give it `during` or `until` in the extensions file.
+  - interval: 1m
+    input_series:
+      - series: 'campana_storage_free_bytes{instance="a"}'
+        values: 67108864x15 6291456x15
+      - series: 'campana_storage_reserve_bytes{instance="a"}'
+        values: 5242880x30
+      - series: 'campana_journal_size_bytes{instance="a"}'
+        values: 4194304x15 12582912x15
+      - series: 'campana_journal_size_limit_bytes{instance="a"}'
+        values: 4194304x30
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: CampanaDiskNearlyFull
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CampanaJournalTooLarge
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: CampanaDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has only 6MiB of free disk space
+              description: Enlarge the volume. Otherwise history is deleted, and then writes fail.
+      - eval_time: 30m
+        alertname: CampanaJournalTooLarge
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has a journal of 12MiB
+              description: Checkpoints fail or cannot keep up. Check the log and the disk.

@@ -35,6 +35,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its journal to disk"
           description: Posting alerts and silences returns 503. A restart would lose recent changes.
+      - alert: CampanaDiskNearlyFull
+        expr: campana_storage_free_bytes < 2 * campana_storage_reserve_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space"
+          description: Enlarge the volume. Otherwise history is deleted, and then writes fail.
+      - alert: CampanaJournalTooLarge
+        expr: campana_journal_size_bytes > 2 * campana_journal_size_limit_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a journal of {{ $value | humanize1024 }}B"
+          description: Checkpoints fail or cannot keep up. Check the log and the disk.
       - alert: CampanaConfigurationNotLoaded
         expr: alertmanager_config_last_reload_successful == 0
         for: 5m

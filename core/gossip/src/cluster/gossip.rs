@@ -114,6 +114,7 @@ impl Gossip {
         key: &'static str,
         record: &[u8],
         bytes: Vec<u8>,
+        prefers_stream: bool,
     ) -> bool {
         if !local.has_others() && !self.has_joining_peer(local) {
             return false;
@@ -124,7 +125,9 @@ impl Gossip {
         }
         let name: RecordName = (key, record.into());
         self.bulk.remove(&name);
-        if part::overhead(key) + bytes.len() > OVERSIZE {
+        if part::overhead(key) + bytes.len() > OVERSIZE
+            || prefers_stream && is_small(local) && local.has_others()
+        {
             self.records.remove(&name);
             self.push_bulk(local, name, bytes.into());
         } else {

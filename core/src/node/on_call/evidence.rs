@@ -6,7 +6,7 @@ use core::ops::Range;
 use crate::{
     alert::{
         self,
-        firing::{Cause, End, Evidence, Transition, Update},
+        firing::{Cause, End, Evidence, POST_SPREAD, Transition, Update},
     },
     config::Config,
     nflog::{Key, Notified},
@@ -99,8 +99,10 @@ pub(in crate::node) fn on_entry(
     (key, entry): (&Key, &Notified),
 ) {
     if !entry.resolved.is_empty() && config.sends_resolved(key) {
+        // With the time of the entry, all members write the same records.
+        let at = if now.since(entry.timestamp) < POST_SPREAD { entry.timestamp } else { now };
         for &hash in &*entry.resolved {
-            apply(records, now, hash, Evidence::ResolutionSent(entry.timestamp));
+            apply(records, at, hash, Evidence::ResolutionSent(entry.timestamp));
         }
     }
 }
