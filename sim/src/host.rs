@@ -217,6 +217,7 @@ pub(crate) struct Host {
     /// Packets and bytes of gossip it has sent.
     pub(crate) packets: u64,
     pub(crate) gossip_bytes: u64,
+    pub(crate) written_bytes: u64,
     id: HostId,
     gossips: bool,
     batch_size: Option<usize>,
@@ -262,6 +263,7 @@ impl Host {
             clock: spec.clock,
             packets: 0,
             gossip_bytes: 0,
+            written_bytes: 0,
             id,
             gossips: spec.gossips,
             batch_size: spec.batch_size,
@@ -368,6 +370,7 @@ impl Host {
 
     /// Appends to a file if it is a history file.
     pub(crate) fn record(&mut self, path: &str, bytes: &[u8]) {
+        self.written_bytes += bytes.len() as u64;
         let name = path.rsplit('/').next().filter(|name| history::number_of(name).is_some());
         if let Some((files, name)) = self.history.as_mut().zip(name) {
             files.entry(name.to_owned()).or_default().extend_from_slice(bytes);

@@ -31,6 +31,7 @@ pub mod fleet;
 pub mod generate;
 mod heap;
 mod host;
+mod installation;
 mod mail;
 pub mod model;
 mod network;
@@ -56,6 +57,7 @@ pub use self::{
     generate::workload,
     heap::Heap,
     host::{HostId, HostSpec},
+    installation::Installation,
     network::{Fault, FaultId, Link, Network, Verdict},
     notification::{Notification, Received},
     receivers::{Behaviour, Receivers},

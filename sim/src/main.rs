@@ -2,6 +2,7 @@
 
 mod membership;
 mod report;
+mod soak;
 
 use std::{
     io::{self, Write as _},
@@ -23,6 +24,7 @@ usage: campana-sim run --seed N [options]      one seed
                                                one fault in every setting; --only shows one run
        campana-sim membership [--nodes N]... [--seeds N] [--jobs N] [--write]
                                                membership against SWIM and Lifeguard
+       campana-sim soak [--short]              90 days, or 6, in which no cost may grow
 
 options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes or workload;
                             --only is another name for this option
@@ -83,6 +85,7 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
     }
     let (profile, seeds) = match verb.as_str() {
         "membership" => return membership::command(rest).map(|()| (String::new(), true)),
+        "soak" => return soak::command(rest),
         "grid" => return run_grid(read(rest, 0)?),
         "run" | "many" => ("mixed", 100),
         "courses" => ("flushes", 1000),

@@ -76,6 +76,11 @@ impl Receivers {
         self.received.keys().map(String::as_str)
     }
 
+    pub(crate) fn discard_requests(&mut self) {
+        self.received.clear();
+        self.attempt_log.clear();
+    }
+
     /// Lets a webhook of a schedule respond to the requests for a URL.
     pub(crate) fn script(&mut self, url: String, responder: Responder) {
         self.attempt_log.script(url, responder);

@@ -1,6 +1,7 @@
 //! The simulation loop: takes the next event from the queue, processes it and schedules its
 //! effects.
 
+mod costs;
 mod gossip;
 
 use std::{collections::BTreeSet, time::Duration};
@@ -506,6 +507,7 @@ impl World {
     fn append(&mut self, host: HostId, run: u32, append: Append, file_at: Instant) {
         self.trace.note(self.now, format_args!("{host:?} appends to {}", append.file));
         self.trace.note_bytes(&append.bytes);
+        self.host_mut(host).written_bytes += append.bytes.len() as u64;
         let Host { disk, node, confirmed, .. } = self.host_mut(host);
         node.iter().for_each(|node| confirmed.append_begins(append.id, node));
         let result = disk.append(&append.file, append.offset, &append.bytes);
@@ -537,6 +539,7 @@ impl World {
             Output::Remove(name) => {
                 self.trace.note(now, format_args!("{id:?} removes {name}"));
                 self.host_mut(id).disk.remove(&name);
+                self.host_mut(id).history.iter_mut().for_each(|files| drop(files.remove(&*name)));
             }
             Output::Cancel(send) => {
                 self.trace.note(now, format_args!("{id:?} cancels {send}"));
@@ -573,6 +576,7 @@ impl World {
             Output::Save(save, name, content) => {
                 self.trace.note(now, format_args!("{id:?} saves {name}"));
                 self.trace.note_bytes(&content);
+                self.host_mut(id).written_bytes += content.len() as u64;
                 let save = Box::new(Output::Save(save, name, content));
                 self.heap.push(file_at, Scheduled::Saves { host: id, run, save });
             }

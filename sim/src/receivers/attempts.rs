@@ -53,6 +53,10 @@ impl AttemptLog {
         });
     }
 
+    pub(super) fn clear(&mut self) {
+        self.requests.clear();
+    }
+
     pub(super) fn last_index(&self) -> Option<usize> {
         self.requests.len().checked_sub(1)
     }

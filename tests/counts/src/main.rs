@@ -6,9 +6,12 @@
 //!
 //! For a large operation (`longest-...`), the budget applies to the longest event loop step between
 //! two inputs.
+//!
+//! `counts --scaling [TEXT]` compares the costs of two sizes of a group; see [`scaling`].
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
+mod scaling;
 mod steps;
 
 use std::{
@@ -46,9 +49,11 @@ fn main() -> ExitCode {
         [] => check(),
         ["--write"] => write(),
         ["--show", ref names @ ..] => show(names),
+        ["--scaling"] => scaling::check(""),
+        ["--scaling", filter] => scaling::check(filter),
         ["--do", "longest"] => perform_large(),
         ["--do", name] => perform(name),
-        _ => Err("usage: counts [--write | --show NAME...]".into()),
+        _ => Err("usage: counts [--write | --show NAME... | --scaling [TEXT]]".into()),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -223,6 +228,10 @@ fn total(profile: &str) -> Option<u64> {
 
 /// Runs an operation and prints its number of allocations and allocated bytes.
 fn perform(name: &str) -> Result<(), String> {
+    if let Some(filter) = name.strip_prefix("scaling:") {
+        scaling::perform(filter);
+        return Ok(());
+    }
     let operation = OPERATIONS.iter().find(|operation| operation.name == name);
     let operation = operation.ok_or_else(|| format!("there is no operation {name}"))?;
     let mut run = (operation.prepare)();

@@ -1,0 +1,75 @@
+//! The soak test: the same load with ever-new labels must cost the same on an early and a late day.
+
+mod workload;
+
+use std::{alloc::System, time::Duration};
+
+use campana_core::persist::CHECKPOINT_FILE;
+use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
+
+use self::workload::Workload;
+
+#[global_allocator]
+static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
+
+/// The maximum difference between the two days, in percent.
+const CHANGE_MAX: f64 = 10.0;
+
+const FIGURES: [&str; 6] = [
+    "Heap of all members, bytes",
+    "Heap of the member that never restarts, bytes",
+    "Checkpoints, bytes",
+    "Written per day, bytes",
+    "Gossiped per day, bytes",
+    "Notifications per day",
+];
+
+/// Returns the report, and whether the test has passed.
+pub(crate) fn command(args: &[String]) -> Result<(String, bool), String> {
+    let (days, retention) = match args {
+        [] => ([30, 90], Duration::from_hours(120)),
+        [flag] if flag == "--short" => ([2, 6], Duration::from_hours(12)),
+        _ => return Err("the only option of soak is --short".into()),
+    };
+    // Measuring the heap ends a run. The second one repeats the first and continues.
+    let (early, late) = match days.map(|it| measure(it, retention)) {
+        [Ok(early), Ok(late)] => (early, late),
+        [Err(error), _] | [_, Err(error)] => return Ok((format!("FAILED: {error}\n"), false)),
+    };
+    let mut text = format!("| | Day {} | Day {} | Change |\n|---|--:|--:|--:|\n", days[0], days[1]);
+    let mut has_passed = true;
+    for ((name, early), late) in FIGURES.into_iter().zip(early).zip(late) {
+        let change = 100.0 * (late as f64 / early as f64 - 1.0);
+        has_passed &= change.abs() <= CHANGE_MAX;
+        text += &format!("| {name} | {early} | {late} | {change:+.1} % |\n");
+    }
+    if !has_passed {
+        text += &format!("FAILED: a figure has changed by more than {CHANGE_MAX} %\n");
+    }
+    Ok((text, has_passed))
+}
+
+/// Runs for some days, and returns the [`FIGURES`] of the last one.
+fn measure(days: u64, retention: Duration) -> Result<[u64; 6], String> {
+    let mut workload = Workload::new(retention);
+    let (mut before, mut notifications) = ([0; 2], 0);
+    for day in 1..=days {
+        before = workload.servers.traffic();
+        notifications = workload.play_day(day).map_err(|error| format!("day {day}: {error}"))?;
+    }
+    let [written, gossiped] = workload.servers.traffic();
+    let (mut world, mut checkpoints) = (workload.servers.world, 0);
+    for id in world.host_ids() {
+        checkpoints += world.disk_mut(id).read(CHECKPOINT_FILE)?.len() as u64;
+    }
+    let heaps: Vec<u64> = world.into_nodes().into_iter().map(heap_of).collect();
+    let heap = heaps.iter().sum();
+    Ok([heap, heaps[0], checkpoints, written - before[0], gossiped - before[1], notifications])
+}
+
+/// Returns the bytes that dropping a value frees.
+fn heap_of<T>(value: T) -> u64 {
+    let region = Region::new(ALLOCATOR);
+    drop(value);
+    region.change().bytes_deallocated as u64
+}
