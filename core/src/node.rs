@@ -194,6 +194,7 @@ impl Node {
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
         earliest_of([
             group,
+            self.nflog.deadline(),
             self.on_call.deadline(self.now),
             self.dispatcher.deadline(self.now),
             self.state.downtime().deadline(self.now),
@@ -785,6 +786,7 @@ impl Node {
 
     /// Starts a checkpoint. Returns `false` if one is already in progress.
     fn checkpoint(&mut self) -> bool {
+        self.mark_refired(self.now);
         let Some(journal) = self.storage.begin_checkpoint() else { return false };
         self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
 
@@ -1002,11 +1004,13 @@ impl Node {
             after.as_ref(),
             self.scheduler.batch_size().items(),
             |key| self.state.groups().has_key(key),
+            |name| self.state.config().receiver(name).is_some(),
         );
         let removed = removed + before - self.nflog().len();
         if after.is_some() {
             return Some(Task::SweepLog { after, removed });
         }
+        self.sweep_components(now);
         self.observers.record_log_sweep();
         self.effects.log(Event::MaintenanceDone {
             part: event::Part::Silences,

@@ -18,6 +18,11 @@ use crate::{
     timer::Timers,
 };
 
+/// The minimum size of a [paced](Groups::pace) group, its pause per alert, and the longest pause.
+const PACED_ALERTS_MIN: usize = 32;
+const PAUSE_PER_ALERT: Duration = Duration::from_micros(100);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
 /// All groups of a node.
 #[derive(Clone, Debug, Default)]
 pub struct Groups {
@@ -39,6 +44,8 @@ pub struct Groups {
     began: Timestamp,
     /// The groups that wait for `warm_until`.
     warming: Vec<GroupId>,
+    /// The last time that [`pace`](Self::pace) returned for each large group.
+    paced: BTreeMap<GroupId, Instant>,
     /// A reusable buffer for the packed labels of a lookup.
     packed: Vec<u8>,
 }
@@ -101,6 +108,7 @@ impl Groups {
         core::mem::swap(&mut self.by_labels, &mut next.by_labels);
         core::mem::swap(&mut self.by_key, &mut next.by_key);
         self.warming.append(&mut next.warming);
+        self.paced.clear();
         let before = &next.table;
         self.in_progress.retain(|_, flush| ended.binary_search(&flush.group).is_err());
         for (&id, flush) in &self.in_progress {
@@ -264,6 +272,20 @@ impl Groups {
         if self.has_flushed(id) {
             self.force_flush(id, at);
         }
+    }
+
+    /// Returns when a post may cause work on a whole group. The first one does so at once. A large
+    /// group arrives in many posts, so the others share one turn after a pause.
+    pub(crate) fn pace(&mut self, id: GroupId, now: Instant) -> Instant {
+        let size = self.get(id).map_or(0, |it| it.members.len());
+        if size < PACED_ALERTS_MIN {
+            return now;
+        }
+        let turn = self.paced.entry(id).or_insert(now);
+        if *turn < now {
+            *turn = now.max(*turn + (PAUSE_PER_ALERT * size as u32).min(PAUSE_MAX));
+        }
+        *turn
     }
 
     fn has_flushed(&self, id: GroupId) -> bool {
@@ -534,6 +556,7 @@ impl Groups {
     pub(super) fn remove(&mut self, id: GroupId) -> Group {
         let group = self.table.remove(id.0).expect("the caller saw it");
         self.timers.clear(id);
+        self.paced.remove(&id);
         if let Some(flush_id) = group.flight {
             self.in_progress.remove(&flush_id);
         }

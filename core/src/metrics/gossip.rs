@@ -24,6 +24,11 @@ impl Gossip {
         }
     }
 
+    /// Removes the series of former peers. By default, each restart gives a peer a new name.
+    pub(crate) fn retain_peers(&mut self, is_member: impl Fn(&str) -> bool) {
+        Arc::make_mut(&mut self.pings).retain(|name, _| is_member(name));
+    }
+
     /// Registers a state's histogram at zero, so that its first stream shows as an increase.
     pub fn add_state(&mut self, key: &'static str) {
         Arc::make_mut(&mut self.delivered).entry(key).or_insert(Histogram::new(&SECONDS));

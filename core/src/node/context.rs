@@ -36,6 +36,14 @@ impl Context<'_> {
         Schedule { escalations, records: self.records, now: self.state.now.wall }
     }
 
+    /// Brings the log entries of a group up to date with the alerts that fire again.
+    #[inline]
+    pub(super) fn mark_refired(&mut self, id: GroupId) {
+        let is_own =
+            |key: &Key| self.state.groups.get(id).is_some_and(|it| it.key == key.group_key);
+        self.log.mark_refired(self.state.now.wall, is_own);
+    }
+
     /// Returns whether a group still exists under a key. A reload can remove it and reuse its id.
     pub(super) fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {

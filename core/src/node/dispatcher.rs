@@ -371,6 +371,17 @@ impl Dispatcher {
         table.iter().filter(|it| it.ends_at > now).for_each(|it| self.track_silence(it));
     }
 
+    /// Removes the ends of silences that were changed or removed, which can be years ahead.
+    pub(super) fn sweep(&mut self, state: &State) {
+        let table = state.silences().table();
+        // The scan is worthwhile only if many of the ends are obsolete.
+        if self.silence_ends.len() > 2 * table.len() {
+            self.silence_ends
+                .retain(|(end, id)| table.get(&id.0).is_some_and(|it| it.ends_at == *end));
+        }
+        self.peer_expiries.sweep(|id| table.get(&id.0).is_some());
+    }
+
     /// Applies a reload.
     pub(super) fn configure(&mut self, now: Timestamp, config: &Config) {
         self.window_ends.recheck(now, config);

@@ -241,7 +241,14 @@ impl Node {
         let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
         let alerts =
             refired.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
-        self.nflog.mark_earlier_firings(now.wall, self.state.config(), alerts, has_gap);
+        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, has_gap);
+        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
+    }
+
+    /// Writes all alerts that were collected because they fire again into their log entries.
+    pub(super) fn mark_refired(&mut self, now: Now) {
+        self.nflog.mark_refired(now.wall, |_| true);
+        self.publish_log(now);
     }
 
     /// Continues what waited for the state of the peers.
@@ -280,7 +287,8 @@ impl Node {
         let alerts = starts
             .iter()
             .filter_map(|(id, it)| Some((self.state.alerts().get(*id)?, it.starts_at.at)));
-        self.nflog.mark_earlier_firings(now.wall, self.state.config(), alerts, |_| true);
+        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_| true);
+        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
         self.publish_log(now);
     }
 
@@ -309,8 +317,22 @@ impl Node {
         }
     }
 
+    /// Removes the state that refers to deliveries, silences and peers that are gone.
+    pub(super) fn sweep_components(&mut self, now: Now) {
+        self.dispatcher.sweep(&self.state);
+        let Parts { cx, notifier, .. } = self.parts(now);
+        notifier.sweep(&cx);
+        if let Some(cluster) = self.replication.cluster() {
+            let is_member = |name: &str| cluster.members().any(|it| *it.name == *name);
+            self.observers.metrics_mut().gossip.retain_peers(is_member);
+        }
+    }
+
     /// Flushes a batch of the groups that are due; the rest is a backlog.
     pub(super) fn flush_due(&mut self, now: Now) {
+        if self.nflog.deadline().is_some_and(|it| it.at <= now.instant) {
+            self.mark_refired(now);
+        }
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Some((id, tick)) = self.state.pop_due(now.instant) else {
                 break;
@@ -328,6 +350,7 @@ impl Node {
         let Parts { mut cx, dispatcher, on_call, notifier, .. } = self.parts(now);
         // Handling a tick late does not change its nominal time.
         let tick = now.wall - now.instant.since(tick);
+        cx.mark_refired(id);
         if cx.has_peers() {
             dispatcher::close_forgotten(&cx.state, cx.log, id);
         }
@@ -591,9 +614,14 @@ impl Node {
     /// Records that one integration is done with a flush, which ends after the last one.
     fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
         let state = self.state.lend(now);
-        if let Some(flush_result) =
+        if let Some(mut flush_result) =
             state.groups.delivered(now.instant, flush_id, error, state.alerts)
         {
+            let flush = &flush_result.flight;
+            if !flush.resolved.is_empty() && (flush.held || !flush.errors.is_empty()) {
+                let Parts { mut cx, notifier, .. } = self.parts(now);
+                notifier.expire_resolved(&mut cx, &mut flush_result);
+            }
             self.on_flush_ended(now, Some(flush_id), &flush_result);
         }
     }
@@ -650,6 +678,7 @@ impl Node {
     /// that have run out.
     pub(super) fn follow_acknowledgements(&mut self, now: Now) {
         if let Some(hashes) = self.on_call.take_acknowledged() {
+            self.nflog.mark_refired(now.wall, |_| true);
             let Parts { mut cx, notifier, .. } = self.parts(now);
             notifier.withdraw_steps(&mut cx, hashes);
         }
@@ -671,6 +700,7 @@ impl Node {
             if cx.state.groups.is_due(now.instant, id) {
                 continue;
             }
+            cx.mark_refired(id);
             let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
             let steps = on_call.overdue_steps(&mut cx, &config, (id, &flush));
             // An alert that has expired gets no step, which a replay must know even after a crash.

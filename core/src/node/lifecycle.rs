@@ -131,6 +131,7 @@ impl Node {
         self.records = OnCallStore::extract(&mut saved.nflog, self.options.data_retention);
         self.nflog.restore(saved.nflog, self.replication.has_peers());
         let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
+        self.nflog.mark_refired(now.wall, |_| true);
         let (restored, stopped_at) =
             self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
@@ -194,6 +195,7 @@ impl Node {
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
+        self.mark_refired(now);
         if self.reloader.is_dry_run() {
             let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
             self.reloader.begin_dry_run(view, config, &self.options, &mut self.effects);
@@ -224,6 +226,7 @@ impl Node {
 
     /// Applies a configuration in one step.
     pub(crate) fn apply(&mut self, now: Now, config: Arc<Config>) {
+        self.mark_refired(now);
         let old = self.state.replace_config(config);
         self.state.rebuild_inhibitor(&old);
         // Most reloads do not change the grouping, and then need no synchronous scan of the state.

@@ -7,6 +7,7 @@
 
 mod inherit;
 mod positions;
+mod refired;
 mod successor;
 
 use alloc::{
@@ -20,7 +21,7 @@ use core::{cell::Cell, time::Duration};
 pub(super) use self::inherit::{
     EntryGroups, alert_keys, group_key, group_keys, is_outside, is_same_integration,
 };
-use self::successor::Successor;
+use self::{refired::Refired, successor::Successor};
 use crate::{
     alert::{
         self,
@@ -58,7 +59,12 @@ pub(super) struct NotificationLog {
     /// Kept until the next delivery or the end of the group. After a restart, the resolved alerts
     /// rejoin their groups and depart again.
     departed: Sorted<Key, Departed>,
+    absent: BTreeMap<Key, Absent>,
+    refired: Refired,
 }
+
+/// The unconfirmed alerts of an entry that are not in its group, and since when that is known.
+type Absent = BTreeMap<u64, Timestamp>;
 
 /// The alerts that an entry lists as firing, although they have resolved: without `send_resolved`,
 /// that causes no notification.
@@ -104,6 +110,8 @@ impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
         Self {
             departed: Sorted::default(),
+            absent: BTreeMap::new(),
+            refired: Refired::default(),
             entries,
             pending: Sorted::default(),
             retention,
@@ -124,6 +132,10 @@ impl NotificationLog {
 
     pub(super) const fn entries(&self) -> &nflog::Log {
         &self.entries
+    }
+
+    pub(super) const fn retention(&self) -> Duration {
+        self.retention
     }
 
     pub(super) fn get(&self, key: &Key) -> Option<&Notified> {
@@ -153,9 +165,11 @@ impl NotificationLog {
         !self.changes.is_empty()
     }
 
-    /// Takes the next change.
+    /// Takes the next change. Publishing it writes the latest state, which covers its repetitions.
     pub(super) fn poll(&mut self) -> Option<(Key, Change)> {
-        self.changes.pop_front()
+        let change = self.changes.pop_front()?;
+        while self.changes.pop_front_if(|it| it.1 == change.1 && it.0 == change.0).is_some() {}
+        Some(change)
     }
 
     /// Returns the record that is stored for a key.
@@ -166,6 +180,9 @@ impl NotificationLog {
     /// Loads stored records.
     pub(super) fn restore(&mut self, records: Vec<(Key, Entry)>, has_peers: bool) {
         self.entries.load(records, |key, record| {
+            if self.refired.restore(key, &record) {
+                return None;
+            }
             let (entry, pending) = codec::decode_stored(record, has_peers);
             if let Some(pending) = pending {
                 self.pending.put(key.clone(), pending, |_, _| true);
@@ -293,9 +310,20 @@ impl NotificationLog {
         let is_revised = old_at.zip(plan.basis.entry).is_some_and(|(a, b)| notified::is_same(a, b));
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let departed = self.departed.remove(key);
-        let successor =
-            Successor { plan, old, departed: departed.as_ref(), at, has_peers, resolve_timeout };
-        let (firing, mut notes) = successor.build(members);
+        let successor = Successor {
+            plan,
+            old,
+            departed: departed.as_ref(),
+            at,
+            has_peers,
+            resolve_timeout,
+            retention: self.retention,
+        };
+        let mut absent = self.absent.remove(key).unwrap_or_default();
+        let (firing, mut notes) = successor.build(members, &mut absent);
+        if !absent.is_empty() {
+            self.absent.insert(key.clone(), absent);
+        }
         notes.deferred = deferred;
         nflog::wire::remove_unknown_fields(&mut data);
         if has_peers {
@@ -496,7 +524,7 @@ impl NotificationLog {
         let Some(old) = self.get(&plan.log_key).filter(|it| !it.notes().kept.is_empty()) else {
             return;
         };
-        let mut entry = old.clone();
+        let mut changed = None;
         let alerts = plan.notification.alerts.iter().filter(|it| !it.resolved);
         for copy in alerts.filter(|it| has(quiet, it.hash) && old.fires(it.hash)) {
             let kept = &old.notes().kept;
@@ -504,10 +532,11 @@ impl NotificationLog {
                 && kept[index].1 + plan.repeat_interval < copy.alert.updated_at
                 && !firing::started_after(&copy.alert, kept[index].1)
             {
+                let entry = changed.get_or_insert_with(|| old.clone());
                 entry.notes_mut().kept[index].1 = copy.alert.updated_at;
             }
         }
-        if entry != *old {
+        if let Some(entry) = changed {
             self.renew(now, &plan.log_key, entry, old.expires_at);
         }
     }
@@ -536,19 +565,48 @@ impl NotificationLog {
         self.put(now, key, marked, Change::Shared);
     }
 
+    /// Removes alerts, ascending, whose resolution will not be sent. Also limits the unconfirmed
+    /// alerts outside the group, as a delivery would.
+    pub(super) fn forget(
+        &mut self,
+        now: Timestamp,
+        key: &Key,
+        hashes: &[u64],
+        is_member: impl Fn(u64) -> bool,
+    ) {
+        let Some(old) = self.get(key) else { return };
+        let (mut entry, mut notes) = (old.clone(), old.notes().clone());
+        let mut room = 0..UNCONFIRMED_DEPARTED_MAX;
+        entry.firing = without(&old.firing, hashes);
+        notes
+            .unconfirmed
+            .retain(|it| !has(hashes, *it) && (is_member(*it) || room.next().is_some()));
+        notes.kept.retain(|(hash, _)| entry.fires(*hash) || has(&notes.unconfirmed, *hash));
+        notes.deferred.retain_mut(|it| it.retain(|hash| !has(hashes, hash)));
+        entry.set_notes(notes);
+        if entry != *old {
+            self.renew(now, key, entry, old.expires_at.max(now));
+        }
+    }
+
     /// Removes expired entries among about `count` after a key, and returns where to continue. An
-    /// entry with open alerts stays while its group exists: they are still to be resolved.
+    /// entry with open alerts stays while its group exists: they are still to be resolved. If its
+    /// receiver is gone, it stays for the retention only, in case a reload brings that back.
     pub(super) fn sweep(
         &mut self,
         now: Timestamp,
         after: Option<&Key>,
         count: usize,
         has_group: impl Fn(&str) -> bool,
+        has_receiver: impl Fn(&str) -> bool,
     ) -> Option<Key> {
         let newest = Cell::new(self.swept_until);
         let next = self.entries.retain_some(after, count, |key, entry| {
             let is_open = || entry.open().next().is_some() || !entry.notes().deferred.is_empty();
-            let stays = entry.expires_at > now || is_open() && has_group(&key.group_key);
+            let stays = entry.expires_at > now
+                || is_open()
+                    && has_group(&key.group_key)
+                    && (entry.expires_at + self.retention > now || has_receiver(&key.receiver));
             if !stays {
                 newest.set(newest.get().max(entry.timestamp));
             }
@@ -556,8 +614,15 @@ impl NotificationLog {
         });
         self.swept_until = newest.get();
         if next.is_none() {
+            self.absent.retain(|key, absent| {
+                let entry = self.entries.notified(key);
+                absent.retain(|hash, _| entry.is_some_and(|it| it.is_unconfirmed(*hash)));
+                !absent.is_empty()
+            });
             // A reload removes groups without closing them.
-            self.departed.retain_some(None, usize::MAX, |key, _| has_group(&key.group_key));
+            self.departed.retain_some(None, usize::MAX, |key, _| {
+                has_group(&key.group_key) && self.entries.notified(key).is_some()
+            });
         }
         next
     }

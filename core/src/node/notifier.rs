@@ -12,6 +12,7 @@ mod on_call;
 mod peer_log;
 pub(crate) mod receiver_tests;
 mod recipients;
+mod retention;
 mod throttle;
 mod wait;
 mod withheld;
@@ -626,6 +627,7 @@ impl Notifier {
         mut store: Option<BTreeMap<String, nflog::Value>>,
     ) {
         let (now, key, has_peers) = (cx.state.now.wall, &plan.log_key, cx.has_peers());
+        cx.log.mark_refired(now, |it| it == key);
         let group = open.group.filter(|group| cx.has_group(*group, key));
         let members = group.map_or_else(|| self.fallbacks.members(key), |it| cx.state.members(it));
         let members = members.iter().filter_map(|id| cx.state.alerts.get(*id));

@@ -13,6 +13,7 @@ mod owed;
 mod recipients;
 mod restart;
 mod restored;
+mod retention;
 
 use std::time::Duration;
 

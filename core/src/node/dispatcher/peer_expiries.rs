@@ -37,6 +37,10 @@ impl PeerExpiries {
         }
     }
 
+    pub(super) fn sweep(&mut self, exists: impl Fn(&silence::Id) -> bool) {
+        self.announced.retain(exists);
+    }
+
     pub(super) fn next_at(&self) -> Option<Instant> {
         (!self.ended.is_empty()).then(|| (self.last_arrival + QUIET).min(self.first_at + WAIT_MAX))
     }

@@ -119,30 +119,6 @@ impl NotificationLog {
         alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
-    /// Marks alerts, each with the start of its new firing, as unconfirmed wherever they were last
-    /// known to fire before that, if the log `may_have_gap` after the time of the entry.
-    pub(in crate::node) fn mark_earlier_firings<'a>(
-        &mut self,
-        now: Timestamp,
-        config: &Config,
-        alerts: impl Iterator<Item = (&'a alert::Entry, Timestamp)>,
-        may_have_gap: impl Fn(Timestamp) -> bool,
-    ) {
-        let mut marks: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
-        for (alert, starts_at) in alerts {
-            let hash = alert.nflog_hash;
-            let is_earlier = |it: &Notified| {
-                it.fires(hash)
-                    && it.last_fired(hash) < Some(starts_at)
-                    && may_have_gap(it.timestamp)
-            };
-            for key in alert_keys(config, alert).filter(|it| self.get(it).is_some_and(is_earlier)) {
-                marks.entry(key).or_default().push(hash);
-            }
-        }
-        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(now, key, hashes));
-    }
-
     /// Copies the entries of a group, with those of its escalation steps, to its new key.
     pub(in crate::node) fn copy(
         &mut self,
@@ -195,10 +171,12 @@ impl NotificationLog {
             .filter(|route| route.receiver == key.receiver)
             .map(|route| group_key(route, entry));
         let states = keys.filter(|it| *it != key.group_key).filter_map(|group_key| {
-            // The record includes the attempt in flight.
-            let record = Notified::decode(self.record(&Key { group_key, ..key.clone() }));
-            let fires = record.is_open(entry.nflog_hash);
-            (fires || has(&record.resolved, entry.nflog_hash)).then_some((fires, record.timestamp))
+            let (key, hash) = (Key { group_key, ..key.clone() }, entry.nflog_hash);
+            let last = self.get(&key);
+            let is_in_flight = self.pending(&key).is_some_and(|it| has(&it.sent, hash));
+            let fires = is_in_flight || last.is_some_and(|it| it.is_open(hash));
+            let at = last.map_or(Timestamp::EPOCH, |it| it.timestamp);
+            (fires || has(&last?.resolved, hash)).then_some((fires, at))
         });
         states.max_by_key(|(_, at)| *at)
     }
@@ -275,7 +253,7 @@ impl NotificationLog {
                 open.entry(hash).or_default().push((key, entry.timestamp));
             }
         }
-        let mut to_mark = Vec::new();
+        let (mut marked, mut marks) = (Vec::new(), BTreeMap::<Key, Vec<u64>>::new());
         for (id, entry) in state.alerts.iter().take_while(|_| !open.is_empty()) {
             for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
                 // A later notification of the current group takes precedence.
@@ -286,13 +264,14 @@ impl NotificationLog {
                 };
                 let keys = alert_keys(state.config, entry)
                     .filter(|to| is_same_integration(to, from) && to != from);
-                to_mark.extend(keys.filter(needs_mark).map(|to| (id, to)));
+                for to in keys.filter(needs_mark) {
+                    marks.entry(to).or_default().push(entry.nflog_hash);
+                    marked.push(id);
+                }
             }
         }
-        for (id, key) in &to_mark {
-            self.mark_unconfirmed(state.now.wall, key, &[state.alert(*id).nflog_hash]);
-        }
-        to_mark.into_iter().map(|(id, _)| id).collect()
+        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(state.now.wall, key, hashes));
+        marked
     }
 
     /// Marks an entry's firing alerts as unconfirmed if they are in no group of its key: they

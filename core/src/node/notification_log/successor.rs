@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::{cmp::Reverse, time::Duration};
 
-use super::{Departed, UNCONFIRMED_DEPARTED_MAX};
+use super::{Absent, Departed, UNCONFIRMED_DEPARTED_MAX};
 use crate::{
     alert::{self, Mark, firing},
     delivery::{DeliveryPurpose, Plan},
@@ -29,14 +29,16 @@ pub(super) struct Successor<'a> {
     pub(super) at: Timestamp,
     pub(super) has_peers: bool,
     pub(super) resolve_timeout: Duration,
+    pub(super) retention: Duration,
 }
 
 impl Successor<'_> {
     /// Returns the alerts that the receiver considers firing now, and the notes about them.
-    /// `members` are the alerts of the group.
+    /// `members` are the alerts of the group. `absent` is updated for the new entry.
     pub(super) fn build<'a>(
         &self,
         members: impl Iterator<Item = &'a alert::Entry>,
+        absent: &mut Absent,
     ) -> (Arc<[u64]>, Notes) {
         let Self { plan, old, at, has_peers, .. } = *self;
         let (sent, mut notes) = (&plan.hashes, Notes::default());
@@ -58,6 +60,7 @@ impl Successor<'_> {
             }
         }
         let (mut carried, mut ended) = (Vec::new(), Vec::new());
+        let was_absent = core::mem::take(absent);
         let mut room = 0..UNCONFIRMED_DEPARTED_MAX;
         for hash in left_out {
             let fired_at = old.filter(|it| it.fires(hash)).and_then(|it| it.last_fired(hash));
@@ -69,7 +72,14 @@ impl Successor<'_> {
                     notes.kept.extend(old.and_then(|it| it.kept(hash)).map(|at| (hash, at)));
                 }
                 // An alert that is gone from here may be known to a peer, or come back.
-                (None, None) => notes.unconfirmed.extend(room.next().map(|_| hash)),
+                (None, None) => {
+                    let since = was_absent.get(&hash).copied().unwrap_or(at);
+                    let is_recent = at.since(since) <= self.retention.max(self.carry_limit());
+                    if is_recent && room.next().is_some() {
+                        notes.unconfirmed.push(hash);
+                        absent.insert(hash, since);
+                    }
+                }
                 (None, Some(_)) if !has_peers => {}
                 (None, Some(fired_at)) if departed.is_some_and(|it| it.seen_at >= fired_at) => {
                     ended.extend(departed.map(|it| Resolution {

@@ -112,6 +112,7 @@ impl Notifier {
         };
         let mut plan = plan.clone();
         let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
+        cx.log.mark_refired(now.wall, |key| *key == plan.log_key);
         let is_fresh = core::mem::take(&mut open.is_fresh);
         // If a peer delivered what the flush found, newer alerts are for the next flush: the first
         // member may be sending them right now.

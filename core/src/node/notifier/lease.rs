@@ -335,6 +335,14 @@ impl Leases {
         None
     }
 
+    /// Removes the expired state of all keys except those whose notification `is_pending`.
+    pub(super) fn sweep(&mut self, now: Instant, is_pending: impl Fn(&Key) -> bool) {
+        self.received.retain(|key, all| all.iter().any(|it| it.until > now) || is_pending(key));
+        self.own.retain(|key, _| is_pending(key));
+        self.waiting.retain(|key, _| is_pending(key));
+        self.successes.retain(|_, it| it.own.max(it.peer).is_some_and(|at| at + self.term > now));
+    }
+
     /// Removes the expired leases among the next few, and starts over after the last one.
     fn sweep_some(&mut self, now: Instant) {
         let after = self.swept.take().map_or(Bound::Unbounded, Bound::Excluded);
@@ -366,7 +374,7 @@ impl Leases {
     }
 
     fn own(&mut self, key: &Key) -> &mut Own {
-        // A notification that never succeeds leaves its count behind when its group is removed.
+        // A notification that never succeeds leaves its count behind until the next sweep.
         if self.own.len() >= LEASES_MAX && !self.own.contains_key(key) {
             self.own.pop_first();
         }

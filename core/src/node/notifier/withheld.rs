@@ -56,7 +56,8 @@ impl Withheld {
             if let Some(group) =
                 state.groups.find(route, &entry.alert.labels).filter(|it| self.groups.contains(it))
             {
-                state.groups.schedule_flush(group, state.now.instant);
+                let turn = state.groups.pace(group, state.now.instant);
+                state.groups.schedule_flush(group, turn);
             }
         }
     }

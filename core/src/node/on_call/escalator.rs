@@ -192,9 +192,11 @@ impl Escalator {
         let (now, config) = (state.now, state.config);
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
-            if config.extensions().escalates(&route.receiver) {
-                let group = state.groups.find(route, &alert.alert.labels);
-                group.into_iter().for_each(|group| self.timers.set(group, now.instant));
+            if config.extensions().escalates(&route.receiver)
+                && let Some(group) = state.groups.find(route, &alert.alert.labels)
+            {
+                let turn = state.groups.pace(group, now.instant);
+                self.timers.set(group, self.timers.get(group).map_or(turn, |at| at.min(turn)));
             }
         }
     }

@@ -88,7 +88,8 @@ impl State {
         for route in entry.routes.iter().map(|&route| self.config.tree.route(route)) {
             if let Some(group) = self.groups.find(route, &entry.alert.labels) {
                 let due_at = firing::start(&entry.alert) + route.group_wait;
-                self.groups.schedule_flush(group, now.instant + due_at.since(now.wall));
+                let turn = self.groups.pace(group, now.instant);
+                self.groups.schedule_flush(group, turn.max(now.instant + due_at.since(now.wall)));
             }
         }
     }

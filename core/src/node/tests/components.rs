@@ -160,9 +160,9 @@ fn the_log_keeps_an_expired_entry_with_open_alerts_while_its_group_exists() {
     let key =
         Key { group_key: "g".into(), receiver: "r".into(), integration: "log".into(), index: 0 };
     log.mark_unconfirmed(at(0).wall, &key, &[7]);
-    log.sweep(at(100).wall, None, 10, |_| true);
+    log.sweep(at(100).wall, None, 10, |_| true, |_| true);
     assert!(log.may_be_firing(&key, 7) && log.swept_until() == Timestamp::ZERO);
-    log.sweep(at(100).wall, None, 10, |_| false);
+    log.sweep(at(100).wall, None, 10, |_| false, |_| true);
     assert!(!log.may_be_firing(&key, 7) && log.swept_until() >= at(0).wall);
 }
 

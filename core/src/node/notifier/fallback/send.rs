@@ -13,11 +13,14 @@ use crate::{
     alert::firing,
     config::{Config, Receiver},
     label::Labels,
-    nflog::{Key, hashes::has},
+    nflog::{
+        Key,
+        hashes::{has, sorted},
+    },
     node::{
         context::Context,
         digest::PREFIX,
-        notifier::{Notifier, peer_log::has_outlasted},
+        notifier::{Notifier, peer_log::has_outlasted, retention::is_past_retention},
         submission::{NO_FLUSH, Submission, hashes},
     },
     notify::Notification,
@@ -137,7 +140,7 @@ impl Notifier {
         let is_down = cx.health.is_failing(&failed.name)
             && (!hashes.is_empty() || owed.values().any(is_overdue));
         let overdue = |hash: &u64| owed.get(hash).is_some_and(|due| is_down || is_overdue(due));
-        let mut joined = Vec::new();
+        let (mut joined, mut expired) = (Vec::new(), Vec::new());
         digest.members.clear();
         if !hashes.is_empty() || owed.keys().any(overdue) {
             for (id, entry) in cx.state.alerts.iter() {
@@ -154,7 +157,9 @@ impl Notifier {
                     !entry.alert.is_resolved(now.wall)
                         || !digest.forwarded.contains(&hash) && !keys.iter().any(was_resolved)
                 };
-                if hashes.contains(&hash) {
+                if hashes.contains(&hash) && is_past_retention(cx, &keys, entry) {
+                    expired.push(hash);
+                } else if hashes.contains(&hash) {
                     digest.members.push(id);
                 } else if overdue(&hash) && is_new() {
                     digest.members.push(id);
@@ -163,6 +168,10 @@ impl Notifier {
             }
         }
         digest.hashes = digest.members.iter().map(|id| cx.state.alert(*id).nflog_hash).collect();
+        if !expired.is_empty() {
+            let (expired, is_member) = (sorted(expired), |hash| digest.hashes.contains(&hash));
+            keys.iter().for_each(|key| cx.log.forget(now.wall, key, &expired, is_member));
+        }
         if !joined.is_empty() {
             digest.quiet_until = now.instant + FALLBACK_INTERVAL;
         }
