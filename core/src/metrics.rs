@@ -276,6 +276,13 @@ impl Metrics {
         all.entry(if is_full { OVERFLOW.into() } else { receiver.clone() }).or_default().add(count);
     }
 
+    /// Removes the series of the receivers that no longer exist.
+    pub(crate) fn retain_receivers(&mut self, exists: impl Fn(&str) -> bool) {
+        if !self.escalation_steps.is_empty() {
+            Arc::make_mut(&mut self.escalation_steps).retain(|name, _| exists(name));
+        }
+    }
+
     /// Records alerts handed to the inhibitor and to the dispatcher.
     pub fn record_subscriber_writes(&mut self, count: u64) {
         self.subscriber_writes.add(count);

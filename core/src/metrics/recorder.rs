@@ -18,6 +18,13 @@ pub struct Recorder {
 }
 
 impl Recorder {
+    /// Removes the series of the outputs that no longer exist.
+    pub(crate) fn retain_outputs(&mut self, exists: impl Fn(&Arc<str>) -> bool) {
+        self.recorded.retain(|key, _| exists(&key.1));
+        self.bytes.retain(|key, _| exists(&key.1));
+        self.output_drops.retain(|output, _| exists(output));
+    }
+
     /// Records an event passed to an output: its encoded size, or that it failed.
     pub fn record_event(
         &mut self,

@@ -322,6 +322,9 @@ impl Observers {
         }
         if self.tracer.is_on() {
             self.tracer.observe(cx.now, observation);
+            if let Observation::Configured(_) = observation {
+                self.tracer.end_flushes(cx.now, |id| cx.groups.flush_in_progress(id).is_none());
+            }
         }
         let mut log = |event| fx.log(event);
         change.into_iter().for_each(&mut log);
@@ -410,6 +413,7 @@ impl Observers {
                     integrations.sum::<usize>() as u64,
                     config.inhibit_rules.len() as u64,
                 );
+                metrics.retain_receivers(|name| config.receiver(name).is_some());
                 metrics.notifications.seed(used().flat_map(|receiver| {
                     receiver.integrations.iter().map(|it| (it.name, &*receiver.name))
                 }));

@@ -201,6 +201,10 @@ impl Recorder {
         }
         let until = now.instant + EVENT_DRAIN;
         self.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
+        self.counts.retain_outputs(|label| {
+            self.files.iter().any(|it| it.label == *label)
+                || self.webhooks.iter().any(|it| it.label() == label)
+        });
     }
 
     /// Passes the events that were recorded during an input to the outputs.

@@ -254,6 +254,12 @@ impl Tracer {
         })
     }
 
+    /// Ends the spans of the flushes whose groups a reload has removed.
+    pub(super) fn end_flushes(&mut self, now: Now, is_over: impl Fn(FlushId) -> bool) {
+        let spans: Vec<_> = self.flushes.extract_if(.., |id, _| is_over(*id)).collect();
+        spans.into_iter().for_each(|(_, span)| self.end(now, span));
+    }
+
     /// Starts or ends the spans for an observation.
     pub(super) fn observe(&mut self, now: Now, observation: &Observation<'_>) {
         match observation {

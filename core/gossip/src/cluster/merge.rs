@@ -363,6 +363,10 @@ impl Membership<'_> {
 
     fn count_alive(&mut self, name: &str) {
         let counters = &mut self.local.stats.alive_messages;
+        // By default, each restart gives a member a new name.
+        if counters.len() > 2 * self.local.members.len() {
+            counters.retain(|name, _| self.local.members.id(name).is_some());
+        }
         if let Some(counter) = counters.get_mut(name) {
             counter.increase();
         } else if counters.len() < METRIC_LABEL_VALUES_MAX {

@@ -63,6 +63,10 @@ impl Recorder {
                 self.record_muted_hashes(cx, *flush_id, flush)
             }
             Observation::FlushEnded(Some(flush_id), _) => drop(self.muted.remove(flush_id)),
+            // A reload removes groups without ending their flushes.
+            Observation::Configured(_) => {
+                self.muted.retain(|id, _| cx.groups.flush_in_progress(*id).is_some())
+            }
             // From now on, events do not wait for a batch to fill.
             Observation::Stopping => self.is_shutting_down = true,
             _ => {}
