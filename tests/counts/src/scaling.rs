@@ -25,7 +25,10 @@ pub(crate) fn check(filter: &str) -> Result<(), String> {
     if cases.is_empty() || runs.len() != 2 * cases.len() {
         return Err(format!("{} runs were counted for {} cases", runs.len(), cases.len()));
     }
-    println!("{:<48}{:>19}{:>19}{:>19}", "members.state.event", "instructions", "bytes written", "bytes gossiped");
+    println!(
+        "{:<48}{:>19}{:>19}{:>19}",
+        "members.state.event", "instructions", "bytes written", "bytes gossiped"
+    );
     let mut failures = 0;
     for ((name, ..), [small, large]) in cases.iter().zip(runs.as_chunks().0) {
         let factors = [0, 1, 2].map(|it| large[it] as f64 / small[it].max(1) as f64);
@@ -61,11 +64,15 @@ pub(crate) fn perform(filter: &str) {
 /// Returns the name, the number of members, the state and the event of each selected case.
 fn cases(filter: &str) -> Vec<(String, u32, Action, Action)> {
     let mut all = Vec::new();
-for (state, prepare) in STATES { for (name, event) in EVENTS {
-// Two members remain when one leaves.
-let sizes: &[u32] = if name.starts_with("leave") { &[3] } else { &[1, 2] };
-all.extend(sizes.iter().map(|it| (format!("{it}.{state}.{name}"), *it, prepare, event)));
-}}
+    for (state, prepare) in STATES {
+        for (name, event) in EVENTS {
+            // Two members remain when one leaves.
+            let sizes: &[u32] = if name.starts_with("leave") { &[3] } else { &[1, 2] };
+            all.extend(
+                sizes.iter().map(|it| (format!("{it}.{state}.{name}"), *it, prepare, event)),
+            );
+        }
+    }
     all.retain(|it| it.0.contains(filter));
     all
 }
