@@ -277,15 +277,21 @@ impl Groups {
     /// Returns when a post may cause work on a whole group. The first one does so at once. A large
     /// group arrives in many posts, so the others share one turn after a pause.
     pub(crate) fn pace(&mut self, id: GroupId, now: Instant) -> Instant {
-        let size = self.get(id).map_or(0, |it| it.members.len());
-        if size < PACED_ALERTS_MIN {
+        let pause = self.pause(id);
+        if pause.is_zero() {
             return now;
         }
         let turn = self.paced.entry(id).or_insert(now);
         if *turn < now {
-            *turn = now.max(*turn + (PAUSE_PER_ALERT * size as u32).min(PAUSE_MAX));
+            *turn = now.max(*turn + pause);
         }
         *turn
+    }
+
+    /// Returns the minimum time between two turns of a group; zero for a small one.
+    pub(crate) fn pause(&self, id: GroupId) -> Duration {
+        let size = self.get(id).map(|it| it.members.len()).filter(|it| *it >= PACED_ALERTS_MIN);
+        (PAUSE_PER_ALERT * size.unwrap_or(0) as u32).min(PAUSE_MAX)
     }
 
     fn has_flushed(&self, id: GroupId) -> bool {

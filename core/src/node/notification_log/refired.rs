@@ -1,7 +1,7 @@
 //! Alerts that fire again while an entry lists their earlier firing. They become unconfirmed.
 //!
 //! A large group arrives in many posts, and rewriting its entry for each would be quadratic. So the
-//! alerts are collected until they are a good part of the entry, or until a decision needs it. In
+//! alerts are collected until they are half of the entry, or until a decision needs it. In
 //! the meantime, the journal has a small record for each post.
 
 use alloc::{collections::BTreeMap, format, vec::Vec};
@@ -18,8 +18,8 @@ use crate::{
 /// The group key of a post's record has this prefix, a hash, a slash, and the entry's group key.
 const PREFIX: &str = "campana/refired/";
 
-/// An entry is rewritten as soon as it has at most this many alerts for each collected one.
-const REWRITE_FACTOR: usize = 8;
+/// An entry with fewer alerts is rewritten at once.
+const LARGE_ENTRY_ALERTS_MIN: usize = 32;
 
 /// How long alerts are collected at most, and so unknown to peers and forecasts.
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -85,7 +85,7 @@ impl NotificationLog {
         let starts = self.refired.starts.entry(key.clone()).or_default();
         // A record is named after its first alert, and must not replace one that is still needed.
         new.retain(|(hash, at)| starts.insert(*hash, *at).is_none());
-        if size <= starts.len() * REWRITE_FACTOR {
+        if size < LARGE_ENTRY_ALERTS_MIN || size <= 2 * starts.len() {
             self.mark_collected(now.wall, &key);
             return None;
         }

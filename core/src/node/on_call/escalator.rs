@@ -141,8 +141,10 @@ impl Escalator {
                 }
             }
         }
+        // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
+        let pause = if overdue.is_empty() { Duration::ZERO } else { state.groups.pause(id) };
         match next {
-            Some(at) => self.timers.set(id, now.instant + at.since(now.wall)),
+            Some(at) => self.timers.set(id, now.instant + at.since(now.wall).max(pause)),
             None => drop(self.timers.clear(id)),
         }
         let names = match occasion {
