@@ -113,6 +113,8 @@ impl HostSpec {
 pub(crate) struct Confirmed {
     /// The IDs of silences and acknowledgements, which have the same reply.
     silences: BTreeSet<Id>,
+    /// Until when each of those acknowledgements must be stored.
+    retained_until: BTreeMap<Id, Timestamp>,
     /// The timestamp and expiry of each notification log entry.
     log: BTreeMap<nflog::Key, (Timestamp, Timestamp)>,
     /// Whether the node has reported a journal failure, during which nothing is durable.
@@ -168,7 +170,8 @@ impl Confirmed {
         let is_stored = |id: &Id| {
             view.silences.get(&id.0).is_some() || view.acknowledgements().get(&id.0).is_some()
         };
-        let silences = self.silences.iter().filter(|id| !is_stored(id));
+        let is_required = |id: &Id| self.retained_until.get(id).is_none_or(|at| now < *at);
+        let silences = self.silences.iter().filter(|id| is_required(id) && !is_stored(id));
         let silences = silences.map(|id| format!("silence {id}"));
         let is_lost = |(key, (at, expires_at)): &(&nflog::Key, &(Timestamp, Timestamp))| {
             let known = node.nflog().get(key).is_some_and(|entry| entry.timestamp >= *at);
@@ -345,6 +348,17 @@ impl Host {
         let history =
             self.history.as_ref().map(|files| files.iter().filter_map(identify).collect());
         Ok(Saved { history, ..recovery.saved })
+    }
+
+    /// Records that a silence or an acknowledgement was confirmed to a client.
+    pub(crate) fn confirm(&mut self, id: &Id) {
+        self.confirmed.silence(id);
+        if let Some(view) = self.node.as_ref().map(Node::view)
+            && let Some(it) = view.acknowledgements().get(&id.0)
+        {
+            let until = it.ends_at + self.options.data_retention;
+            self.confirmed.retained_until.insert(id.clone(), until);
+        }
     }
 
     /// Kills the process: all state in memory and all operations in progress are lost.

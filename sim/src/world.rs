@@ -262,7 +262,7 @@ impl World {
         };
         let reply = host.replies.remove(call)?;
         match &reply {
-            Reply::SilencePut(Ok(silence)) => host.confirmed.silence(silence),
+            Reply::SilencePut(Ok(silence)) => host.confirm(silence),
             Reply::SilencesPut(all) => {
                 all.iter().flatten().for_each(|it| host.confirmed.silence(it))
             }
