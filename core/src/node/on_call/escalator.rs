@@ -141,8 +141,10 @@ impl Escalator {
                 }
             }
         }
+        // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
+        let pause = if overdue.is_empty() { Duration::ZERO } else { state.groups.pause(id) };
         match next {
-            Some(at) => self.timers.set(id, now.instant + at.since(now.wall)),
+            Some(at) => self.timers.set(id, now.instant + at.since(now.wall).max(pause)),
             None => drop(self.timers.clear(id)),
         }
         let names = match occasion {
@@ -192,9 +194,11 @@ impl Escalator {
         let (now, config) = (state.now, state.config);
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
-            if config.extensions().escalates(&route.receiver) {
-                let group = state.groups.find(route, &alert.alert.labels);
-                group.into_iter().for_each(|group| self.timers.set(group, now.instant));
+            if config.extensions().escalates(&route.receiver)
+                && let Some(group) = state.groups.find(route, &alert.alert.labels)
+            {
+                let turn = state.groups.pace(group, now.instant);
+                self.timers.set(group, self.timers.get(group).map_or(turn, |at| at.min(turn)));
             }
         }
     }
