@@ -18,8 +18,10 @@ pub(crate) mod block;
 mod changes;
 mod directory;
 mod error;
+mod garbage;
 mod import;
 pub(crate) mod journal;
+pub(crate) mod lazy_file;
 mod record;
 mod recover;
 mod replay;
@@ -37,10 +39,10 @@ pub use self::{
     directory::{DataFile, Recovery, Step},
     import::{Exported, export},
     journal::{AckCondition, Append, Journal, Sync, Urgency},
+    lazy_file::{LazyFile, ReadError},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{is_state, recover, recover_after},
+    recover::{is_state, recover, recover_lazily},
     schedule::{Round, Schedule},
-    stream::decode_stream,
 };
 use crate::{
     alert::{Alert, Entry},

@@ -7,6 +7,8 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+#[doc(hidden)]
+pub use xxhash_rust::xxh64::Xxh64;
 
 /// An alert's identity: FNV-1a 64 over its sorted labels, each `name 0xFF value 0xFF`.
 ///

@@ -13,6 +13,10 @@
 
 use alloc::vec::Vec;
 
+use super::{
+    lazy_file::{FileReader, ReadError},
+    record::Record,
+};
 use crate::hash::xxh64_seeded;
 
 /// Maximum bytes read while searching for a valid block after a corrupt one, as a multiple of the
@@ -48,9 +52,9 @@ pub(super) enum HeaderError {
 
 /// A block with a valid checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Block<'a> {
-    /// Its records.
-    pub records: &'a [u8],
+pub(super) struct Block {
+    /// The offset of its records.
+    records: usize,
     /// How much of the file was on disk when it was written.
     pub synced: u64,
     /// The offset of its end.
@@ -105,35 +109,71 @@ pub(super) fn encode(
 }
 
 /// Reads the block at an offset, if there is a valid one.
-pub(super) fn read(file: &[u8], generation: u64, at: usize) -> Option<Block<'_>> {
-    let length = plausible(file, at)?;
-    let end = at + BLOCK + length;
-    let checksum = number(file, at, 8);
-    if xxh64_seeded(&file[at + 8..end], seed(generation, at as u64)) != checksum {
-        return None;
-    }
-    Some(Block { records: &file[at + BLOCK..end], synced: number(file, at + 12, 8), end })
+pub(super) fn read(
+    file: &mut FileReader<'_>,
+    generation: u64,
+    at: usize,
+) -> Result<Option<Block>, ReadError> {
+    let Some((block, checksum)) = plausible(file, at)? else { return Ok(None) };
+    Ok((file.hash(at + 8..block.end, seed(generation, at as u64))? == checksum).then_some(block))
 }
 
-/// Searches for the first valid block at `from` or later. `Err` means that the search was abandoned
-/// because too many candidates failed their checksum.
-pub(super) fn search(file: &[u8], generation: u64, from: usize) -> Result<Option<usize>, ()> {
-    let mut budget = file.len().saturating_mul(JOURNAL_SCAN_FACTOR);
-    for at in from..file.len().saturating_sub(BLOCK) {
-        let Some(length) = plausible(file, at) else { continue };
-        budget = budget.checked_sub(length).ok_or(())?;
-        if read(file, generation, at).is_some() {
-            return Ok(Some(at));
+/// Searches for the first valid block at `from` or later. The inner `Err` means that the search was
+/// abandoned because too many candidates failed their checksum.
+pub(super) fn search(
+    file: &mut FileReader<'_>,
+    generation: u64,
+    from: usize,
+) -> Result<Result<Option<usize>, ()>, ReadError> {
+    let mut budget = file.file.size.saturating_mul(JOURNAL_SCAN_FACTOR);
+    for at in from..file.file.size.saturating_sub(BLOCK) {
+        // Only data before a block can be synced. Without this test, the records of a large torn
+        // block have enough plausible lengths to exhaust the budget.
+        let candidate = plausible(file, at)?.filter(|(block, _)| block.synced <= at as u64);
+        let Some((block, _)) = candidate else { continue };
+        let Some(left) = budget.checked_sub(block.end - block.records) else { return Ok(Err(())) };
+        budget = left;
+        if read(file, generation, at)?.is_some() {
+            return Ok(Ok(Some(at)));
+        }
+    }
+    Ok(Ok(None))
+}
+
+/// Passes each record of a block to `take`, with its size. Returns the error of the first record
+/// that cannot be decoded.
+pub(super) fn decode(
+    file: &mut FileReader<'_>,
+    block: Block,
+    take: &mut dyn FnMut(Record<'static>, usize),
+) -> Result<Option<postcard::Error>, ReadError> {
+    let (mut at, mut wanted) = (block.records, 1);
+    while at < block.end {
+        let bytes = file.peek(at..block.end, wanted)?;
+        match postcard::take_from_bytes(bytes) {
+            Ok((record, rest)) => {
+                let size = bytes.len() - rest.len();
+                take(record, size);
+                (at, wanted) = (at + size, 1);
+            }
+            // Doubling keeps the cost of a large record linear.
+            Err(postcard::Error::DeserializeUnexpectedEnd) if at + bytes.len() < block.end => {
+                wanted = 2 * bytes.len();
+            }
+            Err(error) => return Ok(Some(error)),
         }
     }
     Ok(None)
 }
 
-/// Returns the length that a block at an offset would have, if it fits into the file.
-fn plausible(file: &[u8], at: usize) -> Option<usize> {
-    let rest = file.len().checked_sub(at)?.checked_sub(BLOCK)?;
-    let length = number(file, at + 8, 4) as usize;
-    (1..=rest).contains(&length).then_some(length)
+/// Returns the unverified block at an offset with its checksum, if it fits into the file.
+fn plausible(file: &mut FileReader<'_>, at: usize) -> Result<Option<(Block, u64)>, ReadError> {
+    let records = at + BLOCK;
+    let Some(rest) = file.file.size.checked_sub(records) else { return Ok(None) };
+    let head = file.peek(at..records, BLOCK)?;
+    let length = number(head, 8, 4) as usize;
+    let block = || Block { records, synced: number(head, 12, 8), end: records + length };
+    Ok((1..=rest).contains(&length).then(|| (block(), number(head, 0, 8))))
 }
 
 fn seed(generation: u64, offset: u64) -> u64 {

@@ -4,11 +4,14 @@ use alloc::string::String;
 
 use thiserror::Error;
 
+use super::lazy_file::ReadError;
 use crate::{nflog::wire::InvalidRecord, wire::mesh::MeshError};
 
 /// Why the node must not start. The message names the file and the remedy.
 #[derive(Debug, Error)]
 pub(super) enum RecoveryError {
+    #[error(transparent)]
+    Read(#[from] ReadError),
     /// The file is intact and must not be renamed.
     #[error(
         "{file}: written by a newer version of campana in format {version}, which this version \

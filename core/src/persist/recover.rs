@@ -12,6 +12,7 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
+use core::time::Duration;
 
 use super::{
     CHECKPOINT_FILE, Saved,
@@ -20,16 +21,15 @@ use super::{
     directory::{DataFile, Recovery, Step},
     encode,
     error::{Corruption, RecoveryError},
+    garbage::Collection,
     import,
     journal::{file_name, generation_of},
+    lazy_file::{FileReader, LazyFile},
     newer_version,
-    record::Record,
     replay::Replay,
+    stream::decode_stream,
 };
-use crate::{
-    event::{Event, Part},
-    hash::xxh64,
-};
+use crate::event::{Event, Part};
 
 /// Returns whether [`recover`] needs a file of the data directory.
 pub fn is_state(name: &str) -> bool {
@@ -41,48 +41,59 @@ pub fn is_state(name: &str) -> bool {
 /// # Errors
 /// A message that describes the corruption, with the file, the offset and the remedy.
 pub fn recover(found: Vec<DataFile>, repair: bool) -> Result<Recovery, String> {
-    recover_after(None, found, repair)
+    let files = found.into_iter().map(|file| LazyFile::in_memory((file.name, file.bytes)));
+    recover_lazily(&files.collect::<Vec<_>>(), repair, None)
 }
 
-/// As [`recover`], with the checkpoint's state if it is `decoded` already and not among the files.
+/// As [`recover`], in memory that does not depend on the size of the journal. With `gc_interval`,
+/// it may omit unneeded state that ended longer than that before the last post.
 ///
 /// # Errors
-/// As [`recover`].
+/// As [`recover`], or a file cannot be read.
 #[doc(hidden)]
-pub fn recover_after(
-    decoded: Option<Saved>,
-    found: Vec<DataFile>,
+pub fn recover_lazily(
+    files: &[LazyFile],
     repair: bool,
+    gc_interval: Option<Duration>,
 ) -> Result<Recovery, String> {
-    recover_files(decoded, found, repair).map_err(|error| error.to_string())
+    let collection = Collection { interval: gc_interval, needed: None };
+    recover_files(files, repair, collection).map_err(|error| error.to_string())
 }
 
 fn recover_files(
-    decoded: Option<Saved>,
-    found: Vec<DataFile>,
+    files: &[LazyFile],
     repair: bool,
+    collection: Collection,
 ) -> Result<Recovery, RecoveryError> {
-    let mut recoverer = Recoverer { repair, ..Recoverer::default() };
-    let mut checkpoint = None;
-    let mut journals = BTreeMap::new();
-    let mut alertmanager_files = Vec::new();
-    for file in found {
-        if file.name == CHECKPOINT_FILE {
-            checkpoint = Some(file);
-        } else if let Some(generation) = generation_of(&file.name) {
-            journals.insert(generation, file);
-        } else if import::is_alertmanager_file(&file.name) {
-            alertmanager_files.push(file);
+    let checkpoint = files.iter().find(|file| file.name == CHECKPOINT_FILE);
+    let mut journals: BTreeMap<u64, &LazyFile> =
+        files.iter().filter_map(|file| Some((generation_of(&file.name)?, file))).collect();
+    if checkpoint.is_none() && journals.is_empty() {
+        let mut found = Vec::new();
+        for file in files.iter().filter(|file| import::is_alertmanager_file(&file.name)) {
+            found.push(DataFile { name: file.name.clone(), bytes: file.read_all()? });
         }
+        return import::import(&found, repair);
     }
-    if decoded.is_none() && checkpoint.is_none() && journals.is_empty() {
-        return import::import(&alertmanager_files, repair);
+    let mut recoverer = Recoverer { repair, ..Recoverer::default() };
+    let mut saved = checkpoint.map(|it| recoverer.checkpoint(it)).transpose()?.unwrap_or_default();
+    let first = saved.journal;
+    let wanted = journals.split_off(&first);
+    recoverer.stale.extend(journals.into_values().map(|file| Step::Remove(file.name.clone())));
+    if !wanted.is_empty() {
+        let interval = collection.interval;
+        let (mut replay, mut before) = (Replay::new(saved, collection), None);
+        for (&generation, file) in &wanted {
+            recoverer.journal(&mut replay, (first, generation), before, file)?;
+            before = Some(generation);
+        }
+        if let needed @ Some(_) = replay.needs_second_pass() {
+            drop(replay);
+            return recover_files(files, repair, Collection { interval, needed });
+        }
+        saved = replay.finish();
     }
-    let saved = match checkpoint {
-        Some(file) => recoverer.checkpoint(file)?,
-        None => decoded.unwrap_or_default(),
-    };
-    recoverer.journals(saved, journals)
+    Ok(recoverer.finish(saved, first, &wanted))
 }
 
 #[derive(Default)]
@@ -97,38 +108,37 @@ struct Recoverer {
 }
 
 impl Recoverer {
-    fn checkpoint(&mut self, file: DataFile) -> Result<Saved, RecoveryError> {
-        if let Some(version) = newer_version(&file.bytes) {
-            return Err(RecoveryError::NewerFormat { file: file.name, version });
+    fn checkpoint(&mut self, file: &LazyFile) -> Result<Saved, RecoveryError> {
+        let mut at = 0;
+        let mut read =
+            |buffer: &mut [u8]| file.read_at(at, buffer).map(|()| at += buffer.len()).is_ok();
+        if let Some(saved) = decode_stream(file.size, &mut read) {
+            return Ok(saved);
         }
-        match decode(&file.bytes) {
+        let bytes = file.read_all()?;
+        if let Some(version) = newer_version(&bytes) {
+            return Err(RecoveryError::NewerFormat { file: file.name.clone(), version });
+        }
+        match decode(&bytes) {
             Ok(saved) => Ok(saved),
             Err(error) => {
-                self.refuse(&file, &file.name, Corruption::Checkpoint(error))?;
+                self.refuse(file, &file.name, Corruption::Checkpoint(error))?;
                 self.lost_checkpoint = true;
                 Ok(Saved::default())
             }
         }
     }
 
-    fn journals(
-        mut self,
-        saved: Saved,
-        mut journals: BTreeMap<u64, DataFile>,
-    ) -> Result<Recovery, RecoveryError> {
-        let first = saved.journal;
-        let wanted = journals.split_off(&first);
-        self.stale.extend(journals.into_values().map(|file| Step::Remove(file.name)));
+    /// Completes the state that was read from the `wanted` journal files.
+    fn finish(self, mut saved: Saved, first: u64, wanted: &BTreeMap<u64, &LazyFile>) -> Recovery {
         let (oldest, last) = match (wanted.keys().next(), wanted.keys().next_back()) {
             (Some(&oldest), Some(&last)) => (oldest, last),
             _ => (first, first.saturating_sub(1)),
         };
-        let is_journal = !wanted.is_empty();
-        let mut saved = if is_journal { self.replay(saved, first, wanted)? } else { saved };
         saved.journal = last + 1;
         saved.follows = last;
         saved.oldest = oldest;
-        saved.is_replayed = is_journal;
+        saved.is_replayed = !wanted.is_empty();
         let mut steps = self.kept;
         if !steps.is_empty() {
             // Save the recovered state before any of its source files is removed.
@@ -138,23 +148,7 @@ impl Recoverer {
             saved.oldest = saved.journal;
         }
         steps.extend(self.stale);
-        Ok(Recovery { saved, events: self.events, steps })
-    }
-
-    /// Replays the journal files on top of the checkpoint.
-    fn replay(
-        &mut self,
-        saved: Saved,
-        first: u64,
-        files: BTreeMap<u64, DataFile>,
-    ) -> Result<Saved, RecoveryError> {
-        let mut replay = Replay::new(saved);
-        let mut before = None;
-        for (generation, file) in files {
-            self.journal(&mut replay, (first, generation), before, &file)?;
-            before = Some(generation);
-        }
-        Ok(replay.finish())
+        Recovery { saved, events: self.events, steps }
     }
 
     /// Replays one file. `first` is the first that the checkpoint does not cover.
@@ -163,10 +157,11 @@ impl Recoverer {
         replay: &mut Replay,
         (first, generation): (u64, u64),
         before: Option<u64>,
-        file: &DataFile,
+        file: &LazyFile,
     ) -> Result<(), RecoveryError> {
         let name = &file.name;
-        let mut at = match Header::decode(&file.bytes) {
+        let reader = &mut FileReader::new(file);
+        let mut at = match Header::decode(reader.peek(0..file.size, HEADER)?) {
             Ok(header) if header.generation != generation => {
                 self.refuse(file, name, Corruption::JournalNumber(header.generation))?;
                 return Ok(());
@@ -184,18 +179,21 @@ impl Recoverer {
             }
             Err(HeaderError::Short | HeaderError::Damaged) => 0,
         };
-        while at < file.bytes.len() {
-            let good = if at == 0 { None } else { block::read(&file.bytes, generation, at) };
+        while at < file.size {
+            let good = if at == 0 { None } else { block::read(reader, generation, at)? };
             let Some(block) = good else {
                 let Some(next) = self.gap(file, generation, at)? else { break };
                 at = next;
                 continue;
             };
-            match Record::decode_all(block.records) {
-                Ok(records) => records.into_iter().for_each(|record| replay.apply(record)),
-                Err(error) => {
-                    self.refuse(file, name, Corruption::Records { offset: at, error })?;
-                }
+            // A repair skips the whole block, so it must find an error before it applies a record.
+            let mut error =
+                if self.repair { block::decode(reader, block, &mut |_, _| {})? } else { None };
+            if error.is_none() {
+                error = block::decode(reader, block, &mut |it, bytes| replay.apply(it, bytes))?;
+            }
+            if let Some(error) = error {
+                self.refuse(file, name, Corruption::Records { offset: at, error })?;
             }
             at = block.end;
         }
@@ -206,18 +204,21 @@ impl Recoverer {
     /// offset to resume at if the corruption may be skipped.
     fn gap(
         &mut self,
-        file: &DataFile,
+        file: &LazyFile,
         generation: u64,
         at: usize,
     ) -> Result<Option<usize>, RecoveryError> {
         let name = &file.name;
-        let next = block::search(&file.bytes, generation, at.max(HEADER));
+        let reader = &mut FileReader::new(file);
+        let next = block::search(reader, generation, at.max(HEADER))?;
         // The last valid block after the invalid bytes has the latest synced offset.
         let mut is_damage = next.is_err();
         let mut cursor = next.unwrap_or(None);
-        while let Some(block) = cursor.and_then(|at| block::read(&file.bytes, generation, at)) {
+        while let Some(offset) = cursor
+            && let Some(block) = block::read(reader, generation, offset)?
+        {
             is_damage |= block.synced > at as u64;
-            cursor = Some(block.end).filter(|end| *end < file.bytes.len());
+            cursor = Some(block.end).filter(|end| *end < file.size);
         }
         if is_damage {
             let corruption =
@@ -225,7 +226,7 @@ impl Recoverer {
             self.refuse(file, name, corruption)?;
             return Ok(next.unwrap_or(None));
         }
-        let bytes = (file.bytes.len() - at) as u64;
+        let bytes = (file.size - at) as u64;
         self.events.push(Event::TailDropped {
             part: Part::Journal,
             file: name.clone(),
@@ -239,14 +240,15 @@ impl Recoverer {
     /// `corruption` is that of the file `named`, which is `file` or a missing one that it needs.
     fn refuse(
         &mut self,
-        file: &DataFile,
+        file: &LazyFile,
         named: &str,
         corruption: Corruption,
     ) -> Result<(), RecoveryError> {
         if !self.repair {
             return Err(RecoveryError::Corrupt { file: named.into(), corruption });
         }
-        let to = format!("{}.damaged-{:016x}", file.name, xxh64(&file.bytes));
+        let hash = FileReader::new(file).hash(0..file.size, 0)?;
+        let to = format!("{}.damaged-{hash:016x}", file.name);
         let step = Step::Copy { from: file.name.clone(), to: to.clone() };
         if !self.kept.contains(&step) {
             self.kept.push(step);

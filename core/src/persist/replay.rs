@@ -1,19 +1,26 @@
 //! Replay of journal records on top of a checkpoint.
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
 use super::{
     Saved,
-    record::{GroupMark, GroupState, Record, Refreshed},
+    garbage::{Collection, is_expired, needed_alerts},
+    record::{GroupMark, GroupState, LastRun, Record, Refreshed},
 };
 use crate::{
     alert::{Alert, fingerprints},
     hash::{Fingerprint, xxh64},
     health,
+    label::{Labels, share},
     map::Map,
     nflog,
     silence::{self, Silence},
+    time::Timestamp,
 };
+
+/// Bytes of records between two sweeps: this many, and more for each item that a sweep visits, so
+/// that the total cost is linear.
+const SWEEP_BYTES: (usize, usize) = (1 << 20, 16);
 
 /// The state while records are read.
 #[derive(Debug)]
@@ -25,13 +32,25 @@ pub(super) struct Replay {
     /// The checkpoint's log entries, ascending, and those with other keys.
     nflog: Vec<(nflog::Key, nflog::Entry)>,
     added: BTreeMap<nflog::Key, nflog::Entry>,
-    /// Every state of every group, oldest first.
+    /// The checkpoint's group states, and those of the journal, oldest first.
     groups: Vec<(GroupMark, GroupState)>,
+    timers: Vec<(GroupMark, GroupState)>,
     health: Vec<health::StoredHealth>,
+    /// The values of the previous alert and log key, which the next ones share if they are equal.
+    last_alert: (Arc<str>, Labels),
+    last_key: (Arc<str>, Arc<str>),
+    collection: Collection,
+    /// The time of the last post.
+    posted_at: Timestamp,
+    bytes_until_sweep: usize,
+    has_dropped_alerts: bool,
+    /// The ends of dropped alerts that were renewed later, by their hashes.
+    renewed: BTreeMap<u64, Timestamp>,
 }
 
 impl Replay {
-    pub(super) fn new(saved: Saved) -> Self {
+    pub(super) fn new(mut saved: Saved, collection: Collection) -> Self {
+        saved.alerts.retain(|alert| collection.admits(|| alert.labels.nflog_hash()));
         let (nflog, added) = if saved.nflog.is_sorted_by(|(a, _), (b, _)| a < b) {
             (saved.nflog, BTreeMap::new())
         } else {
@@ -45,19 +64,52 @@ impl Replay {
             added,
             groups: saved.groups,
             health: saved.health,
+            timers: Vec::new(),
+            last_alert: Default::default(),
+            last_key: Default::default(),
+            collection,
+            posted_at: Timestamp::EPOCH,
+            bytes_until_sweep: SWEEP_BYTES.0,
+            has_dropped_alerts: false,
+            renewed: BTreeMap::new(),
         };
         saved.silences.into_iter().for_each(|silence| replay.put_silence(silence));
         replay
     }
 
-    pub(super) fn apply(&mut self, record: Record<'static>) {
+    /// Applies a record that took `bytes` in the journal.
+    pub(super) fn apply(&mut self, record: Record<'static>, bytes: usize) {
         match record {
             Record::Alert(alert) => self.put_alert(alert.into_owned()),
             Record::Refreshed(refreshed) => self.refresh(refreshed),
             Record::Silence(silence) => self.put_silence(silence.into_owned()),
             Record::Log(key, entry) => self.put_entry(key.into_owned(), entry.into_owned()),
-            Record::Group(mark, state) => self.groups.push((mark, state)),
+            Record::Group(mark, state) => self.timers.push((mark, state)),
         }
+        self.bytes_until_sweep = self.bytes_until_sweep.saturating_sub(bytes);
+        if self.bytes_until_sweep == 0 {
+            self.sweep();
+            let items = self.alerts.len() + self.renewed.len() + self.timers.len();
+            let items = items + self.nflog.len() + self.added.len();
+            self.bytes_until_sweep = SWEEP_BYTES.0 + SWEEP_BYTES.1 * items;
+        }
+    }
+
+    /// Returns the sorted hashes of all needed alerts, if one of them may have been dropped.
+    pub(super) fn needs_second_pass(&self) -> Option<Vec<u64>> {
+        if !self.has_dropped_alerts {
+            return None;
+        }
+        let mut hashes: Vec<u64> = self.alerts.iter().map(|it| it.labels.nflog_hash()).collect();
+        hashes.sort_unstable();
+        hashes.dedup();
+        let present = hashes.len();
+        let entries = self.nflog.iter().map(|(key, entry)| (key, entry)).chain(&self.added);
+        hashes.extend(entries.flat_map(|(key, entry)| needed_alerts(key, entry)));
+        hashes.extend(self.renewed.keys());
+        hashes.sort_unstable();
+        hashes.dedup();
+        (hashes.len() > present).then_some(hashes)
     }
 
     /// Returns the state. The caller fills in which files it came from.
@@ -67,10 +119,8 @@ impl Replay {
             // The stable sort merges the two ascending runs.
             self.nflog.sort_by(|(a, _), (b, _)| a.cmp(b));
         }
-        // Keep the newest state of each group.
-        self.groups.reverse();
-        self.groups.sort_by_key(|(mark, _)| *mark);
-        self.groups.dedup_by_key(|(mark, _)| *mark);
+        self.groups.append(&mut self.timers);
+        keep_newest(&mut self.groups);
         Saved {
             alerts: self.alerts,
             silences: self.silences.into_values().collect(),
@@ -81,8 +131,31 @@ impl Replay {
         }
     }
 
-    fn put_alert(&mut self, alert: Alert) {
+    /// Drops superseded timers, and whatever ended more than a collection interval ago.
+    fn sweep(&mut self) {
+        keep_newest(&mut self.timers);
+        let Some(at) = self.collection.interval.map(|it| self.posted_at - it) else { return };
+        self.timers.retain(|(mark, it)| it.next_flush >= at || *mark == LastRun::MARK);
+        self.nflog.retain(|(key, entry)| !is_expired(key, entry, at));
+        self.added.retain(|key, entry| !is_expired(key, entry, at));
+        self.renewed.retain(|_, ends_at| *ends_at >= at);
+        if self.collection.needed.is_none() {
+            let before = self.alerts.len();
+            self.alerts.retain(|alert| alert.updated_at >= at || !alert.is_resolved(at));
+            if self.alerts.len() < before {
+                (self.has_dropped_alerts, self.by_hash) = (true, None);
+            }
+        }
+    }
+
+    fn put_alert(&mut self, mut alert: Alert) {
+        self.posted_at = alert.updated_at;
         let hash = hashes(&alert);
+        if !self.collection.admits(|| hash.1) {
+            return;
+        }
+        share(&mut alert.generator_url, &mut self.last_alert.0);
+        share(&mut alert.annotations, &mut self.last_alert.1);
         let by_hash = index(&mut self.by_hash, &self.alerts);
         match by_hash.get(&hash) {
             Some(&index) if self.alerts[index].labels == alert.labels => self.alerts[index] = alert,
@@ -96,14 +169,22 @@ impl Replay {
     }
 
     fn refresh(&mut self, refreshed: Refreshed) {
+        self.posted_at = refreshed.updated_at;
         let by_hash = index(&mut self.by_hash, &self.alerts);
-        let Some(&index) = by_hash.get(&refreshed.alert) else { return };
+        let Some(&index) = by_hash.get(&refreshed.alert) else {
+            if self.has_dropped_alerts {
+                self.renewed.insert(refreshed.alert.1, refreshed.ends_at.at);
+            }
+            return;
+        };
         let alert = &mut self.alerts[index];
         alert.ends_at = refreshed.ends_at;
         alert.updated_at = refreshed.updated_at;
     }
 
-    fn put_entry(&mut self, key: nflog::Key, entry: nflog::Entry) {
+    fn put_entry(&mut self, mut key: nflog::Key, entry: nflog::Entry) {
+        share(&mut key.receiver, &mut self.last_key.0);
+        share(&mut key.integration, &mut self.last_key.1);
         let known = match self.nflog.binary_search_by(|(known, _)| known.cmp(&key)) {
             Ok(index) => &mut self.nflog[index].1,
             Err(_) => self.added.entry(key).or_insert_with(|| entry.clone()),
@@ -119,6 +200,13 @@ impl Replay {
             self.silences.insert(silence.id.clone(), silence);
         }
     }
+}
+
+/// Sorts group states by their marks, and keeps the last of each.
+fn keep_newest(states: &mut Vec<(GroupMark, GroupState)>) {
+    states.reverse();
+    states.sort_by_key(|(mark, _)| *mark);
+    states.dedup_by_key(|(mark, _)| *mark);
 }
 
 type AlertIndex = Map<(Fingerprint, u64), usize>;

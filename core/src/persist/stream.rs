@@ -7,24 +7,19 @@ use alloc::{sync::Arc, vec::Vec};
 
 use serde::de::DeserializeOwned;
 
-use super::{HEADER, Saved, header};
+use super::{HEADER, Saved, header, lazy_file::READ_BYTES};
 use crate::{
     alert::Alert,
     label::{Labels, share},
     nflog,
 };
 
-/// Bytes of the checkpoint that are read at a time at startup, few enough for the CPU's cache. The
-/// buffer grows for a larger record.
-pub(crate) const CHECKPOINT_READ_BYTES: usize = 64 << 10;
-
 /// Decodes a checkpoint file of `size` bytes. `read` fills its argument with the file's next bytes,
 /// and returns whether it could.
 ///
 /// Returns `None` unless the file is an intact checkpoint in the current format. Pass any other
-/// file to [`recover`](super::recover()), which reads older formats and explains corruption.
-#[doc(hidden)]
-pub fn decode_stream(size: usize, read: &mut dyn FnMut(&mut [u8]) -> bool) -> Option<Saved> {
+/// file to [`decode`](super::decode), which reads older formats and explains corruption.
+pub(super) fn decode_stream(size: usize, read: &mut dyn FnMut(&mut [u8]) -> bool) -> Option<Saved> {
     let length = size.checked_sub(HEADER)?;
     let mut found = [0; HEADER];
     // Everything but the checksum can be compared at once.
@@ -103,7 +98,7 @@ impl Body<'_> {
         self.buffer.copy_within(self.at.., 0);
         self.at = 0;
         // Doubling keeps the cost of a large value linear.
-        let count = CHECKPOINT_READ_BYTES.max(kept).min(self.unread);
+        let count = READ_BYTES.max(kept).min(self.unread);
         self.buffer.resize(kept + count, 0);
         let new = &mut self.buffer[kept..];
         if count == 0 || !(self.read)(new) {

@@ -1,12 +1,15 @@
 //! Files as they are written, damaged and read.
 
+mod streaming;
+
 use alloc::{borrow::Cow, vec};
 
 use proptest::prelude::*;
 
 use super::{
     journal::{JOURNAL_APPEND_BYTES, JOURNAL_SYNC_INTERVAL},
-    stream::CHECKPOINT_READ_BYTES,
+    lazy_file::{FileReader, READ_BYTES},
+    stream::decode_stream,
     *,
 };
 use crate::{
@@ -89,8 +92,8 @@ fn a_checkpoint_is_decoded_while_it_is_read() {
         assert!(streamed(&encode(&state_of(count))) == Some(state_of(count)), "{count} items");
     }
     let mut state = state_of(3);
-    state.silences[1].comment = "x".repeat(5 * CHECKPOINT_READ_BYTES).into();
-    let receiver = "r".repeat(9 * CHECKPOINT_READ_BYTES);
+    state.silences[1].comment = "x".repeat(5 * READ_BYTES).into();
+    let receiver = "r".repeat(9 * READ_BYTES);
     let health = (receiver, "webhook[0]", 0u8, None::<Timestamp>, 5i64, vec![1u32]);
     let health = postcard::to_allocvec(&health).expect("encodes");
     state.health = vec![postcard::from_bytes(&health).expect("the fields of a health record")];
@@ -157,8 +160,10 @@ fn three_blocks(sync: bool) -> (Vec<u8>, [usize; 4]) {
     let records = [[entry(1)], [entry(2)], [entry(3)]];
     let file = journal(1, 0, &[(&records[0], sync), (&records[1], sync), (&records[2], sync)]);
     let mut ends = [block::HEADER; 4];
+    let lazy = LazyFile::in_memory((FIRST.into(), file.clone()));
     for n in 0..3 {
-        ends[n + 1] = block::read(&file, 1, ends[n]).expect("a block").end;
+        let block = block::read(&mut FileReader::new(&lazy), 1, ends[n]).expect("readable");
+        ends[n + 1] = block.expect("a block").end;
     }
     (file, ends)
 }
@@ -210,7 +215,8 @@ fn the_newest_log_entry_of_each_key_is_recovered() {
     for keys in [[2, 4, 6], [6, 4, 2]] {
         let nflog = keys.map(|n| logged((n, 5, 0))).into();
         let checkpoint = Saved { nflog, journal: 1, ..Saved::default() };
-        let recovery = recover_after(Some(checkpoint), vec![found(FIRST, &file)], false);
+        let recovery =
+            recover(vec![found(CHECKPOINT_FILE, &encode(&checkpoint)), found(FIRST, &file)], false);
         let expected = [(1, 5, 2), (2, 5, 0), (3, 5, 1), (4, 5, 1), (6, 5, 0)].map(logged);
         assert_eq!(recovery.expect("readable").saved.nflog, expected);
     }
@@ -353,8 +359,6 @@ fn alertmanagers_files_are_exported_and_imported_once() {
     // Once a checkpoint exists, they are ignored.
     let mut later = all;
     later[0].bytes.clear();
-    let decoded = recover_after(streamed(&checkpoint.bytes), later.clone(), false).expect("read");
-    assert_eq!(decoded.saved.silences, state.silences);
     later.push(checkpoint.clone());
     let again = recover(later, false).expect("read");
     assert_eq!(again.saved.silences, state.silences);

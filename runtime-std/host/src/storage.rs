@@ -3,7 +3,7 @@
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
-    io::{self, Read as _},
+    io,
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     sync::{
@@ -18,10 +18,10 @@ use campana_core::{
     cli::Options,
     event::{Event, Part},
     node::{Input, Node},
-    persist::{self, Append, DataFile, Recovery, Saved, Step},
+    persist::{self, Append, Recovery, Saved, Step},
 };
 
-use crate::{files, history, log::Log, pool::Pool};
+use crate::{files, history, log::Log, pool::Pool, recovery};
 
 /// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
@@ -40,7 +40,7 @@ pub fn open(log: &Log, options: &Options) -> Result<(Saved, Lock), Event> {
     let directory = options.storage_path.trim_end_matches('/');
     fs::create_dir_all(directory).map_err(|e| failed(format!("create {directory}: {e}")))?;
     let lock = lock(Path::new(directory)).map_err(failed)?;
-    let Recovery { mut saved, events, steps } = recover(options)?;
+    let Recovery { mut saved, events, steps } = recovery::recover(options).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     for step in steps {
         apply_step(Path::new(directory), &step).map_err(failed)?;
@@ -64,7 +64,7 @@ pub fn restore_tokens(node: &mut Node, options: &Options) {
 /// Exports the state in Alertmanager's format if the flags request it, and returns whether they do.
 pub fn export(log: &Log, options: &Options) -> Result<bool, Event> {
     let Some(to) = &options.storage_export else { return Ok(false) };
-    let Recovery { saved, events, .. } = recover(options)?;
+    let Recovery { saved, events, .. } = recovery::recover(options).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     fs::create_dir_all(to).map_err(|e| failed(format!("create {to}: {e}")))?;
     for (part, name, entries, bytes) in persist::export(&saved, options.data_retention) {
@@ -92,51 +92,10 @@ fn lock(directory: &Path) -> Result<Lock, String> {
     }
 }
 
-fn recover(options: &Options) -> Result<Recovery, Event> {
-    let directory = options.storage_path.trim_end_matches('/');
-    let (checkpoint, found) = read_all(Path::new(directory)).map_err(failed)?;
-    persist::recover_after(checkpoint, found, options.storage_repair)
-        .map_err(|text| failed(format!("{directory}/{text}")))
-}
-
-/// Returns the checkpoint's state if it can be decoded while it is read, and the remaining files.
-fn read_all(directory: &Path) -> Result<(Option<Saved>, Vec<DataFile>), String> {
-    let read = |name: String| -> Result<DataFile, String> {
-        let path = directory.join(&name);
-        let bytes = fs::read(&path).map_err(|e| format!("{}: {e}", path.display()))?;
-        Ok(DataFile { name, bytes })
-    };
-    let (mut checkpoint, mut found) = (None, Vec::new());
-    for entry in fs::read_dir(directory).map_err(|e| format!("{}: {e}", directory.display()))? {
-        let entry = entry.map_err(|e| format!("{}: {e}", directory.display()))?;
-        let Ok(name) = entry.file_name().into_string() else { continue };
-        if name == persist::CHECKPOINT_FILE {
-            checkpoint = Some(name);
-        } else if persist::is_state(&name) {
-            found.push(read(name)?);
-        }
-    }
-    let Some(name) = checkpoint else { return Ok((None, found)) };
-    let saved = decode_checkpoint(&directory.join(&name));
-    if saved.is_none() {
-        found.push(read(name)?);
-    }
-    Ok((saved, found))
-}
-
-fn decode_checkpoint(path: &Path) -> Option<Saved> {
-    let mut file = File::open(path).ok()?;
-    let size = usize::try_from(file.metadata().ok()?.len()).ok()?;
-    persist::decode_stream(size, &mut |buffer| file.read_exact(buffer).is_ok())
-}
-
 fn apply_step(directory: &Path, step: &Step) -> Result<(), String> {
     let save = |name: &str, bytes: &[u8]| files::save(&directory.to_string_lossy(), name, bytes);
     match step {
-        Step::Copy { from, to } => {
-            let bytes = fs::read(directory.join(from)).map_err(|e| format!("{from}: {e}"))?;
-            save(to, &bytes)
-        }
+        Step::Copy { from, to } => recovery::copy(directory, from, to),
         Step::Write(file) => save(&file.name, &file.bytes),
         Step::Remove(name) => remove(directory, name).map_err(|e| format!("remove {name}: {e}")),
     }
