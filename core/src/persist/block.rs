@@ -156,8 +156,8 @@ pub(super) fn decode(
                 take(record, size);
                 (at, wanted) = (at + size, 1);
             }
-            // Doubling keeps the cost of a large record linear.
-            Err(postcard::Error::DeserializeUnexpectedEnd) if at + bytes.len() < block.end => {
+            // A truncated record can cause any error. Doubling keeps the cost linear.
+            Err(_) if at + bytes.len() < block.end => {
                 wanted = 2 * bytes.len();
             }
             Err(error) => return Ok(Some(error)),

@@ -29,6 +29,12 @@ pub struct LazyFile {
 #[error("{0}: {1}")]
 pub struct ReadError(String, String);
 
+impl ReadError {
+    pub(crate) fn cause(self) -> String {
+        self.1
+    }
+}
+
 impl LazyFile {
     /// Creates a file. `read` fills a buffer with the bytes at an offset.
     pub fn new(

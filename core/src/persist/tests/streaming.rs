@@ -103,3 +103,21 @@ fn a_repair_skips_the_whole_of_an_undecodable_block() {
     assert!(error.contains("cannot decode records"), "{error}");
     assert!(recover(vec![found(FIRST, &file)], true).expect("repaired").saved.nflog.is_empty());
 }
+
+#[test]
+fn the_buffer_may_end_at_any_byte_of_a_record() {
+    let annotations = Labels::from_pairs([("a", "ü"), ("b", "c")]);
+    let alert = Alert { annotations, ..saved().alerts.remove(0) };
+    for missing in 0..400 {
+        let comment = "x".repeat(READ_BYTES - missing).into();
+        let padding = silence::Silence { id: "0".into(), comment, ..silence() };
+        let [padding, last] = [padding, silence()].map(|it| Record::Silence(Cow::Owned(it)));
+        let records = [padding, Record::Alert(Cow::Borrowed(&alert)), entry(1), last];
+        let file = found(FIRST, &journal(1, 0, &[(&records, true)]));
+        let saved = recover(vec![file], false).expect("readable").saved;
+        assert_eq!(
+            (&saved.alerts[0], &saved.silences[1], saved.nflog.len()),
+            (&alert, &silence(), 1)
+        );
+    }
+}
