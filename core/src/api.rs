@@ -85,7 +85,7 @@ use crate::{
     event::Event,
     label::quote::quote,
     silence::{Id, SetError},
-    time::duration::format_go_duration,
+    time::{Timestamp, duration::format_go_duration},
     wire::json::{Escape, Json},
 };
 
@@ -182,6 +182,19 @@ impl Site {
             Ok(target) => self.handle_target(head, body, &target),
             Err(response) => Handled::respond(response),
         }
+    }
+
+    /// Returns whether a request is for an endpoint that reads history, without decoding it.
+    #[doc(hidden)]
+    pub fn reads_history(&self, head: &Head<'_>) -> bool {
+        let wants_history =
+            |page: crate::ui::Page| page.wants_history(Timestamp::EPOCH, 0).is_some();
+        matches!(head.method, "GET" | "HEAD")
+            && !self.storage.is_empty()
+            && self.target(head).is_ok_and(|target| match target.endpoint {
+                Endpoint::Page => page::find(self, head).is_some_and(wants_history),
+                endpoint => matches!(endpoint, Endpoint::V2(Operation::History(_))),
+            })
     }
 
     fn handle_target(&self, head: &Head<'_>, body: &[u8], target: &Target<'_>) -> Handled {

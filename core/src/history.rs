@@ -27,6 +27,7 @@ mod recent;
 mod replay_input;
 pub(crate) mod script;
 mod search;
+mod stored;
 mod write;
 
 use alloc::{format, string::String};
@@ -39,6 +40,7 @@ pub(crate) use self::{
     print::{gaps_json, time_json},
     read::Record,
     replay_input::local_zone,
+    stored::{StoredHistory, WHAT_IF_MEMORY_BYTES},
 };
 pub use self::{
     coverage::{Gap, GapCause},

@@ -91,7 +91,7 @@ pub use crate::{
         alerts::{PAGE_GROUP_ALERTS_MAX, PAGE_GROUPS_MAX, PAGE_LIST_BYTES_MAX},
         complete::COMPLETIONS_MAX,
         formatting::{ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX},
-        history::chart::HISTORY_LANES_MAX,
+        history::lanes::HISTORY_LANES_MAX,
         paging::{PAGE_ALERTS_MAX, PREVIEW_ALERTS_MAX},
         silences::PAGE_SILENCES_MAX,
         status::DIAGRAM_ROUTES_MAX,

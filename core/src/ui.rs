@@ -49,8 +49,9 @@ pub use self::{
 };
 use crate::{
     access::Actor,
-    history::{HistoryFilter, RecordedHistory},
+    history::{HistoryFilter, RecordedHistory, StoredHistory},
     id::AlertId,
+    persist::LazyFile,
     time::Timestamp,
     view::{View, forecast::Forecast},
 };
@@ -220,9 +221,10 @@ impl Page {
         about: About<'_>,
         view: &View,
         now: Timestamp,
-        inputs: RenderInputs<'_>,
+        mut inputs: RenderInputs<'_>,
     ) -> Rendered {
-        self.render_for(None, about, view, now, inputs)
+        let files = inputs.files.drain(..).map(LazyFile::in_memory).collect();
+        self.render_for(None, about, view, now, inputs, &StoredHistory::new(files, false))
     }
 
     /// Renders the page for an actor, which exists if there are access rules.
@@ -233,8 +235,9 @@ impl Page {
         view: &View,
         now: Timestamp,
         inputs: RenderInputs<'_>,
+        stored: &StoredHistory,
     ) -> Rendered {
-        let RenderInputs { offset, remembers, files, foresee } = inputs;
+        let RenderInputs { offset, remembers, foresee, .. } = inputs;
         let cx =
             Context { about, view, now, offset, has_history: remembers, forecast: foresee, actor };
         match self {
@@ -259,12 +262,12 @@ impl Page {
             Self::Status(labels) => Rendered::html(200, status::page(cx, labels.as_deref())),
             Self::Settings => Rendered::html(200, settings::page(cx)),
             Self::Why(fingerprint) => {
-                alert::page(cx, fingerprint, history_of(fingerprint, files).as_ref(), None)
+                alert::page(cx, fingerprint, history_of(fingerprint, stored).as_ref(), None)
             }
             Self::Days(fingerprint, days) => {
-                alert::page(cx, fingerprint, history_of(fingerprint, files).as_ref(), Some(*days))
+                alert::page(cx, fingerprint, history_of(fingerprint, stored).as_ref(), Some(*days))
             }
-            Self::Past(choice) => Rendered::html(200, history::page(cx, choice, files)),
+            Self::Past(choice) => Rendered::html(200, history::page(cx, choice, stored)),
             Self::WhatIf(choice) => Rendered::html(200, what_if::page(cx, choice)),
         }
     }
@@ -279,11 +282,10 @@ pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String>
 }
 
 /// Reads the history of one alert.
-fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<RecordedHistory> {
+fn history_of(fingerprint: &str, stored: &StoredHistory) -> Option<RecordedHistory> {
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
     let history_filter = HistoryFilter { fingerprint, ..HistoryFilter::default() };
-    (!files.is_empty() && fingerprint.is_some())
-        .then(|| RecordedHistory::read_about(files, &history_filter))
+    (!stored.files.is_empty() && fingerprint.is_some()).then(|| stored.read(&history_filter))
 }
 
 released_names!(ui);

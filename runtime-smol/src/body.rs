@@ -6,20 +6,21 @@
 use std::{
     pin::Pin,
     sync::{Mutex, PoisonError},
-    task::{Context, Poll},
+    task::{Context, Poll, ready},
     thread,
     time::Instant,
 };
 
-use campana_core::{
-    api::{Response, ResponseStream},
-    metrics::Traffic,
+use campana_core::{api::Response, metrics::Traffic};
+use campana_host::{
+    response::{RESPONSE_CHUNK_BYTES, Rest},
+    unwind::catch_panic,
 };
-use campana_host::{response::RESPONSE_CHUNK_BYTES, unwind::catch_panic};
 use hyper::{
     Method,
     body::{Body, Bytes, Frame, SizeHint},
 };
+use smol::Task;
 
 use crate::pace::ActiveRequest;
 
@@ -56,7 +57,10 @@ pub(crate) struct ResponseBody {
 /// The part of a response that is not generated yet. The client applies backpressure: hyper asks
 /// for no more chunks while its buffer is full.
 pub(crate) struct Tail {
-    rest: Box<ResponseStream>,
+    /// `None` while `reading` has it.
+    rest: Option<Rest>,
+    /// The read of a chunk from the disk, which must not block the thread of the connections.
+    reading: Option<Task<Chunk>>,
     /// The number of chunks generated since the task last yielded.
     chunks: usize,
     buffer_pool: &'static BufferPool,
@@ -64,14 +68,43 @@ pub(crate) struct Tail {
     _metrics_guard: MetricsGuard,
 }
 
+/// A chunk, and the rest of the response if there is any.
+type Chunk = Result<(PooledBuffer, Option<Rest>), Aborted>;
+
 impl Tail {
     /// Creates the tail that generates `rest` into buffers of a pool.
     pub(crate) fn new(
-        rest: ResponseStream,
+        rest: Rest,
         metrics_guard: MetricsGuard,
         buffer_pool: &'static BufferPool,
     ) -> Self {
-        Self { rest: Box::new(rest), chunks: 0, buffer_pool, _metrics_guard: metrics_guard }
+        Self {
+            rest: Some(rest),
+            reading: None,
+            chunks: 0,
+            buffer_pool,
+            _metrics_guard: metrics_guard,
+        }
+    }
+
+    fn poll_chunk(&mut self, cx: &mut Context<'_>) -> Poll<Chunk> {
+        if let Some(mut rest) = self.rest.take() {
+            let is_list = matches!(rest, Rest::List(_));
+            let mut chunk = PooledBuffer::new(self.buffer_pool);
+            let write =
+                move || match catch_panic(|| rest.write(&mut chunk.bytes, RESPONSE_CHUNK_BYTES)) {
+                    Ok(Ok(has_more)) => Ok((chunk, has_more.then_some(rest))),
+                    // The client sees a truncated response.
+                    _ => Err(Aborted),
+                };
+            if is_list {
+                // Otherwise, threads that were woken on this core would wait for milliseconds.
+                thread::yield_now();
+                return Poll::Ready(write());
+            }
+            self.reading = Some(smol::unblock(write));
+        }
+        Pin::new(self.reading.as_mut().expect("a read has the rest")).poll(cx)
     }
 }
 
@@ -106,20 +139,12 @@ impl Body for ResponseBody {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        tail.chunks += 1;
-        // Otherwise, threads that were woken on this core would wait for milliseconds.
-        thread::yield_now();
-        let mut chunk = PooledBuffer::new(tail.buffer_pool);
-        match catch_panic(|| tail.rest.write(&mut chunk.bytes, RESPONSE_CHUNK_BYTES)) {
-            Ok(true) => {}
-            Ok(false) => self.tail = None,
-            Err(_) => {
-                // The panic is already logged, and the client sees a truncated response.
-                self.tail = None;
-                return Poll::Ready(Some(Err(Aborted)));
-            }
-        }
-        Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(chunk)))))
+        let frame = ready!(tail.poll_chunk(cx)).map(|(chunk, rest)| {
+            (tail.rest, tail.chunks) = (rest, tail.chunks + 1);
+            Frame::data(Bytes::from_owner(chunk))
+        });
+        self.tail.take_if(|tail| tail.rest.is_none());
+        Poll::Ready(Some(frame))
     }
 
     fn is_end_stream(&self) -> bool {

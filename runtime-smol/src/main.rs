@@ -29,6 +29,7 @@ use campana_core::{api::Site, event::Event, limits::SHUTDOWN_GRACE, metrics::Tra
 use campana_host::{
     event_loop::Resources,
     listen::CONNECTIONS_SHARE,
+    readers::Readers,
     refusals::Refusals,
     service_manager,
     start::{self, Started, startup_failed},
@@ -86,7 +87,7 @@ fn serve(started: Started) -> Result<(), Event> {
         web,
         access: started.access.clone(),
         password_checks: Semaphore::new(1),
-        history_queries: Semaphore::new(cores.max(2)),
+        readers: Readers::new(Site::new(&options, &external_url, cores)),
         buffer_pool: BufferPool::default(),
     });
     let (stop, stopping) = channel::bounded::<()>(1);

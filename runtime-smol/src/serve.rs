@@ -8,7 +8,7 @@ use std::{
 use async_io::Timer;
 use campana_core::{
     access::{Actor, Peer},
-    api::{Action, Admit, Handled, Head, Query, Reply, Response, ResponseStream, Site},
+    api::{Action, Admit, Handled, Head, Query, Reply, Response, Site},
     metrics::{ConcurrencyLimitReached, Traffic},
     node::{Input, Served},
     view::View,
@@ -18,8 +18,9 @@ use campana_host::{
     clock,
     listen::{BODY_WAIT, LARGE_BODY_BYTES, REFUSED_BODY_WAIT},
     log::Log,
+    readers::Readers,
     refusals::Refusals,
-    response,
+    response::{self, Rest},
     unwind::catch_panic,
     web::WebConfig,
 };
@@ -58,8 +59,7 @@ pub(crate) struct Server {
     pub(crate) access: Arc<AccessControl>,
     /// Limits password checks to one at a time, so that they cannot occupy all compute threads.
     pub(crate) password_checks: Semaphore,
-    /// Bounds the queries that hold history files in memory.
-    pub(crate) history_queries: Semaphore,
+    pub(crate) readers: Readers,
     /// Buffers for the chunks of streamed responses.
     pub(crate) buffer_pool: BufferPool,
 }
@@ -168,8 +168,8 @@ async fn dispatch(
     head: &Arc<OwnedHead>,
     admitted: Option<Admitted>,
     body: Incoming,
-) -> Result<(Response, Option<ResponseStream>), Aborted> {
-    let Ok(_in_flight) = InFlightGuard::enter(server, head.method.clone()) else {
+) -> Result<(Response, Option<Rest>), Aborted> {
+    let Ok(in_flight) = InFlightGuard::enter(server, head.method.clone()) else {
         return Ok((server.site.gate_full(), None));
     };
     let (actor, admit) = admitted.unzip();
@@ -181,7 +181,7 @@ async fn dispatch(
         }
     };
     let large = body.size_hint().upper().is_none_or(|length| length > LARGE_BODY_BYTES as u64);
-    let _held = if large { Some(server.large_bodies.acquire().await) } else { None };
+    let held = if large { Some(server.large_bodies.acquire().await) } else { None };
     let Some(body) = read(head, body, body_max).await? else {
         return Ok((server.site.body_too_large(), None));
     };
@@ -202,19 +202,21 @@ async fn dispatch(
             let reply = reply.unwrap_or(Reply::Stopping);
             head.with(|head| server.site.reply(head, reply))
         }
+        Action::Query(query) if query.wants_history(&server.site, clock::wall()).is_some() => {
+            // Readers have their own limit, and must not keep other requests out.
+            drop((in_flight, held));
+            let (gzips, timeout) = (head.with(response::accepts_gzip), server.site.timeout());
+            let view = || future::block_on(server.mailbox.view());
+            return Ok(
+                smol::unblock(move || server.readers.respond(query, gzips, timeout, view)).await
+            );
+        }
         Action::Query(query) => match server.mailbox.view().await {
             None => head.with(|head| server.site.reply(head, Reply::Stopping)),
             Some(view) => {
                 let head = head.clone();
-                let reads_disk = query.wants_history(&server.site, clock::wall()).is_some();
                 let work = move || catch_panic(|| run_query(server, &head, &query, &view));
-                let result = if reads_disk {
-                    // A slow disk must not occupy the threads that render notifications.
-                    let permit = server.history_queries.acquire().await;
-                    smol::unblock(move || (work(), permit)).await.0
-                } else {
-                    server.compute.spawn(async move { work() }).await
-                };
+                let result = server.compute.spawn(async move { work() }).await;
                 return Ok(result.unwrap_or_else(|_| (response::internal_error(), None)));
             }
         },
@@ -241,7 +243,7 @@ fn run_query(
     head: &OwnedHead,
     query: &Query,
     view: &Arc<View>,
-) -> (Response, Option<ResponseStream>) {
+) -> (Response, Option<Rest>) {
     let packets_dropped = server.mailbox.dropped();
     let traffic = || server.traffic().clone();
     head.with(|head| response::respond(&server.site, head, query, view, packets_dropped, traffic))

@@ -18,7 +18,7 @@ use std::{
 use campana_core::{
     access::Peer,
     api::{
-        ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response, ResponseStream,
+        ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response,
         frame::{self, Body, Frame, Refusal},
     },
     event::Event,
@@ -30,14 +30,14 @@ use campana_host::{
         ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, REFUSED_BODY_WAIT,
     },
     log::Log,
-    response::RESPONSE_CHUNK_BYTES,
+    response::{RESPONSE_CHUNK_BYTES, Rest},
     unwind::catch_panic,
 };
 use rustix::net::{RecvFlags, recv};
 use tiny_http::StatusCode;
 
 use crate::{
-    inner::{Budget, Inner, Share},
+    inner::{self, Budget, Inner, Share},
     line::ClientStream,
     serve::{STACK, Server},
 };
@@ -320,8 +320,14 @@ impl FrontEnd {
                 frame.with_head(|head| self.server.observe_too_large(head));
             }
         })?;
-        let mut inner = self.inner.take().ok_or((503, "too many requests"))?;
-        let streaming = if frame.body == Body::Length(0) {
+        let take_inner = || self.inner.take().ok_or((503, "too many requests"));
+        let streaming = if frame.with_head(|head| self.server.reads_history(head)) {
+            // A reader waits on this thread, and leaves the inner connections to posts.
+            let response = self.server.serve_here(&frame, &body, actor.as_ref());
+            frame.close |= self.connections().is_closing;
+            inner::send_response(&mut client.line, &mut frame, response)?
+        } else if frame.body == Body::Length(0) {
+            let mut inner = take_inner()?;
             actor.into_iter().for_each(|actor| self.server.put_actor(id, actor));
             inner.send(&frame, id)?;
             frame.close |= self.connections().is_closing;
@@ -329,6 +335,7 @@ impl FrontEnd {
             let share = Share::new(self.budget.clone());
             inner.relay(&mut client.line, &mut frame, share, streaming)?
         } else {
+            let inner = take_inner()?;
             frame.close |= self.connections().is_closing;
             let respond = |frame: &Frame| self.server.serve_here(frame, &body, actor.as_ref());
             inner.hold(&mut client.line, &mut frame, respond)?
@@ -347,7 +354,7 @@ impl FrontEnd {
     fn stream_rest(
         &self,
         line: &mut ClientStream<'_>,
-        rest: &mut ResponseStream,
+        rest: &mut Rest,
         is_old: bool,
     ) -> io::Result<()> {
         let mut held = Share::new(self.budget.clone());
@@ -362,7 +369,7 @@ impl FrontEnd {
             let has_more = written.map_err(|err| {
                 self.log.write(&Event::WorkPanicked { err: err.clone() });
                 io::Error::other(err)
-            })?;
+            })??;
             let mut begin = ROOM;
             if !is_old {
                 let before = format!("\r\n{:x}\r\n", out.len() - ROOM);

@@ -177,24 +177,33 @@ impl InnerConnection<'_> {
         frame: &mut Frame,
         respond: impl FnOnce(&Frame) -> (Vec<u8>, Option<StreamingResponse>),
     ) -> io::Result<Option<StreamingResponse>> {
-        let (response, streaming) = respond(frame);
+        let response = respond(frame);
         let stream = self.stream.take().expect("held until the response was generated");
         self.give_back(stream);
-        let streaming = streaming.filter(|_| !frame.is_head);
-        frame.close |= streaming.is_some() && frame.is_old;
-        let end = response.windows(4).position(|w| w == b"\r\n\r\n");
-        let end = end.ok_or(io::ErrorKind::UnexpectedEof)?;
-        let (mut out, _) = rewrite(&response[..end + 2], frame, streaming.is_some());
-        out.extend_from_slice(&response[end + 4..]);
-        client.set_due(Instant::now() + STREAM_WAIT);
-        client.write_all(&out)?;
-        client.flush().map(|()| streaming)
+        send_response(client, frame, response)
     }
 
     fn give_back(&self, stream: UnixStream) {
         self.inner.free.lock().unwrap_or_else(PoisonError::into_inner).push(stream);
         self.inner.back.notify_one();
     }
+}
+
+/// Sends a response that tiny_http has serialized, and returns its streamed rest.
+pub(crate) fn send_response(
+    client: &mut ClientStream<'_>,
+    frame: &mut Frame,
+    (response, streaming): (Vec<u8>, Option<StreamingResponse>),
+) -> io::Result<Option<StreamingResponse>> {
+    let streaming = streaming.filter(|_| !frame.is_head);
+    frame.close |= streaming.is_some() && frame.is_old;
+    let end = response.windows(4).position(|w| w == b"\r\n\r\n");
+    let end = end.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let (mut out, _) = rewrite(&response[..end + 2], frame, streaming.is_some());
+    out.extend_from_slice(&response[end + 4..]);
+    client.set_due(Instant::now() + STREAM_WAIT);
+    client.write_all(&out)?;
+    client.flush().map(|()| streaming)
 }
 
 /// Reads a response head. Also returns the body bytes that were read with it.

@@ -11,7 +11,7 @@ use std::{
 use campana_core::{
     access::{Actor, Peer},
     api::{
-        Action, Admit, Head, Reply, Response, ResponseStream, Site,
+        Action, Admit, Head, Reply, Response, Site,
         frame::{Frame, TICKET},
     },
     event::Event,
@@ -20,9 +20,11 @@ use campana_core::{
 };
 use campana_host::{
     access::{AccessControl, Authentication},
+    clock,
     log::Log,
+    readers::Readers,
     refusals::Refusals,
-    response,
+    response::{self, Rest},
     unwind::catch_panic,
     web::WebConfig,
 };
@@ -39,6 +41,7 @@ type Admitted = (usize, Option<Arc<Actor>>);
 /// The request handler, shared by all threads.
 pub(crate) struct Server {
     site: Site,
+    readers: Readers,
     mailbox: Mailbox,
     traffic: Mutex<Traffic>,
     log: Log,
@@ -63,6 +66,7 @@ impl Server {
         let get_max = u32::try_from(site.get_max()).unwrap_or(u32::MAX);
         let traffic = Mutex::new(Traffic::new(get_max));
         Self {
+            readers: Readers::new(site.clone()),
             site,
             mailbox,
             traffic,
@@ -107,6 +111,11 @@ impl Server {
     /// Checks a request head. The error is the response to send without reading the body.
     pub(crate) fn admit(&self, peer: &Peer, head: &Head<'_>) -> Result<Admitted, Response> {
         self.check(peer, head).inspect_err(|response| self.refusals.observe(head, response))
+    }
+
+    /// Returns whether a request may have to wait for other readers of history.
+    pub(crate) fn reads_history(&self, head: &Head<'_>) -> bool {
+        self.site.reads_history(head)
     }
 
     /// Logs that a request body exceeded its limit.
@@ -163,7 +172,7 @@ impl Server {
         request.respond(assemble(response)).ok();
     }
 
-    /// Serves a request with a body on its connection's thread, which avoids copying the body to
+    /// Serves a request on its connection's thread, which avoids copying its body to
     /// another thread. tiny_http still serializes the response.
     pub(crate) fn serve_here(
         &self,
@@ -239,8 +248,8 @@ impl Server {
         body: &[u8],
         actor: Option<&Arc<Actor>>,
         begun: Instant,
-    ) -> (Response, Option<ResponseStream>) {
-        let Some(_in_flight) = InFlightGuard::new(self, head.method) else {
+    ) -> (Response, Option<Rest>) {
+        let Some(in_flight) = InFlightGuard::new(self, head.method) else {
             return (self.site.gate_full(), None);
         };
         let handled = match actor {
@@ -255,6 +264,13 @@ impl Server {
                 Ok(reply) => self.site.reply(head, reply.unwrap_or(Reply::Stopping)),
                 Err(_) => self.site.timed_out(),
             },
+            Action::Query(query) if query.wants_history(&self.site, clock::wall()).is_some() => {
+                // Readers have their own limit, and must not keep other requests out.
+                drop(in_flight);
+                let (mailbox, timeout) = (self.mailbox.clone(), rest());
+                let view = move || mailbox.view(timeout).ok().flatten();
+                return self.readers.respond(query, response::accepts_gzip(head), timeout, view);
+            }
             Action::Query(query) => match self.mailbox.view(rest()) {
                 Ok(Some(view)) => {
                     let packets_dropped = self.mailbox.dropped();

@@ -2,13 +2,14 @@
 
 use std::time::Instant;
 
-use campana_core::api::{Response, ResponseStream};
+use campana_core::api::Response;
+use campana_host::response::Rest;
 
 /// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
 /// would copy it four times.
 pub(crate) struct StreamingResponse {
     /// The part that is not generated yet.
-    pub(crate) rest: ResponseStream,
+    pub(crate) rest: Rest,
     pub(crate) response: Response,
     pub(crate) method: String,
     pub(crate) begun: Instant,

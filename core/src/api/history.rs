@@ -1,16 +1,20 @@
 //! History queries: parameters and responses.
 
+#[cfg(test)]
+mod tests;
+
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use super::{params::Params, response::Response};
 use crate::{
     history::{
-        self, Episode, FileSpan, HistoryFilter, KINDS, RecordedHistory, bundle, episode_json,
-        gaps_json,
+        self, Episode, Event, EventKind, FileSpan, HistoryFilter, KINDS, RecordedHistory,
+        StoredHistory, bundle, episode_json, gaps_json,
         on_call::{ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND},
     },
     label::{Regex, quote::quote},
+    persist::LazyFile,
     time::{Timestamp, duration, rfc3339::parse_api, zone::LocalZone},
     view::{
         View,
@@ -21,6 +25,10 @@ use crate::{
 
 /// Maximum history events per response; older ones are requested with `skip`.
 pub const HISTORY_EVENTS_MAX: usize = 10_000;
+
+/// Maximum bytes of the events or episodes in a response. Older ones are left out, and `unread`
+/// says so.
+const LIST_BYTES_MAX: usize = 8 << 20;
 
 /// An absolute time, or a duration before now.
 #[derive(Clone, Copy, Debug)]
@@ -74,89 +82,151 @@ impl TimeSpec {
     }
 }
 
-/// Writes the newest matching events and the errors of unreadable files. Reads the files one at a
-/// time, newest first, since most queries need only the last few.
-fn events(
-    json: &mut Json,
-    files: Vec<(String, Vec<u8>)>,
-    history_filter: HistoryFilter,
-    until: Timestamp,
-) {
-    let (mut spans, total) = (Vec::new(), files.len());
-    let skip = history_filter.skip;
-    let wanted = skip.saturating_add(history_filter.limit);
-    let mut unread = Vec::new();
-    let mut found: Vec<(RecordedHistory, Vec<AnyEvent>)> = Vec::new();
-    let mut count = 0;
-    let mut read = 0;
-    for file in files.into_iter().rev() {
-        read += 1;
-        let mut history = RecordedHistory::read_about(Vec::from([file]), &history_filter);
-        unread.append(&mut history.problems);
-        spans.append(&mut history.spans);
-        let left = HistoryFilter { skip: 0, limit: wanted - count, ..history_filter.clone() };
-        let events = history.select_any(&left);
-        count += events.len();
-        if !events.is_empty() {
-            found.push((history, events));
+/// The items of a response as JSON, newest first.
+#[derive(Default)]
+struct List {
+    items: Vec<String>,
+    bytes: usize,
+}
+
+impl List {
+    /// Adds an item of at least `bytes_min` bytes, and returns whether it fits.
+    fn push(&mut self, bytes_min: usize, write: impl FnOnce(&mut Json)) -> bool {
+        let mut json = Json::new(Escape::Separators);
+        if self.bytes + bytes_min <= LIST_BYTES_MAX {
+            write(&mut json);
         }
-        if count == wanted {
+        self.bytes += json.text.len().max(bytes_min);
+        if !self.is_cut() {
+            self.items.push(json.text.as_str().into());
+        }
+        !self.is_cut()
+    }
+
+    const fn is_cut(&self) -> bool {
+        self.bytes > LIST_BYTES_MAX
+    }
+
+    /// Writes the items under a key, and the field `unread`.
+    fn write(self, json: &mut Json, key: &str, mut unread: Vec<String>) {
+        if self.is_cut() {
+            unread.push(format!(
+                "the result is incomplete: older {key} exceed the response limit of {} MiB; \
+                 request them with skip, add a filter, or use campanactl",
+                LIST_BYTES_MAX >> 20
+            ));
+        }
+        json.text.reserve(self.bytes.min(LIST_BYTES_MAX) + self.items.len() + 4096);
+        json.key(key);
+        json.list(self.items, |json, item| json.raw(&item));
+        json.texts("unread", unread.iter().map(|problem| &**problem));
+    }
+}
+
+/// Returns a lower bound on the JSON size of an event. One notification can exceed any limit.
+fn event_bytes_min(history: &RecordedHistory, event: &AnyEvent) -> usize {
+    let AnyEvent::Event(Event { what: EventKind::Told(index), .. }) = event else { return 0 };
+    let alerts = history.notified_alerts(&history.told[*index as usize]).iter();
+    alerts.map(|(alert, _)| 60 + history.alerts[*alert as usize].0.as_bytes().len()).sum()
+}
+
+/// Writes the newest matching events and the errors of unreadable files. Reads one file at a time,
+/// or as much of it as fits, newest first, since most queries need only the last few.
+fn events(json: &mut Json, stored: &StoredHistory, mut left: HistoryFilter, until: Timestamp) {
+    let (mut list, mut spans, mut unread) = (List::default(), Vec::new(), Vec::new());
+    let (mut files, mut end) = (&*stored.files, usize::MAX);
+    let mut skip = core::mem::take(&mut left.skip);
+    left.limit = left.limit.saturating_add(skip);
+    let mut is_all = true;
+    while let Some((file, earlier)) = files.split_last() {
+        let (mut history, start) = stored.read_before(core::slice::from_ref(file), end, &left);
+        let Some(start) = start else {
+            let next = spans.last().map(|it: &FileSpan| it.loaded_since.unwrap_or(it.began));
+            unread.push(StoredHistory::describe_cut(next.unwrap_or(Timestamp::MAX)));
+            spans.extend(history.spans.pop().map(|mut span| {
+                span.loaded_since = next.or(span.loaded_since);
+                span
+            }));
+            is_all = true;
+            break;
+        };
+        if end == usize::MAX {
+            unread.append(&mut history.problems);
+        } else {
+            spans.pop();
+        }
+        spans.append(&mut history.spans);
+        (files, end) = if start == 0 { (earlier, usize::MAX) } else { (files, start) };
+        is_all = files.is_empty();
+        let events = history.select_any(&left);
+        let fits = events.iter().rev().skip(skip).all(|event| {
+            list.push(event_bytes_min(&history, event), |json| event.write_json(json, &history))
+        });
+        (skip, left.limit) = (skip.saturating_sub(events.len()), left.limit - events.len());
+        if left.limit == 0 || !fits {
             break;
         }
     }
     spans.reverse();
-    // The newest ones, which are skipped, come last.
-    let shown = count.saturating_sub(skip);
-    let all =
-        found.iter().rev().flat_map(|(history, events)| events.iter().map(move |it| (history, it)));
+    list.items.reverse();
     json.object(|json| {
-        json.key("events");
-        json.list(all.take(shown), |json, (history, it)| it.write_json(json, history));
-        json.texts("unread", unread.iter().map(|problem| &**problem));
-        write_gaps(json, &spans, read == total, (history_filter.since, until));
+        list.write(json, "events", unread);
+        write_gaps(json, &spans, is_all, (left.since, until));
     });
 }
 
 /// Writes the gaps of a period. Unless `spans` are those of all files, the limit was reached, and
 /// the response only goes back to the first of them.
 fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timestamp, Timestamp)) {
-    let first = spans.first().filter(|_| !is_all).map_or(period.0, |file| file.began);
+    let first = spans
+        .first()
+        .filter(|_| !is_all)
+        .map_or(period.0, |file| file.loaded_since.unwrap_or(file.began));
     gaps_json(json, &history::gaps(spans, period.0.max(first), period.1));
 }
 
 /// Returns the latest matching firing episodes, and whether all files were read. An episode that
 /// begins within the last files is complete in them, so most queries need only those.
 fn problems(
-    mut files: Vec<(String, Vec<u8>)>,
+    stored: &StoredHistory,
     history_filter: &HistoryFilter,
 ) -> (RecordedHistory, Vec<Episode>, bool) {
     let wanted = history_filter.skip.saturating_add(history_filter.limit);
     // A query about a few alerts is fastest in a single pass.
-    let mut count = if history_filter.is_about_some() { files.len() } else { 1 };
+    let mut count = if history_filter.is_about_some() { stored.files.len() } else { 1 };
     loop {
-        let is_all = count >= files.len();
-        let last = if is_all {
-            core::mem::take(&mut files)
-        } else {
-            files[files.len() - count..].to_vec()
-        };
-        let history = RecordedHistory::read_about(last, history_filter);
-        let began = history.events.first().map_or(i64::MAX, |event| event.at);
-        if is_all {
-            let problems = history.problems(history_filter);
-            return (history, problems, true);
-        }
+        let mut history = stored.read_last(count, history_filter);
+        let cut = history.loaded_since();
+        let first = history.events.first().map(Event::time);
+        let began = cut.or(first).unwrap_or(Timestamp::MAX);
         let all = HistoryFilter { skip: 0, limit: wanted, ..history_filter.clone() };
         let mut problems = history.problems(&all);
-        if problems.len() == wanted && problems.last().is_none_or(|it| it.starts_at > began) {
-            problems.drain(..history_filter.skip);
-            return (history, problems, false);
+        let is_enough = problems.len() == wanted
+            && problems.last().is_none_or(|it| Timestamp::from_micros(it.starts_at) > began);
+        if is_enough && cut.is_some() {
+            // The cut does not affect the result.
+            history.problems.pop();
+        }
+        let is_all = if cut.is_some() { !is_enough } else { count >= stored.files.len() };
+        if is_all || is_enough {
+            problems.drain(..history_filter.skip.min(problems.len()));
+            return (history, problems, is_all);
         }
         count *= 4;
     }
 }
 
+/// Returns the response with the raw files, and the parts of its body.
+pub(super) fn download(stored: &StoredHistory) -> (Response, Vec<LazyFile>) {
+    let response = Response::empty(200).header("Content-Type", "application/octet-stream");
+    (Response { compressible: true, ..response }, bundle::parts(&stored.files))
+}
+
 impl HistoryQuery {
+    pub(super) fn is_download(&self) -> bool {
+        self.resource == Resource::Files
+    }
+
     /// Parses the query parameters.
     pub(super) fn read(params: &mut Params, resource: Resource) -> Result<Self, Response> {
         let last = |params: &Params, name: &str| {
@@ -239,7 +309,7 @@ impl HistoryQuery {
         self.until.map_or(now, |until| until.resolve(now).min(now))
     }
 
-    fn report(&self, files: Vec<(String, Vec<u8>)>, view: &View, now: Timestamp) -> Response {
+    fn report(&self, stored: &StoredHistory, view: &View, now: Timestamp) -> Response {
         let period = (self.since.resolve(now), self.end(now));
         if period.0 >= period.1 {
             return Response::error(
@@ -248,10 +318,8 @@ impl HistoryQuery {
                 "since in query must be before until, and in the past",
             );
         }
-        let history = RecordedHistory::read_about(
-            files,
-            &HistoryFilter { until: Some(period.1), ..HistoryFilter::default() },
-        );
+        let history =
+            stored.read(&HistoryFilter { until: Some(period.1), ..HistoryFilter::default() });
         let report =
             Report::new(&history, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
         let response = if self.is_csv {
@@ -264,33 +332,35 @@ impl HistoryQuery {
     }
 
     /// Builds the response from the history files of the period.
-    pub(super) fn respond(
-        &self,
-        files: Vec<(String, Vec<u8>)>,
-        view: &View,
-        now: Timestamp,
-    ) -> Response {
+    pub(super) fn respond(&self, stored: &StoredHistory, view: &View, now: Timestamp) -> Response {
         if self.resource == Resource::Report {
-            return self.report(files, view, now);
+            return self.report(stored, view, now);
         }
-        if self.resource == Resource::Files {
-            let response = Response::empty(200).header("Content-Type", "application/octet-stream");
-            return Response { body: bundle::pack(&files), compressible: true, ..response };
+        if self.is_download() {
+            let (response, parts) = download(stored);
+            return match parts.iter().map(LazyFile::read_all).collect::<Result<Vec<_>, _>>() {
+                Ok(parts) => Response { body: parts.concat(), ..response },
+                Err(e) => Response::message(500, &format!("history cannot be read: {e}")),
+            };
         }
         let since = self.since.resolve(now);
         let until = self.until.map(|until| until.resolve(now));
         let history_filter = HistoryFilter { since, until, ..self.history_filter.clone() };
         let mut json = Json::new(Escape::Separators);
         if self.resource == Resource::Problems {
-            let (history, problems, is_all) = problems(files, &history_filter);
+            let (history, problems, is_all) = problems(stored, &history_filter);
+            let mut list = List::default();
+            for episode in &problems {
+                if !list.push(0, |json| episode_json(json, &history, episode)) {
+                    break;
+                }
+            }
             json.object(|json| {
-                json.key("problems");
-                json.list(problems, |json, it| episode_json(json, &history, &it));
-                json.texts("unread", history.problems.iter().map(|problem| &**problem));
+                list.write(json, "problems", history.problems);
                 write_gaps(json, &history.spans, is_all, (since, self.end(now)));
             });
         } else {
-            events(&mut json, files, history_filter, self.end(now));
+            events(&mut json, stored, history_filter, self.end(now));
         }
         Response { compressible: true, ..Response::json(200, json.text) }
     }

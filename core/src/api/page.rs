@@ -1,6 +1,6 @@
 //! Serves the pages and static assets of the web UI.
 
-use alloc::{format, string::String, sync::Arc};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use super::{
     Head, Query, Response, WhatIfRequest,
@@ -46,10 +46,11 @@ pub(super) fn render(
     let inputs = RenderInputs {
         offset,
         remembers: !site.storage.is_empty(),
-        files: query.history_files(view, now),
+        files: Vec::new(),
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
-    let rendered = page.render_for(query.actor.as_deref(), about, view, now, inputs);
+    let stored = query.history_files(view, now);
+    let rendered = page.render_for(query.actor.as_deref(), about, view, now, inputs, &stored);
     let response = Response::empty(rendered.status)
         .header("Content-Type", rendered.content_type)
         .header("Content-Security-Policy", CONTENT_POLICY)

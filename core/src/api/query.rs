@@ -5,8 +5,9 @@ use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use super::{acknowledgements, history::HistoryQuery, site::Site};
 use crate::{
     access::Actor,
-    history::detail::mark_live,
+    history::StoredHistory,
     label::Matcher,
+    persist::LazyFile,
     silence::{Draft, States},
     time::Timestamp,
     ui::{Asset, Page},
@@ -21,7 +22,7 @@ pub struct Query {
     /// The foreign origin that may read the response, if any.
     pub(super) allowed: Option<String>,
     /// The history files that the query needs.
-    pub(super) history: Option<Vec<(String, Vec<u8>)>>,
+    pub(super) history: Option<Vec<LazyFile>>,
     /// The sender, if access rules were applied to the request.
     pub(super) actor: Option<Arc<Actor>>,
 }
@@ -45,16 +46,25 @@ impl Query {
 
     /// Attaches history files, as names and contents in the order of their numbers.
     #[must_use]
-    pub fn with_history(mut self, files: Vec<(String, Vec<u8>)>) -> Self {
+    pub fn with_history(self, files: Vec<(String, Vec<u8>)>) -> Self {
+        self.with_lazy_history(files.into_iter().map(LazyFile::in_memory).collect())
+    }
+
+    /// As [`with_history`](Self::with_history), with files that are read on demand.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_lazy_history(mut self, files: Vec<LazyFile>) -> Self {
         self.history = Some(files);
         self
     }
 
     /// Returns the history files, marked as current if the server is recording.
-    pub(super) fn history_files(&self, view: &View, now: Timestamp) -> Vec<(String, Vec<u8>)> {
-        let mut files = self.history.clone().unwrap_or_default();
+    pub(super) fn history_files(&self, view: &View, now: Timestamp) -> StoredHistory {
+        let is_what_if_running = view.what_if.as_ref().is_some_and(|job| job.answer.is_none());
+        let mut files =
+            StoredHistory::new(self.history.clone().unwrap_or_default(), is_what_if_running);
         if view.trail.outlook.is_recording {
-            mark_live(&mut files, now);
+            files.mark_live(now);
         }
         files
     }

@@ -21,6 +21,7 @@ use crate::{
     access::UNCHECKED,
     label::Matcher,
     metrics::{Counter, scrape},
+    persist::LazyFile,
     time::{Stamp, Timestamp, rfc3339::write_millis},
     view::{ClusterView, View, explain::explain, selects},
     wire::json::{Escape, Json},
@@ -50,7 +51,7 @@ impl Query {
         query_context: &QueryContext<'_>,
         chunk_bytes: usize,
     ) -> (Response, Option<ResponseStream>) {
-        if self.actor.is_none() && !site.ignores_rules && view.config.access_rules().is_some() {
+        if self.is_unchecked(site, view) {
             return (Response::message(503, UNCHECKED), None);
         }
         let response = match &self.kind {
@@ -62,7 +63,7 @@ impl Query {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
             QueryKind::Status => Response::json(200, status(site, view)),
-            QueryKind::History(query) => query.respond(self.history_files(view, now), view, now),
+            QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Heartbeats => heartbeats::list(view),
             QueryKind::MaintenanceWindows => maintenance::list(view, now),
@@ -124,6 +125,33 @@ impl Query {
             },
         };
         (self.finish(site, response), None)
+    }
+
+    /// If the query is for the raw history files, returns its response and the parts of the body,
+    /// which [`begin`](Self::begin) would read into memory.
+    #[doc(hidden)]
+    pub fn download(
+        &self,
+        site: &Site,
+        view: &View,
+        now: Timestamp,
+    ) -> Option<(Response, Vec<LazyFile>)> {
+        let is_download = matches!(&self.kind, QueryKind::History(query) if query.is_download());
+        (is_download && !self.is_unchecked(site, view)).then(|| {
+            let (response, parts) = super::history::download(&self.history_files(view, now));
+            (self.finish(site, response), parts)
+        })
+    }
+
+    /// Returns the response for a query that other readers of history leave no room for.
+    #[doc(hidden)]
+    pub fn history_busy(&self, site: &Site) -> Response {
+        let text = "Too many requests are reading history, try again in a few seconds.\n";
+        self.finish(site, Response::text(503, text).header("Retry-After", "5"))
+    }
+
+    fn is_unchecked(&self, site: &Site, view: &View) -> bool {
+        self.actor.is_none() && !site.ignores_rules && view.config.access_rules().is_some()
     }
 
     /// Writes the first chunk of a list.

@@ -6,6 +6,8 @@
 
 use alloc::{string::String, vec::Vec};
 
+use crate::persist::LazyFile;
+
 const MAGIC: &[u8; 8] = b"campbndl";
 const VERSION: u32 = 1;
 
@@ -14,12 +16,21 @@ pub fn pack(files: &[(String, Vec<u8>)]) -> Vec<u8> {
     let mut all = Vec::from(*MAGIC);
     all.extend_from_slice(&VERSION.to_le_bytes());
     for (name, content) in files {
-        for part in [name.as_bytes(), content] {
-            all.extend_from_slice(&(part.len() as u64).to_le_bytes());
-            all.extend_from_slice(part);
-        }
+        all.extend(file_header(name, content.len()));
+        all.extend_from_slice(content);
     }
     all
+}
+
+/// Returns the consecutive parts of a bundle, without reading the files.
+pub(crate) fn parts(files: &[LazyFile]) -> Vec<LazyFile> {
+    let part = |bytes| LazyFile::in_memory((String::new(), bytes));
+    let files = files.iter().flat_map(|it| [part(file_header(&it.name, it.size)), it.clone()]);
+    [part(pack(&[]))].into_iter().chain(files).collect()
+}
+
+fn file_header(name: &str, size: usize) -> Vec<u8> {
+    [&(name.len() as u64).to_le_bytes(), name.as_bytes(), &(size as u64).to_le_bytes()].concat()
 }
 
 /// Unpacks the files of a bundle.

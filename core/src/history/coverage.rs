@@ -39,6 +39,8 @@ pub enum GapCause {
     Damaged,
     /// It is after the last record.
     AfterLast,
+    /// The records exist, but exceed the memory budget of a query on the server.
+    NotLoaded,
 }
 
 /// The period of one file.
@@ -48,6 +50,8 @@ pub(crate) struct FileSpan {
     pub(crate) began: Timestamp,
     /// The time up to which it is known to be complete.
     pub(crate) last: Timestamp,
+    /// Set for the first file if the records before this time were not loaded.
+    pub(crate) loaded_since: Option<Timestamp>,
     pub(super) life: Lifecycle,
     pub(super) is_after_gap: bool,
     pub(super) has_stopped: bool,
@@ -67,6 +71,7 @@ impl GapCause {
             Self::Unwritten => "unwritten",
             Self::Damaged => "damaged",
             Self::AfterLast => "after-last",
+            Self::NotLoaded => "not-loaded",
         }
     }
 
@@ -80,6 +85,7 @@ impl GapCause {
             Self::Unwritten => "history could not be written",
             Self::Damaged => "a history file is damaged or missing",
             Self::AfterLast => "the records end here",
+            Self::NotLoaded => "the records exceed the server's memory budget for a query",
         }
     }
 }
@@ -104,6 +110,7 @@ impl FileSpan {
             number,
             began,
             last: began,
+            loaded_since: None,
             life: Lifecycle::GoesOn,
             is_after_gap: false,
             has_stopped: false,
@@ -144,6 +151,8 @@ pub(crate) fn gaps(files: &[FileSpan], since: Timestamp, until: Timestamp) -> Ve
             None => Some(gap(file.last, until, GapCause::AfterLast)),
         });
     }
-    let clipped = all.into_iter().map(|it| gap(it.from.max(since), it.until.min(until), it.cause));
-    clipped.filter(|gap| gap.from < gap.until).collect()
+    let loaded = files.first().and_then(|file| file.loaded_since).map_or(since, |at| at.max(since));
+    let clipped = all.into_iter().map(|it| gap(it.from.max(loaded), it.until.min(until), it.cause));
+    let not_loaded = gap(since, loaded.min(until), GapCause::NotLoaded);
+    [not_loaded].into_iter().chain(clipped).filter(|gap| gap.from < gap.until).collect()
 }

@@ -280,16 +280,22 @@ impl State {
 
 /// Marks the last history file of a server as still being written at `now`.
 pub(crate) fn mark_live(files: &mut [(String, Vec<u8>)], now: Timestamp) {
-    // Records take up to this long to reach their file.
-    let until = now - HISTORY_WAIT - Duration::from_secs(1);
     let Some((_, bytes)) = files.last_mut() else { return };
     let Some(mut rest) = bytes.get(HEADER..) else { return };
     while next_block(&mut rest).is_some() {}
     if is_torn(rest) {
         // The rest is a write in progress.
         bytes.truncate(bytes.len() - rest.len());
-        let mut records = Vec::new();
-        Detail::Live(until).write(&mut records);
-        bytes.extend_from_slice(&block(&records));
+        let mark = live_block(now);
+        bytes.reserve_exact(mark.len());
+        bytes.extend(mark);
     }
+}
+
+/// Returns the block that ends a file which is still being written at `now`.
+pub(super) fn live_block(now: Timestamp) -> Vec<u8> {
+    let mut records = Vec::new();
+    // Records take up to this long to reach their file.
+    Detail::Live(now - HISTORY_WAIT - Duration::from_secs(1)).write(&mut records);
+    block(&records)
 }

@@ -185,6 +185,10 @@ impl<'a> Reader<'a> {
         self.is_broken
     }
 
+    pub(super) const fn remaining(&self) -> usize {
+        self.rest.len()
+    }
+
     pub(super) const fn is_done(&self) -> bool {
         self.rest.is_empty() || self.is_broken
     }

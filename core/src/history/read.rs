@@ -1,9 +1,13 @@
 //! Reads history files into one list of events, and tables of the alerts, notifications and
 //! silences that they refer to.
 
+mod compact;
+mod window;
+
 use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec};
 use core::time::Duration;
 
+pub(super) use self::window::Window;
 use super::{
     coverage::{FileSpan, Gap, GapCause, gaps},
     detail::{Detail, Outcome, State},
@@ -21,9 +25,6 @@ use crate::{
     silence::Silence,
     time::Timestamp,
 };
-
-/// The table entry of an alert that the query does not select.
-const OTHER: u32 = u32::MAX;
 
 /// A reference to a string in a history file; resolve it with [`RecordedHistory::text`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -154,21 +155,54 @@ struct Tables {
     pairs: Vec<[(usize, usize); 2]>,
     sets: Vec<(usize, usize)>,
     set_pairs: Vec<u32>,
-    alerts: Vec<u32>,
-    /// Whether each of the alerts fires, at the record that is being read.
-    fires: Vec<bool>,
+    /// After compaction, the ascending numbers of the strings and of the sets that remain.
+    text_numbers: Option<Vec<u32>>,
+    set_numbers: Option<Vec<u32>>,
+    alerts: Vec<FileAlert>,
     /// The details, each with the number of events of this file before it, and its time.
     details: Vec<(usize, Timestamp, Detail)>,
     /// The outcome of the next notification.
     outcome: Outcome,
 }
 
+/// An alert of the file that is being read.
+#[derive(Clone, Copy, Debug)]
+struct FileAlert {
+    /// The numbers of its label set and generator URL.
+    definition: (u32, u32),
+    is_selected: bool,
+    /// Its index in [`RecordedHistory::alerts`], once it is there.
+    index: Option<u32>,
+    /// Whether it fires at the current record, with which annotations, and since when.
+    fires: bool,
+    words: u32,
+    starts_at: i64,
+}
+
 impl Tables {
-    /// Sets whether an alert, given by its number, fires. Returns whether it did before.
-    fn set_fires(&mut self, number: u32, fires: bool) -> bool {
-        self.fires.resize(self.alerts.len(), false);
-        core::mem::replace(&mut self.fires[number as usize - 1], fires)
+    fn text(&self, number: u32) -> Option<(usize, usize)> {
+        self.texts.get(index_of(self.text_numbers.as_deref(), number)?).copied()
     }
+
+    /// Returns the numbers of the pairs in a set.
+    fn set(&self, number: u32) -> &[u32] {
+        let set = index_of(self.set_numbers.as_deref(), number).and_then(|it| self.sets.get(it));
+        set.map_or(&[], |(from, to)| &self.set_pairs[*from..*to])
+    }
+
+    fn pair<'a>(&self, bytes: &'a [u8], number: u32) -> Option<[&'a [u8]; 2]> {
+        Some(self.pairs.get(index_of(None, number)?)?.map(|(from, to)| &bytes[from..to]))
+    }
+
+    /// Returns an alert by its number, if the query selects it.
+    fn alert(&mut self, number: u32) -> Option<&mut FileAlert> {
+        self.alerts.get_mut(index_of(None, number)?).filter(|alert| alert.is_selected)
+    }
+}
+
+/// Returns the index of a number in a table that has these `numbers`, or all from 1.
+fn index_of(numbers: Option<&[u32]>, number: u32) -> Option<usize> {
+    numbers.map_or((number as usize).checked_sub(1), |all| all.binary_search(&number).ok())
 }
 
 /// The state with which a file begins.
@@ -209,6 +243,20 @@ pub struct RecordedHistory {
     keeps_begun: bool,
     /// The time at which the current file restated the existing state, if it did.
     restated_at: Option<i64>,
+    /// Whether it was read under a memory limit, which then applies to reports too.
+    pub(crate) is_limited: bool,
+    /// The part to load under that limit.
+    window: Option<Window>,
+    /// Whether the current record is outside the window, and only updates the file's tables.
+    is_skipping: bool,
+    /// The estimated size of labels, silences, details and earlier files.
+    variable_bytes: usize,
+    /// The number of events with which an alert begins to fire.
+    pub(super) firings: usize,
+    /// The estimated size of what a query or a what-if derives from the events.
+    derived_bytes: usize,
+    /// A buffer for the labels of an alert.
+    scratch: Vec<u8>,
 }
 
 impl RecordedHistory {
@@ -237,12 +285,9 @@ impl RecordedHistory {
 
     /// Resolves a string reference.
     pub fn text(&self, text: Text) -> Cow<'_, str> {
-        let index = (text.number as usize).checked_sub(1);
         let tables = self.tables.get(text.file as usize);
-        match index.zip(tables).and_then(|(index, tables)| tables.texts.get(index)) {
-            Some((from, to)) => {
-                String::from_utf8_lossy(&self.files[text.file as usize][*from..*to])
-            }
+        match tables.and_then(|tables| tables.text(text.number)) {
+            Some((from, to)) => String::from_utf8_lossy(&self.files[text.file as usize][from..to]),
             None => Cow::Borrowed(""),
         }
     }
@@ -309,14 +354,34 @@ impl RecordedHistory {
     fn each_pair(&self, file: usize, set: u32, mut take: impl FnMut(&[u8], &[u8])) {
         let Some(tables) = self.tables.get(file) else { return };
         let bytes = &self.files[file];
-        let index = (set as usize).checked_sub(1);
-        let Some((from, to)) = index.and_then(|index| tables.sets.get(index)) else { return };
-        for pair in &tables.set_pairs[*from..*to] {
-            let index = (*pair as usize).checked_sub(1);
-            if let Some([name, value]) = index.and_then(|index| tables.pairs.get(index)) {
-                take(&bytes[name.0..name.1], &bytes[value.0..value.1]);
-            }
+        for [name, value] in tables.set(set).iter().filter_map(|it| tables.pair(bytes, *it)) {
+            take(name, value);
         }
+    }
+
+    /// Returns the index of an alert of the current file, and adds it at its first use. Returns
+    /// `None` if the alert is not selected, or the current record is skipped.
+    fn load_alert(&mut self, bytes: &[u8], number: u32) -> Option<u32> {
+        let file = self.tables.len() - 1;
+        let tables = &mut self.tables[file];
+        let alert = *tables.alert(number).filter(|_| !self.is_skipping)?;
+        if alert.index.is_some() {
+            return alert.index;
+        }
+        let (labels, generator) = alert.definition;
+        self.scratch.clear();
+        for text in tables.set(labels).iter().filter_map(|it| tables.pair(bytes, *it)).flatten() {
+            self.scratch.extend_from_slice(text);
+            self.scratch.push(0xFF);
+        }
+        let index = *self.by_labels.get_or_insert_with(xxh64(&self.scratch), || {
+            let generator = Text { file: file as u32, number: generator };
+            self.variable_bytes += self.scratch.len();
+            self.alerts.push((Labels::from_packed(&self.scratch), generator));
+            self.alerts.len() as u32 - 1
+        });
+        tables.alert(number)?.index = Some(index);
+        Some(index)
     }
 
     fn file(&mut self, name: &str, bytes: Vec<u8>, filter: &mut Option<AlertFilter<'_>>) {
@@ -337,11 +402,13 @@ impl RecordedHistory {
         let mut rest = &bytes[super::HEADER..];
         let mut time = 0;
         let mut late = 0;
-        let mut scratch = Vec::new();
         while let Some(records) = next_block(&mut rest) {
             let mut reader = Reader::new(records);
             while !reader.is_done() {
-                self.record(&bytes, &mut reader, (&mut time, &mut late), &mut scratch, filter);
+                if !self.advance(&bytes, bytes.len() - rest.len() - reader.remaining(), time) {
+                    return;
+                }
+                self.record(&bytes, &mut reader, (&mut time, &mut late), filter);
             }
             if reader.is_broken() {
                 self.problems.push(format!(
@@ -360,7 +427,7 @@ impl RecordedHistory {
         self.spans[file].is_damaged = self.problems.len() > known_problems;
     }
 
-    fn detail(&mut self, at: Timestamp, detail: Detail) {
+    fn detail(&mut self, at: Timestamp, detail: Detail, size: usize) {
         let file = self.tables.len() - 1;
         let (span, tables) = (&mut self.spans[file], &mut self.tables[file]);
         match detail {
@@ -371,7 +438,10 @@ impl RecordedHistory {
             Detail::Paused(us) => span.pauses.push((at - Duration::from_micros(us), at)),
             _ => {}
         }
-        tables.details.push((self.events.len() - self.begun[file].first, at, detail));
+        if !self.is_skipping {
+            self.variable_bytes += window::decoded_bytes(size);
+            tables.details.push((self.events.len() - self.begun[file].first, at, detail));
+        }
     }
 
     fn record(
@@ -379,7 +449,6 @@ impl RecordedHistory {
         bytes: &[u8],
         reader: &mut Reader<'_>,
         (time, late): (&mut i64, &mut u64),
-        scratch: &mut Vec<u8>,
         filter: &mut Option<AlertFilter<'_>>,
     ) {
         let file = self.tables.len() - 1;
@@ -390,10 +459,6 @@ impl RecordedHistory {
             if part.is_empty() { (0, 0) } else { (from, from + part.len()) }
         };
         let text = |number: u32| Text { file: file as u32, number };
-        let known = |alerts: &[u32], number: u32| {
-            let alert = (number as usize).checked_sub(1).and_then(|index| alerts.get(index));
-            alert.copied().filter(|alert| *alert != OTHER)
-        };
         let (at, span) = (Timestamp::from_micros, &mut self.spans[file]);
         let what = match reader.byte() {
             tag::TIME => {
@@ -433,48 +498,40 @@ impl RecordedHistory {
                 return;
             }
             tag::ALERT => {
-                let (labels, generator) = (reader.index(), reader.index());
-                scratch.clear();
-                let set = (labels as usize).checked_sub(1).and_then(|set| tables.sets.get(set));
-                let (from, to) = set.copied().unwrap_or_default();
-                let pairs = &tables.set_pairs[from..to];
-                let texts = |pair: u32| {
-                    let pair = tables.pairs.get((pair as usize).checked_sub(1)?)?;
-                    Some(pair.map(|(from, to)| &bytes[from..to]))
-                };
-                if filter.as_mut().is_some_and(|filter| !filter.selects(pairs, texts)) {
-                    tables.alerts.push(OTHER);
-                    return;
-                }
-                for pair in pairs {
-                    let pair = (*pair as usize).checked_sub(1);
-                    let Some(pair) = pair.and_then(|pair| tables.pairs.get(pair)) else { continue };
-                    for (from, to) in pair {
-                        scratch.extend_from_slice(&bytes[*from..*to]);
-                        scratch.push(0xFF);
-                    }
-                }
-                let all = &mut self.alerts;
-                let alert = *self.by_labels.get_or_insert_with(xxh64(scratch), || {
-                    all.push((Labels::from_packed(scratch), text(generator)));
-                    all.len() as u32 - 1
+                let definition = (reader.index(), reader.index());
+                let is_selected = filter.as_mut().is_none_or(|filter| {
+                    filter.selects(tables.set(definition.0), |pair| tables.pair(bytes, pair))
                 });
-                tables.alerts.push(alert);
+                tables.alerts.push(FileAlert {
+                    definition,
+                    is_selected,
+                    index: None,
+                    fires: false,
+                    words: 0,
+                    starts_at: 0,
+                });
+                let number = tables.alerts.len() as u32;
+                self.load_alert(bytes, number);
                 return;
             }
             tag::FIRES => {
                 let (number, words) = (reader.index(), reader.index());
                 let (age, is_known) = (reader.signed(), reader.byte() != 0);
-                let Some(alert) = known(&tables.alerts, number) else { return };
-                if tables.set_fires(number, true) {
+                let Some(known) = tables.alert(number) else { return };
+                let is_update = known.fires;
+                (known.fires, known.words, known.starts_at) = (true, words, *time - age);
+                let Some(alert) = self.load_alert(bytes, number) else { return };
+                self.firings += usize::from(!is_update);
+                if is_update {
                     self.updates.insert((*time, alert, words));
                 }
                 EventKind::Fires { alert, words: text(words), starts_at: *time - age, is_known }
             }
             tag::ENDS => {
                 let (number, age, how) = (reader.index(), reader.signed(), reader.byte());
-                let Some(alert) = known(&tables.alerts, number) else { return };
-                tables.set_fires(number, false);
+                let Some(known) = tables.alert(number) else { return };
+                known.fires = false;
+                let Some(alert) = self.load_alert(bytes, number) else { return };
                 EventKind::Ends { alert, ended_at: *time - age, how: Resolution::of(how) }
             }
             tag::NOTIFICATION => {
@@ -486,14 +543,14 @@ impl RecordedHistory {
                 for _ in 0..reader.number() {
                     let alert = reader.number();
                     let number = u32::try_from(alert >> 1).unwrap_or(0);
-                    let found = known(&tables.alerts, number);
+                    let found = self.load_alert(bytes, number);
                     self.notified_alerts.extend(found.map(|found| (found, alert & 1 != 0)));
                     if reader.is_done() {
                         break;
                     }
                 }
                 let alerts = (from, self.notified_alerts.len() as u32);
-                if filter.is_some() && alerts.0 == alerts.1 {
+                if self.is_skipping || filter.is_some() && alerts.0 == alerts.1 {
                     return;
                 }
                 self.told.push(NotificationRecord {
@@ -511,9 +568,10 @@ impl RecordedHistory {
             }
             tag::SILENCE => {
                 let (is_known, silence) = (reader.byte() != 0, reader.bytes());
+                self.variable_bytes += window::decoded_bytes(silence.len());
                 let Ok(silence) = postcard::from_bytes(silence) else { return };
                 self.silences.push(silence);
-                EventKind::Silence(self.silences.len() as u32 - 1, is_known)
+                EventKind::Silence(self.silences.len() as u32 - 1, is_known || self.is_skipping)
             }
             tag::CONFIG => EventKind::Config(reader.fixed(), text(reader.index())),
             tag::MEMBER => EventKind::Member(text(reader.index()), reader.byte() != 0),
@@ -563,7 +621,7 @@ impl RecordedHistory {
                 let [firing, resolved] = core::array::from_fn(|_| {
                     let mut hashes = Vec::new();
                     for _ in 0..reader.number() {
-                        let alert = known(&tables.alerts, reader.index());
+                        let alert = self.load_alert(bytes, reader.index());
                         let labels = alert.and_then(|alert| self.alerts.get(alert as usize));
                         hashes.extend(labels.map(|(labels, _)| labels.nflog_hash()));
                         if reader.is_done() {
@@ -575,6 +633,7 @@ impl RecordedHistory {
                 let key = nflog::Key { group_key, receiver, integration, index };
                 let data = Default::default();
                 let entry = nflog::Entry::new(timestamp, expires_at, firing, resolved, data);
+                self.variable_bytes += window::decoded_bytes(key.group_key.len());
                 self.begun[file].nflog.push((key, entry));
                 return;
             }
@@ -588,7 +647,7 @@ impl RecordedHistory {
                 let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;
                 // A later version may have details that this one does not know.
                 if is_wanted && let Ok(detail) = postcard::from_bytes(bytes) {
-                    self.detail(at(*time), detail);
+                    self.detail(at(*time), detail, bytes.len());
                 }
                 return;
             }
@@ -598,8 +657,12 @@ impl RecordedHistory {
                 return;
             }
         };
+        // A silence from outside the window may be active within it.
+        if self.is_skipping && !matches!(what, EventKind::Silence(..)) {
+            return;
+        }
         let is_restated = self.restated_at == Some(*time);
-        self.events.push(Event { at: *time, late: core::mem::take(late), is_restated, what });
+        self.push(bytes, Event { at: *time, late: core::mem::take(late), is_restated, what });
     }
 }
 

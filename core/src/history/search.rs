@@ -163,19 +163,21 @@ impl RecordedHistory {
         });
         // In an order that does not depend on which files were read.
         let labels = |episode: &Episode| self.alerts[episode.alert as usize].0.as_bytes();
+        all.shrink_to_fit();
         all.sort_by(|a, b| b.starts_at.cmp(&a.starts_at).then_with(|| labels(a).cmp(labels(b))));
         let mut selected: Vec<Episode> =
             all.into_iter().skip(query.skip).take(query.limit).collect();
+        selected.shrink_to_fit();
         self.add_silences(&mut selected);
         selected
     }
 
     /// Returns the firing episodes of the selected alerts, up to `until`.
     fn episodes(&self, selected: &[bool], until: i64) -> Vec<Episode> {
-        let mut all: Vec<Episode> = Vec::new();
+        let mut all: Vec<Episode> = Vec::with_capacity(self.firings);
         // The index of the latest episode of each alert.
         let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
-        let mut restated: BTreeSet<u32> = BTreeSet::new();
+        let mut restated: BTreeSet<(u32, u32)> = BTreeSet::new();
         // The alerts that resolved in the gap before the current file, which began at that time.
         let (mut vanished, mut file_began) = (BTreeSet::new(), 0);
         let last_before = |file: u32| {
@@ -188,7 +190,7 @@ impl RecordedHistory {
                     if selected[alert as usize] =>
                 {
                     if is_known {
-                        restated.insert(alert);
+                        restated.insert((words.file(), alert));
                     }
                     let open = latest[alert as usize].filter(|it| all[*it].ended_at.is_none());
                     if let Some(open) = open.map(|it| &mut all[it]) {
@@ -238,7 +240,8 @@ impl RecordedHistory {
                     (vanished, file_began) = (BTreeSet::new(), event.at);
                     for index in latest.iter().flatten() {
                         let episode = &mut all[*index];
-                        if episode.ended_at.is_none() && !restated.contains(&episode.alert) {
+                        if episode.ended_at.is_none() && !restated.contains(&(file, episode.alert))
+                        {
                             episode.ended_at = Some(last_before(file).unwrap_or(event.at));
                             vanished.insert(episode.alert);
                         }

@@ -37,6 +37,13 @@ pub enum ReplayError {
         .0 >> 20
     )]
     OutputBudget(u64),
+    /// The decoded history of a what-if on a server would take more than this many bytes.
+    #[error(
+        "the history for this period would exceed the memory budget of {} MB; choose a shorter \
+         period, or use campanactl what-if",
+        .0 >> 20
+    )]
+    HistoryBudget(usize),
 }
 
 /// Released signatures and replies carry errors as text.

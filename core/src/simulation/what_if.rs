@@ -282,7 +282,7 @@ impl ServerJob {
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
         let period = Period { since: request.since, until: request.until };
-        let history = RecordedHistory::read(request.files);
+        let history = Budget::read(request.files)?;
         let job = Job::prepare(&history, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }

@@ -662,6 +662,7 @@ fn last_days(
         @if cx.has_history {
             section.card #days aria-labelledby="before" {
                 h2 #before { (last(days.unwrap_or(7))) }
+                @if let Some(history) = history { (super::history::problem_list(history)) }
                 @match history.zip(days) {
                     None => p { a href=(link) data-days { "Show when it fired" } },
                     Some((history, days)) => (week(cx, history, days)),
@@ -806,6 +807,7 @@ fn from_history(
                     ", and none in the history of the " (last(days.unwrap_or(1)).to_lowercase())
                 }
                 "." }
+            @if let Some(history) = history { (super::history::problem_list(history)) }
             @if cx.has_history && days.is_none() {
                 p { a href=(cx.link(&format!("/alerts/{fingerprint}"), &[("days", "14")])) {
                     "Search the last 14 days"

@@ -1,7 +1,7 @@
 //! The history page: alerts and notifications over time, and the noise report.
 
-pub(crate) mod chart;
-mod lanes;
+mod chart;
+pub(crate) mod lanes;
 mod noise;
 
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
@@ -17,7 +17,7 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep},
 };
 use crate::{
-    history::{Gap, HistoryFilter, RecordedHistory},
+    history::{Gap, HistoryFilter, RecordedHistory, StoredHistory},
     time::{
         Timestamp,
         civil::{Civil, date_of, day_number},
@@ -132,7 +132,7 @@ impl Choice {
 }
 
 /// Renders the page.
-pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>)>) -> Markup {
+pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Markup {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
     if !cx.has_history {
@@ -153,7 +153,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         limit: usize::MAX,
         ..HistoryFilter::default()
     };
-    let history = RecordedHistory::read_about(files, &history_filter);
+    let history = stored.read(&history_filter);
     let selection = Selection::new(&history, &history_filter, &filters, &choice.receiver);
     let (lanes, totals) = (selection.lanes(cx), selection.totals(cx));
     let gaps = history.gaps(since, until);
@@ -163,7 +163,6 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         Range::Week => "The last 7 days",
         Range::Own(..) => "History",
     };
-    let receivers = chart::receivers(&lanes);
     let main = html! {
         div.line {
             div { h1 { (title) } p.soft { (cx.time(since)) " to " (cx.time(until)) } }
@@ -182,15 +181,24 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         }
         (search(cx, choice, &filters, &words))
         (errors(&filters.errors))
-        @for problem in &history.problems { p.error role="alert" { (problem) } }
+        (problem_list(&history))
         (gap_list(cx, &gaps))
-        @if lanes.is_empty() { div.empty { p { b { "No alert is recorded in this period." } } } } @else {
-            (chart::chart(cx, &lanes, &receivers, &gaps, (since, until)))
-            (key(cx, choice, &filters, &words, &receivers))
+        @if lanes.shown.is_empty() {
+            @if history.loaded_since().is_none_or(|at| at <= since) {
+                div.empty { p { b { "No alert is recorded in this period." } } }
+            }
+        } @else {
+            (chart::chart(cx, &lanes, &gaps, (since, until)))
+            (key(cx, choice, &filters, &words, &lanes.receivers))
         }
         (noise::section(cx, &selection.report(cx), &choice.receiver))
     };
     layout::frame(cx, Head::new(Tab::History, title), &main)
+}
+
+/// Lists the reasons why some history was not read.
+pub(super) fn problem_list(history: &RecordedHistory) -> Markup {
+    html! { @for problem in &history.problems { p.error role="alert" { (problem) } } }
 }
 
 /// Lists the latest of the periods without history.

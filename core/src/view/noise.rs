@@ -4,7 +4,7 @@
 mod print;
 
 use alloc::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     string::String,
     vec::Vec,
 };
@@ -25,6 +25,10 @@ const SHORT_LIVED: Duration = Duration::from_secs(300);
 
 /// An alert that starts firing this many times within this duration is flapping.
 const FLAPPING: (usize, Duration) = (3, Duration::from_secs(3600));
+
+/// Estimated memory for the rows of alert names in a report on a server. Further names count only
+/// for their receivers, and a note says so.
+const ROWS_BYTES_MAX: usize = 8 << 20;
 
 /// The time zone that defines night hours in a report.
 #[derive(Clone, Debug)]
@@ -93,8 +97,11 @@ impl Clock {
 }
 
 /// The rows by receiver and alert name.
-#[derive(Default)]
-struct Rows<'a>(BTreeMap<(String, Option<&'a str>), Row>);
+struct Rows<'a> {
+    all: BTreeMap<(String, Option<&'a str>), Row>,
+    /// The memory for further rows; `None` once one did not fit.
+    bytes_left: Option<usize>,
+}
 
 impl<'a> Rows<'a> {
     /// Applies `count` to the receiver's total and to its row for each alert name.
@@ -105,7 +112,15 @@ impl<'a> Rows<'a> {
         count: impl Fn(&mut Row),
     ) {
         for name in names.map(Some).chain([None]) {
-            count(self.0.entry((receiver.into(), name)).or_default());
+            let entry = self.all.entry((receiver.into(), name));
+            if let (Entry::Vacant(_), Some(name)) = (&entry, name) {
+                let bytes = 512 + 2 * (receiver.len() + name.len());
+                self.bytes_left = self.bytes_left.and_then(|left| left.checked_sub(bytes));
+                if self.bytes_left.is_none() {
+                    continue;
+                }
+            }
+            count(entry.or_default());
         }
     }
 }
@@ -159,7 +174,8 @@ impl Report {
         is_chosen: &dyn Fn(u32) -> bool,
     ) -> Self {
         let before = needed_since(since, until);
-        let mut rows = Rows::default();
+        let bytes_left = Some(if history.is_limited { ROWS_BYTES_MAX } else { usize::MAX });
+        let mut rows = Rows { all: BTreeMap::new(), bytes_left };
         let mut has_peers = false;
         for event in history.events.iter().filter(|it| (before..=until).contains(&it.time())) {
             let EventKind::Told(index) = event.what else { continue };
@@ -185,14 +201,22 @@ impl Report {
         }
         // The first file begins with alerts whose starts and notifications may be unknown.
         let first = history.events.first().map_or(i64::MIN, |event| event.at);
-        let is_new = |it: &&Episode| it.starts_at >= since.as_micros() && it.starts_at != first;
+        let counted_since = history.loaded_since().map_or(since, |at| at.min(until).max(since));
+        let is_new =
+            |it: &&Episode| it.starts_at >= counted_since.as_micros() && it.starts_at != first;
         count_episodes(&mut rows, history, episodes.iter().filter(is_new));
         let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
             receiver,
             alertname: name.map(String::from),
             ..row
         };
-        let mut rows: Vec<Row> = rows.0.into_iter().map(named).collect();
+        let mut unread = history.problems.clone();
+        if rows.bytes_left.is_none() {
+            let note = "the result is incomplete: there are too many alert names, so some count \
+                        only for their receivers; campanactl report has all of them";
+            unread.push(note.into());
+        }
+        let mut rows: Vec<Row> = rows.all.into_iter().map(named).collect();
         rows.sort_by_key(|row| core::cmp::Reverse((row.notifications, row.fired)));
         let (rows, receivers) = rows.into_iter().partition(|row| row.alertname.is_some());
         let gaps = history.gaps(since, until);
@@ -203,7 +227,7 @@ impl Report {
             covered: [Gap::covered(&gaps, since, until), covered_before],
             gaps,
             has_peers,
-            unread: history.problems.clone(),
+            unread,
             receivers,
             rows,
             unused_silences: Vec::new(),
@@ -233,7 +257,7 @@ fn count_episodes<'a>(
     history: &'a RecordedHistory,
     episodes: impl Iterator<Item = &'a Episode>,
 ) {
-    let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
+    let mut starts: BTreeMap<_, Vec<(u32, i64)>> = BTreeMap::new();
     for episode in episodes {
         let notified =
             episode.told.iter().map(|index| history.text(history.told[*index as usize].receiver));
@@ -248,15 +272,17 @@ fn count_episodes<'a>(
                 row.fired += 1;
                 row.short_lived += usize::from(is_short);
             });
-            starts.entry((receiver.into(), episode.alert)).or_default().push(episode.starts_at);
+            starts.entry(receiver).or_default().push((episode.alert, episode.starts_at));
         }
     }
-    for ((receiver, alert), mut starts) in starts {
+    for (receiver, mut starts) in starts {
         starts.sort_unstable();
         let (count, within) = FLAPPING;
-        let is_close =
-            |all: &[i64]| Duration::from_micros(all[count - 1].abs_diff(all[0])) <= within;
-        if starts.windows(count).any(is_close) {
+        let is_close = |all: &[(u32, i64)]| {
+            Duration::from_micros(all[count - 1].1.abs_diff(all[0].1)) <= within
+        };
+        let by_alert = starts.chunk_by(|a, b| a.0 == b.0);
+        for (alert, _) in by_alert.filter(|it| it.windows(count).any(is_close)).map(|it| it[0]) {
             rows.add(&receiver, [alertname(history, alert)].into_iter(), |row| row.flapping += 1);
         }
     }

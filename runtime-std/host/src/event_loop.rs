@@ -23,6 +23,7 @@ use crate::{
     lanes::Lanes,
     log::Log,
     memory::{self, Consolidator},
+    readers,
     storage::Writer,
     trust,
     unwind::run_work,
@@ -302,10 +303,15 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Trace(is_on) => backend.set_tracing(is_on),
             Output::Work(id, work) => {
                 pending.compute_jobs += 1;
-                backend.spawn_compute(move || {
+                let reads_history = matches!(work, Work::WhatIf(_) | Work::Part(_));
+                let job = move || {
                     memory::share_heap();
                     Input::Worked(id, run_work(work))
-                });
+                };
+                match reads_history.then(readers::Worker::shared).flatten() {
+                    Some(worker) => backend.spawn_disk_io(move || worker.run(job)),
+                    None => backend.spawn_compute(job),
+                }
             }
         }
     }

@@ -4,17 +4,15 @@ use std::{
     fs::{self, File},
     io::{self, Read as _},
     path::Path,
-    sync::Mutex,
 };
 
 use campana_core::{
     history::{HEADER, file_name, identify_file, number_of},
-    persist::HistoryFile,
+    persist::{HistoryFile, LazyFile},
     time::Timestamp,
 };
 
-/// Held while history is read, so that concurrent requests do not multiply memory use.
-static READING: Mutex<()> = Mutex::new(());
+use crate::lazy_files;
 
 /// Lists the files, in the order of their numbers.
 pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
@@ -26,8 +24,13 @@ pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
             continue;
         }
         let mut head = Vec::new();
-        File::open(entry.path())?.take(HEADER as u64).read_to_end(&mut head)?;
-        found.extend(identify_file(&name, entry.metadata()?.len(), &head));
+        let file = match File::open(entry.path()) {
+            // Retention has just removed it.
+            Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
+            file => file?,
+        };
+        (&file).take(HEADER as u64).read_to_end(&mut head)?;
+        found.extend(identify_file(&name, file.metadata()?.len(), &head));
     }
     found.sort_unstable_by_key(|file| file.number);
     Ok(found)
@@ -35,13 +38,8 @@ pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
 
 /// Reads the files with events from `since` on. A file that is removed meanwhile is skipped.
 pub fn read(directory: &Path, since: Timestamp) -> io::Result<Vec<(String, Vec<u8>)>> {
-    let _guard = READING.lock();
-    let files = list(directory)?;
-    let since = since.as_micros();
-    let is_past = |index: usize| files.get(index + 1).is_some_and(|next| next.began <= since);
     let mut read = Vec::new();
-    for (_, file) in files.iter().enumerate().filter(|(index, _)| !is_past(*index)) {
-        let name = file_name(file.number);
+    for LazyFile { name, .. } in open(directory, since)? {
         match fs::read(directory.join(&name)) {
             Ok(bytes) => read.push((name, bytes)),
             Err(e) if e.kind() == io::ErrorKind::NotFound => {}
@@ -49,4 +47,13 @@ pub fn read(directory: &Path, since: Timestamp) -> io::Result<Vec<(String, Vec<u
         }
     }
     Ok(read)
+}
+
+/// Returns the files with events from `since` on, without reading them.
+pub(crate) fn open(directory: &Path, since: Timestamp) -> io::Result<Vec<LazyFile>> {
+    let files = list(directory)?;
+    let since = since.as_micros();
+    let is_past = |index: usize| files.get(index + 1).is_some_and(|next| next.began <= since);
+    let wanted = files.iter().enumerate().filter(|(index, _)| !is_past(*index));
+    lazy_files::open(directory, wanted.map(|(_, file)| (file_name(file.number), file.bytes)))
 }

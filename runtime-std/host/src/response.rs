@@ -1,6 +1,6 @@
 //! API responses that are the same in every runtime.
 
-use std::{borrow::Cow, path::Path, sync::Arc, thread};
+use std::{io, sync::Arc, thread};
 
 use campana_core::{
     api::{Head, Query, QueryContext, Response, ResponseStream, Site},
@@ -9,11 +9,29 @@ use campana_core::{
     view::View,
 };
 
-use crate::{clock, compress, history, process};
+use crate::{clock, compress, download::Download, process};
 
 /// Chunk size of a streamed list response in bytes. Small enough to stay in the CPU cache between
 /// serialization and the socket, and large enough to make switching between the two cheap.
 pub const RESPONSE_CHUNK_BYTES: usize = 64 * 1024;
+
+/// The part of a response that follows its first chunk.
+pub enum Rest {
+    /// A list that is generated from a view.
+    List(Box<ResponseStream>),
+    /// A response from history, whose chunks may have to wait for the disk.
+    Download(Download),
+}
+
+impl Rest {
+    /// Appends a chunk that brings `out` to about `bytes` bytes, and returns whether more remains.
+    pub fn write(&mut self, out: &mut Vec<u8>, bytes: usize) -> io::Result<bool> {
+        match self {
+            Self::List(list) => Ok(list.write(out, bytes)),
+            Self::Download(download) => download.write(out, bytes),
+        }
+    }
+}
 
 /// Returns the response to a query (for a long list, its first chunk), gzipped if the client
 /// accepts that. `traffic` is only called for a metrics scrape.
@@ -24,36 +42,39 @@ pub fn respond(
     view: &Arc<View>,
     packets_dropped: u64,
     traffic: impl FnOnce() -> Traffic,
-) -> (Response, Option<ResponseStream>) {
+) -> (Response, Option<Rest>) {
     let is_scrape = head.target.split('?').next().is_some_and(|path| path.ends_with("/metrics"));
     let (traffic, process) = if is_scrape {
         (traffic(), process::metrics())
     } else {
         (Traffic::new(0), Process::default())
     };
+    let (response, rest) = evaluate(site, query, view, (&traffic, process, packets_dropped));
+    let gzips = rest.is_none() && response.compressible && accepts_gzip(head);
+    (if gzips { gzip(response) } else { response }, rest.map(|it| Rest::List(Box::new(it))))
+}
+
+/// Evaluates a query, given the runtime's metrics.
+pub(crate) fn evaluate(
+    site: &Site,
+    query: &Query,
+    view: &Arc<View>,
+    (traffic, process, packets_dropped): (&Traffic, Process, u64),
+) -> (Response, Option<ResponseStream>) {
     let query_context = QueryContext {
-        traffic: &traffic,
+        traffic,
         process,
         packets_dropped,
         give_way: thread::yield_now,
         foresee: forecast::make_forecast,
     };
-    let now = clock::wall();
-    let query = match query.wants_history(site, now) {
-        None => Cow::Borrowed(query),
-        Some((directory, since)) => match history::read(Path::new(directory), since) {
-            Ok(files) => Cow::Owned(query.clone().with_history(files)),
-            Err(e) => {
-                return (Response::message(500, &format!("history cannot be read: {e}")), None);
-            }
-        },
-    };
-    let (mut response, rest) = query.begin(site, view, now, &query_context, RESPONSE_CHUNK_BYTES);
-    if response.compressible && rest.is_none() && accepts_gzip(head) {
-        response.body = compress::gzip(&response.body);
-        response.headers.push(("Content-Encoding", "gzip".into()));
-    }
-    (response, rest)
+    query.begin(site, view, clock::wall(), &query_context, RESPONSE_CHUNK_BYTES)
+}
+
+pub(crate) fn gzip(mut response: Response) -> Response {
+    response.body = compress::gzip(&response.body);
+    response.headers.push(("Content-Encoding", "gzip".into()));
+    response
 }
 
 /// Returns the 500 response for a computation that panicked; the log has the reason.
@@ -63,7 +84,8 @@ pub fn internal_error() -> Response {
     Response { status: 500, headers, body, ..Response::default() }
 }
 
-fn accepts_gzip(head: &Head<'_>) -> bool {
+/// Returns whether a client accepts a gzipped response.
+pub fn accepts_gzip(head: &Head<'_>) -> bool {
     let headers = head.headers.iter();
     let values = headers.filter(|(name, _)| name.eq_ignore_ascii_case("accept-encoding"));
     values.flat_map(|(_, value)| value.split(',')).any(|part| {

@@ -1,5 +1,6 @@
 //! History on both servers: recording, queries, what-if, replay and generated tests; and forecasts.
 
+mod memory;
 mod mutations;
 mod recording;
 mod report;

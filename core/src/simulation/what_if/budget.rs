@@ -1,11 +1,11 @@
 //! The resource limits of a what-if on a server. The node enforces the limits on history size and
 //! time.
 
-use alloc::{collections::BTreeSet, vec::Vec};
+use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use crate::{
     config::Config,
-    history::script::Script,
+    history::{RecordedHistory, WHAT_IF_MEMORY_BYTES, script::Script},
     simulation::{ReplayError, past::Replay},
 };
 
@@ -32,6 +32,12 @@ pub(super) struct Budget {
 impl Budget {
     pub(super) const fn new(history_bytes: u64) -> Self {
         Self { output_bytes_max: WHAT_IF_OUTPUT_BYTES + WHAT_IF_OUTPUT_FACTOR * history_bytes }
+    }
+
+    /// Decodes the history, if it fits together with the script and the tallies made from it.
+    pub(super) fn read(files: Vec<(String, Vec<u8>)>) -> Result<RecordedHistory, ReplayError> {
+        RecordedHistory::read_within(files, WHAT_IF_MEMORY_BYTES)
+            .ok_or(ReplayError::HistoryBudget(WHAT_IF_MEMORY_BYTES))
     }
 
     /// Estimates the groups of a replay before it begins, since one turn can create all of them.

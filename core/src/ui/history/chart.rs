@@ -1,10 +1,10 @@
 //! The chart of the history page: a lane for each set of alerts, with a mark for each notification.
 
-use alloc::{borrow::ToOwned as _, collections::BTreeMap, format, string::String, vec::Vec};
+use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 
 use maud::{Markup, PreEscaped, html};
 
-use super::lanes::Lane;
+use super::lanes::{Lane, Lanes};
 use crate::{
     history::Gap,
     time::{Timestamp, civil::Civil},
@@ -16,19 +16,8 @@ use crate::{
     view::noise::NIGHT,
 };
 
-/// Maximum rows in the history timeline.
-pub const HISTORY_LANES_MAX: usize = 100;
-
-/// Returns the receivers of all lanes, those with the most notifications first.
-pub(super) fn receivers(lanes: &[Lane]) -> Vec<String> {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for (_, receiver, _) in lanes.iter().flat_map(|lane| &lane.notifications) {
-        *counts.entry(receiver).or_default() += 1;
-    }
-    let mut all: Vec<(&str, usize)> = counts.into_iter().collect();
-    all.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
-    all.into_iter().map(|(name, _)| name.to_owned()).collect()
-}
+/// A lane with more firings than this draws overlapping ones as one bar.
+const BARS_MAX: usize = 500;
 
 /// The shapes for receivers. The last one is shared by all remaining receivers.
 const MARKS: [&str; 7] = [
@@ -76,8 +65,7 @@ fn mark_of(receivers: &[String], receiver: &str) -> usize {
 
 pub(super) fn chart(
     cx: Context<'_>,
-    lanes: &[Lane],
-    receivers: &[String],
+    lanes: &Lanes<'_>,
     gaps: &[Gap],
     (since, until): (Timestamp, Timestamp),
 ) -> Markup {
@@ -120,12 +108,12 @@ pub(super) fn chart(
                 small.n { "sent" }
             }
             ol {
-                @for lane in lanes.iter().take(HISTORY_LANES_MAX) {
-                    (show(cx, lane, receivers, &place))
+                @for lane in &lanes.shown {
+                    (show(cx, lane, &lanes.receivers, &place))
                 }
             }
         }
-        (layout::and_more(lanes.len().saturating_sub(HISTORY_LANES_MAX), "row"))
+        (layout::and_more(lanes.hidden, "row"))
     }
 }
 
@@ -167,7 +155,12 @@ fn nights(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, i64)> {
     (first..=last).map(night).filter(|(from, to)| from < to).collect()
 }
 
-fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) -> f64) -> Markup {
+fn show(
+    cx: Context<'_>,
+    lane: &Lane<'_>,
+    receivers: &[String],
+    place: &dyn Fn(i64) -> f64,
+) -> Markup {
     /// The width of a mark, in percent.
     const WIDTH: f64 = 1.5;
     let summary = lane.summary(cx);
@@ -192,6 +185,7 @@ fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) 
             marks.push(Mark { x, id, at: *at, receiver, others: 0 });
         }
     }
+    let is_crowded = is_crowded || lane.fired.len() > BARS_MAX;
     let mut fired: Vec<(f64, f64)> = Vec::new();
     for (from, to) in lane.fired.iter().map(|(from, to)| (place(*from), place(*to))) {
         match fired.last_mut().filter(|last| is_crowded && from <= last.1 + 0.1) {

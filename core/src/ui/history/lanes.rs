@@ -1,7 +1,7 @@
 //! The counts of the history page, for the alerts and the receiver that its filters select.
 
 use alloc::{
-    borrow::ToOwned as _,
+    borrow::{Cow, ToOwned as _},
     collections::{BTreeMap, BTreeSet},
     format,
     string::String,
@@ -10,6 +10,7 @@ use alloc::{
 use core::time::Duration;
 
 use crate::{
+    hash::xxh64,
     history::{
         Episode, EventKind, HistoryFilter, NotificationRecord, RecordedHistory,
         on_call::{AcknowledgementEvent, ESCALATION_REASON},
@@ -33,8 +34,20 @@ const LATE: Duration = Duration::from_secs(60);
 /// The number of escalation steps and acknowledgements that the summary of a lane names.
 const ON_CALL_EVENTS_MAX: usize = 3;
 
+/// Maximum rows in the history timeline.
+pub const HISTORY_LANES_MAX: usize = 100;
+
+/// The rows of the timeline.
+pub(super) struct Lanes<'a> {
+    /// The first lanes, the most severe first, and the number of the others.
+    pub(super) shown: Vec<Lane<'a>>,
+    pub(super) hidden: usize,
+    /// The receivers of all lanes, those with the most notifications first.
+    pub(super) receivers: Vec<String>,
+}
+
 /// The alerts that are notified together, over time. Times are in microseconds.
-pub(super) struct Lane {
+pub(super) struct Lane<'a> {
     pub(super) labels: Labels,
     pub(super) rank: usize,
     /// When an alert fired, within the period.
@@ -48,7 +61,7 @@ pub(super) struct Lane {
     /// Its escalation steps and acknowledgement events: when, and what happened.
     on_call: Vec<(i64, String)>,
     /// The notifications: when, to which receiver, and whether they were delivered.
-    pub(super) notifications: Vec<(i64, String, bool)>,
+    pub(super) notifications: Vec<(i64, Cow<'a, str>, bool)>,
 }
 
 /// The totals of a period.
@@ -131,39 +144,65 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Returns the lanes, the most severe first.
-    pub(super) fn lanes(&self, cx: Context<'_>) -> Vec<Lane> {
-        let (history, (since, until)) = (self.history, self.period);
-        let mut lanes: Vec<Lane> = Vec::new();
-        let mut by_labels: Map<Vec<u8>, usize> = Map::new();
-        let mut by_alert: BTreeMap<u32, usize> = BTreeMap::new();
-        let (mut grouping, mut packed, mut routes) =
-            (GroupingLabels::default(), Vec::new(), Vec::new());
-        for episode in &self.episodes {
-            let (labels, _) = &history.alerts[episode.alert as usize];
-            let index = *by_alert.entry(episode.alert).or_insert_with(|| {
-                routes.clear();
-                cx.view.config.tree.matches(labels, &mut routes);
-                grouping.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
-                *by_labels.get_or_insert_with(packed.clone(), || {
-                    lanes.push(Lane::new(Labels::from_packed(&packed)));
-                    lanes.len() - 1
+    /// Returns the position of each alert's lane, the most severe first, and the number of lanes.
+    fn positions(
+        &self,
+        labels_of_lane: &mut dyn FnMut(u32) -> Labels,
+    ) -> (Vec<Option<u32>>, usize) {
+        let mut by_alert = alloc::vec![None; self.history.alerts.len()];
+        // The rank, the first firing and the number of each lane.
+        let (mut order, mut by_labels) = (Vec::new(), Map::new());
+        for &Episode { alert, starts_at, .. } in &self.episodes {
+            let number = *by_alert[alert as usize].get_or_insert_with(|| {
+                *by_labels.get_or_insert_with(xxh64(labels_of_lane(alert).as_bytes()), || {
+                    order.push((SEVERITIES.len() - 1, i64::MAX, order.len()));
+                    order.len() as u32 - 1
                 })
             });
-            lanes[index].add(history, episode, (since, until));
+            let (rank, first, _) = &mut order[number as usize];
+            *rank = rank_of(severity_of(&self.history.alerts[alert as usize].0)).min(*rank);
+            *first = starts_at.max(self.period.0).min(*first);
         }
+        order.sort_unstable();
+        let mut positions = alloc::vec![0; order.len()];
+        (0..).zip(&order).for_each(|(position, (.., number))| positions[*number] = position);
+        by_alert.iter_mut().flatten().for_each(|lane| *lane = positions[*lane as usize]);
+        (by_alert, order.len())
+    }
+
+    /// Returns the lanes. Only those that are shown are built: there can be one for each alert.
+    pub(super) fn lanes(&self, cx: Context<'_>) -> Lanes<'a> {
+        let history = self.history;
+        let (mut grouping, mut packed, mut routes) =
+            (GroupingLabels::default(), Vec::new(), Vec::new());
+        let mut labels_of_lane = |alert: u32| {
+            let (labels, _) = &history.alerts[alert as usize];
+            routes.clear();
+            cx.view.config.tree.matches(labels, &mut routes);
+            grouping.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
+            Labels::from_packed(&packed)
+        };
+        let (positions, count) = self.positions(&mut labels_of_lane);
+        let position = |alert: u32| positions[alert as usize].map(|it| it as usize);
+        let mut lanes = BTreeMap::new();
+        for episode in &self.episodes {
+            if let Some(index) = position(episode.alert).filter(|it| *it < HISTORY_LANES_MAX) {
+                let lane =
+                    lanes.entry(index).or_insert_with(|| Lane::new(labels_of_lane(episode.alert)));
+                lane.add(history, episode, self.period);
+            }
+        }
+        let mut lanes = Vec::from_iter(lanes.into_values());
+        let mut receivers: BTreeMap<_, usize> = BTreeMap::new();
         for (at, sent) in &self.notifications {
-            let alerts = history.notified_alerts(sent).iter();
-            let indexes: BTreeSet<_> =
-                alerts.filter_map(|(alert, _)| by_alert.get(alert)).collect();
-            for index in indexes {
-                let receiver = history.text(sent.receiver).into_owned();
+            let (alerts, receiver) = (history.notified_alerts(sent), history.text(sent.receiver));
+            for index in BTreeSet::from_iter(alerts.iter().filter_map(|it| position(it.0))) {
+                *receivers.entry(receiver.clone()).or_default() += 1;
+                let Some(lane) = lanes.get_mut(index) else { continue };
                 if history.text(sent.reason) == ESCALATION_REASON {
-                    lanes[*index]
-                        .on_call
-                        .push((*at, format!("escalated to {}", short(&receiver, 40))));
+                    lane.on_call.push((*at, format!("escalated to {}", short(&receiver, 40))));
                 }
-                lanes[*index].notifications.push((*at, receiver, sent.error.is_empty()));
+                lane.notifications.push((*at, receiver.clone(), sent.error.is_empty()));
             }
         }
         for event in &self.acknowledgements {
@@ -172,21 +211,22 @@ impl<'a> Selection<'a> {
                 true => format!("acknowledgement of {author} expired"),
                 false => format!("acknowledged by {author}"),
             };
-            for index in
-                event.alerts.iter().filter_map(|it| by_alert.get(it)).collect::<BTreeSet<_>>()
-            {
+            let indexes = BTreeSet::from_iter(event.alerts.iter().filter_map(|it| position(*it)));
+            for index in indexes.range(..HISTORY_LANES_MAX) {
                 lanes[*index].on_call.push((event.at.as_micros(), text.clone()));
             }
         }
         for lane in &mut lanes {
             lane.on_call.sort();
             lane.on_call.dedup_by(|later, earlier| later.1 == earlier.1);
-            lane.notifications.sort();
+            lane.notifications.sort_unstable();
             lane.fired.sort_unstable();
             lane.silenced.sort();
         }
-        lanes.sort_by_key(|lane| (lane.rank, lane.fired.first().copied()));
-        lanes
+        let mut receivers = Vec::from_iter(receivers);
+        receivers.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
+        let receivers = receivers.into_iter().map(|(name, _)| name.into_owned()).collect();
+        Lanes { hidden: count - lanes.len(), shown: lanes, receivers }
     }
 
     pub(super) fn totals(&self, cx: Context<'_>) -> Totals {
@@ -222,7 +262,7 @@ impl<'a> Selection<'a> {
     }
 }
 
-impl Lane {
+impl Lane<'_> {
     const fn new(labels: Labels) -> Self {
         Self {
             labels,
