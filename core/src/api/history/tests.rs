@@ -94,19 +94,22 @@ fn events_are_complete_although_no_file_fits() {
 
 #[test]
 fn a_period_that_does_not_fit_keeps_its_end_and_says_so() {
-    for until in [END, at(2300)] {
-        let query = HistoryFilter { until: Some(until), limit: 300, ..all() };
+    for until in [END, at(2050), at(2300)] {
+        let query = HistoryFilter { until: Some(until), limit: 100, ..all() };
         let history = stored(1, SMALL).read(&query);
         let cut = history.loaded_since().expect("it is cut");
         let gap = history.gaps(at(0), until)[0];
         assert_eq!((gap.from, gap.until, gap.cause), (at(0), cut, GapCause::NotLoaded));
         assert!(history.problems[0].contains("the result is incomplete"));
-        assert!(episodes(&history, &query) == episodes(&RecordedHistory::read(files(1)), &query));
+        let limit = until.since(cut).as_secs() as usize - 1;
+        assert!(limit > query.limit, "only {limit} episodes are after the cut");
+        let after = HistoryFilter { limit, ..query.clone() };
+        assert!(episodes(&history, &after) == episodes(&RecordedHistory::read(files(1)), &after));
         let earlier =
             history.problems(&all()).into_iter().filter(|it| it.starts_at < cut.as_micros());
         assert!((9..=10).contains(&earlier.count()), "the alerts that fire at the cut");
         let (history, found, _) = problems(&stored(1, SMALL), &query);
-        assert_eq!((found.len(), history.problems.len()), (300, 0));
+        assert_eq!((found.len(), history.problems.len()), (100, 0));
     }
 }
 
