@@ -101,6 +101,9 @@ impl RecordedHistory {
             (window.has_begun, self.is_skipping) = (true, false);
             self.restate_firing(bytes, fits);
         }
+        // The time is 0 until a file's first record sets it.
+        let began = || self.spans.last().map_or(0, |file| file.began.as_micros());
+        let time = if time == 0 { began() } else { time };
         if time <= window.until {
             window.reached = position + 1;
         }
