@@ -19,8 +19,10 @@ pub(crate) mod block;
 mod changes;
 mod directory;
 mod error;
+mod garbage;
 mod import;
 pub(crate) mod journal;
+pub(crate) mod lazy_file;
 mod record;
 mod recover;
 mod replay;
@@ -38,11 +40,11 @@ pub use self::{
     directory::{DataFile, Recovery, Step},
     import::{Exported, export},
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
+    lazy_file::{LazyFile, ReadError},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{is_state, recover, recover_after},
+    recover::{is_state, recover, recover_lazily},
     schedule::{Round, Schedule},
     space::Volume,
-    stream::decode_stream,
 };
 pub(crate) use self::{record::LastRun, space::Space};
 use crate::{
