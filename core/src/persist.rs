@@ -42,9 +42,10 @@ pub use self::{
     journal::{AckCondition, Append, Journal, Sync, Urgency, generation_of},
     lazy_file::{LazyFile, ReadError},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{is_state, recover, recover_lazily},
+    recover::{is_state, recover, recover_after, recover_lazily},
     schedule::{Round, Schedule},
     space::Volume,
+    stream::decode_stream,
 };
 pub(crate) use self::{record::LastRun, space::Space};
 use crate::{

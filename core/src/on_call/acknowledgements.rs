@@ -46,6 +46,23 @@ impl Acknowledgements {
         }
     }
 
+    /// Removes a record, if it is present.
+    pub(super) fn remove(&mut self, id: &Id) {
+        if let Id::AcknowledgedFiring(hash, id) = id {
+            self.ends.remove(&(id.clone(), *hash));
+        } else if let Id::Acknowledgement(id) = id
+            && let Some(removed) = self.by_id.remove(id)
+        {
+            for &hash in &*removed.alerts {
+                let mut ids = self.by_alert.remove(&hash).unwrap_or_default();
+                ids.retain(|it| it != id);
+                if !ids.is_empty() {
+                    self.by_alert.put(hash, ids, |_, _| true);
+                }
+            }
+        }
+    }
+
     /// Returns whether no acknowledgement is known.
     #[inline]
     pub fn is_empty(&self) -> bool {

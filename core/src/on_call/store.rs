@@ -1,7 +1,7 @@
 //! The store of on-call records, and the rules for merging those of peers.
 
 use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
-use core::{cell::Cell, ops::Range, time::Duration};
+use core::{cell::RefCell, ops::Range, time::Duration};
 
 use super::{
     Acknowledgement, Acknowledgements,
@@ -250,7 +250,9 @@ impl OnCallStore {
         let is_newer = theirs.wins_over(own);
         // Members start and end a count at about the same time. Each gets the versions of the
         // others, so they agree on one without writing another.
-        let is_concurrent = matches!((&own.content, &theirs.content), (Content::Count(a), Content::Count(b)) if a.since.is_some() == b.since.is_some())
+        let is_running = |it: &Content| matches!(it, Content::Count(Count { since: Some(_), .. }));
+        let is_concurrent = matches!(own.content, Content::Count(_))
+            && is_running(&own.content) == is_running(&theirs.content)
             && now.since(own.timestamp.min(theirs.timestamp)) < POST_SPREAD;
         if merged == theirs.content && (is_newer || is_concurrent && merged != own.content) {
             self.replace(id.clone(), theirs, false);
@@ -272,18 +274,14 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let is_index_stale = Cell::new(false);
-        let next = self.records.retain_some(after, count, |id, record| {
+        let index = RefCell::new(&mut self.acknowledgements);
+        self.records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
-            if !stays && matches!(id, Id::Acknowledgement(_) | Id::AcknowledgedFiring(..)) {
-                is_index_stale.set(true);
+            if !stays {
+                index.borrow_mut().remove(id);
             }
             stays
-        });
-        if is_index_stale.get() {
-            self.index();
-        }
-        next
+        })
     }
 
     fn index(&mut self) {

@@ -237,9 +237,11 @@ impl Journal {
     }
 
     /// Notes a change that a restart can do without. It goes with the next append, or with the
-    /// routine resends.
+    /// routine resends, unless so many have gathered that their checksum would hold up the loop.
     pub(crate) fn note_routine(&mut self, now: Instant, record: &Record<'_>) {
-        self.note_record(record, Urgency::Later, now + RESEND_WRITE_DELAY);
+        let is_large = self.pending.len() >= JOURNAL_APPEND_BYTES / 4;
+        let delay = if is_large { Duration::ZERO } else { RESEND_WRITE_DELAY };
+        self.note_record(record, Urgency::Later, now + delay);
     }
 
     #[inline]

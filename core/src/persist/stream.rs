@@ -19,7 +19,8 @@ use crate::{
 ///
 /// Returns `None` unless the file is an intact checkpoint in the current format. Pass any other
 /// file to [`decode`](super::decode), which reads older formats and explains corruption.
-pub(super) fn decode_stream(size: usize, read: &mut dyn FnMut(&mut [u8]) -> bool) -> Option<Saved> {
+#[doc(hidden)]
+pub fn decode_stream(size: usize, read: &mut dyn FnMut(&mut [u8]) -> bool) -> Option<Saved> {
     let length = size.checked_sub(HEADER)?;
     let mut found = [0; HEADER];
     // Everything but the checksum can be compared at once.

@@ -1,5 +1,5 @@
-//! The volume of the data directory: its free space, and the way out when the journal has filled it.
-//! These functions block.
+//! The volume of the data directory: its free space, and the way out when the journal has filled
+//! it. These functions block.
 
 use std::{
     fs::{self, OpenOptions},

@@ -73,8 +73,8 @@ impl Test {
         Some(Self { executable, directory, sink, shim: Some(shim), program, confirmed: Vec::new() })
     }
 
-    /// Starts a server on a file system of this many bytes, in a private mount namespace. It gets as
-    /// much as fits of the files that `fill` writes to a directory.
+    /// Starts a server on a file system of this many bytes, in a private mount namespace. It gets
+    /// as much as fits of the files that `fill` writes to a directory.
     fn on_volume(executable: &Path, size: usize, fill: impl FnOnce(&Path)) -> Option<Self> {
         let may_mount = Command::new("unshare").args(["-m", "true"]).output();
         if !may_mount.is_ok_and(|output| output.status.success()) {
