@@ -7,10 +7,10 @@
 use std::{env, fs, time::Duration};
 
 use campana_core::{
-    AlertBatch, Call, Input, Labels, Options,
+    AlertBatch, Labels,
+    engine::{Input, Request, Settings, load_config},
     id::CallId,
-    load_config,
-    simulation::{Simulation, simulate},
+    simulation::run::{Simulation, simulate},
     time::{Stamp, Timestamp},
 };
 
@@ -33,7 +33,7 @@ fn main() {
         || CONFIG.to_owned(),
         |file| fs::read_to_string(&file).unwrap_or_else(|error| panic!("{file}: {error}")),
     );
-    let config = load_config(text.as_bytes(), &Options::default())
+    let config = load_config(text.as_bytes(), &Settings::default())
         .unwrap_or_else(|error| panic!("the configuration is refused: {error}"));
 
     let mut pairs: Vec<(String, String)> = vec![("alertname".into(), "Example".into())];
@@ -49,7 +49,7 @@ fn main() {
 
     println!("{labels} fires for {FIRING_FOR:?}");
     for notification in simulate(Simulation {
-        happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
+        happenings: vec![(Duration::ZERO, Input::request(CallId(1), Request::PostAlerts(batch)))],
         lasts: FIRING_FOR + Duration::from_secs(3600),
         ..Simulation::new(config, start)
     }) {

@@ -2,8 +2,8 @@
 //! queries and responses.
 //!
 //! A runtime reads the request head and passes it to [`Site::admit`]. If the request is admitted,
-//! the runtime reads the body, passes both to [`Site::handle`] and performs the resulting
-//! [`Action`]: it sends a response, makes a call to the node and sends [`Site::reply`], or runs a
+//! the runtime reads the body, passes both to [`Site::route`] and performs the resulting
+//! [`Next`]: it sends a response, makes a call to the node and sends [`Site::respond`], or runs a
 //! query on the node's view. None of these steps keeps state, so they can run on any thread.
 //!
 //! Status codes, bodies, headers and the order of checks match Alertmanager, including the quirks
@@ -35,13 +35,14 @@ mod origin;
 mod page;
 mod params;
 mod query;
+mod query_context;
 mod receiver_test;
 mod refusals;
 mod respond;
 mod response;
-mod route;
+mod result;
+pub(crate) mod route;
 mod served;
-mod side;
 mod site;
 mod stream;
 #[cfg(test)]
@@ -54,6 +55,7 @@ use alloc::{
     boxed::Box,
     format,
     string::{String, ToString as _},
+    sync::Arc,
     vec,
     vec::Vec,
 };
@@ -64,9 +66,9 @@ pub use self::{
     guard::{Checked, Guard, Login, PasswordCheck},
     head::Head,
     query::Query,
+    query_context::{ForecastFn, ForecastSubject, QueryContext},
     refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
-    side::{ForecastFn, ForecastSubject, QueryContext},
     site::Site,
     stream::ResponseStream,
 };
@@ -77,16 +79,16 @@ use self::{
     query::QueryKind,
     route::{Endpoint, Operation, Target, route},
 };
-pub use crate::call::{
-    Call, IntegrationTestResult, ReceiverTest, ReceiverTestError, Reply, Request,
-    TestNotificationResult, WhatIfRequest,
+pub use crate::request::{
+    IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult, WhatIfRequest,
 };
 use crate::{
+    access::{Actor, Permission},
     event::Event,
     label::quote::quote,
-    silence::{Id, SetError},
+    request,
+    silence::Id,
     time::{Timestamp, duration::format_go_duration},
-    wire::json::{Escape, Json},
 };
 
 /// Maximum body size of `POST /api/v2/alerts` in bytes. Prometheus posts 64 to 256 alerts at once,
@@ -105,7 +107,7 @@ pub const OTHER_BODY_MAX: usize = 64 << 10;
 pub enum Admit {
     /// Send this response without reading the body.
     Respond(Response),
-    /// Read the body and pass it to [`Site::handle`]. Send [`Site::body_too_large`] if it exceeds
+    /// Read the body and pass it to [`Site::route`]. Send [`Site::body_too_large`] if it exceeds
     /// the limit.
     Read {
         /// The maximum body size in bytes.
@@ -115,27 +117,27 @@ pub enum Admit {
 
 /// The result of handling a request.
 #[derive(Clone, Debug)]
-pub struct Handled {
+pub struct Routed {
     /// The action for the runtime to perform.
-    pub action: Action,
+    pub action: Next,
     /// The events to log.
     pub events: Vec<Event>,
 }
 
-impl Handled {
+impl Routed {
     const fn respond(response: Response) -> Self {
-        Self { action: Action::Respond(response), events: Vec::new() }
+        Self { action: Next::Respond(response), events: Vec::new() }
     }
 }
 
 /// The action that the runtime must perform for a request.
 #[derive(Clone, Debug)]
-pub enum Action {
+pub enum Next {
     /// Send this response.
     Respond(Response),
-    /// Pass this call to the node, and send [`Site::reply`] for its reply.
-    Call(Call),
-    /// Send [`Query::answer`], or stream the response with [`Query::begin`].
+    /// Pass this request and its actor to the engine, and send [`Site::respond`] for the result.
+    Request(Option<Arc<Actor>>, request::Request),
+    /// Send [`Query::response`], or stream the response with [`Query::begin`].
     Query(Query),
 }
 
@@ -175,13 +177,25 @@ impl Site {
         Admit::Respond(self.add_api_headers(response.handler(target.handler), head))
     }
 
-    /// Decodes and validates a request. Has no side effects; the cost is proportional to the body
-    /// size. Under access rules, use [`handle_as`](Self::handle_as).
-    pub fn handle(&self, head: &Head<'_>, body: &[u8]) -> Handled {
-        match self.target(head) {
-            Ok(target) => self.handle_target(head, body, &target),
-            Err(response) => Handled::respond(response),
+    /// Decodes and validates an admitted request, which has an actor if there are access rules. Has
+    /// no side effects; the cost is proportional to the body size.
+    pub fn route(&self, head: &Head<'_>, body: &[u8], actor: Option<&Arc<Actor>>) -> Routed {
+        let target = self.target(head);
+        let authorized = actor.map_or(Ok(()), |it| self.authorize(head, target.as_ref().ok(), it));
+        let target = match authorized.map_err(|denial| denial.response).and(target) {
+            Ok(target) => target,
+            Err(response) => return Routed::respond(response),
+        };
+        let mut routed = self.handle_target(head, body, &target);
+        match &mut routed.action {
+            // Posts are neither scoped nor audited.
+            Next::Request(sender, _) if target.permission != Permission::Post => {
+                *sender = actor.cloned()
+            }
+            Next::Query(query) => query.actor = actor.cloned(),
+            _ => {}
         }
+        routed
     }
 
     /// Returns whether a request is for an endpoint that reads history, without decoding it.
@@ -197,14 +211,13 @@ impl Site {
             })
     }
 
-    fn handle_target(&self, head: &Head<'_>, body: &[u8], target: &Target<'_>) -> Handled {
-        let respond = Handled::respond;
+    fn handle_target(&self, head: &Head<'_>, body: &[u8], target: &Target<'_>) -> Routed {
+        let respond = Routed::respond;
         let query = |kind| {
             let handler = target.handler;
             let allowed = self.origins.allowed(head);
-            let action =
-                Action::Query(Query { kind, handler, allowed, history: None, actor: None });
-            Handled { action, events: Vec::new() }
+            let action = Next::Query(Query { kind, handler, allowed, history: None, actor: None });
+            Routed { action, events: Vec::new() }
         };
         match target.endpoint {
             Endpoint::Page => match page::find(self, head) {
@@ -217,13 +230,13 @@ impl Site {
             },
             Endpoint::AskWhatIf => {
                 let action = match page::what_if(body) {
-                    Ok(request) => Action::Call(Call::WhatIf(request)),
-                    Err(response) => Action::Respond(response.handler(target.handler)),
+                    Ok(request) => Next::Request(None, request::Request::WhatIf(request)),
+                    Err(response) => Next::Respond(response.handler(target.handler)),
                 };
-                Handled { action, events: Vec::new() }
+                Routed { action, events: Vec::new() }
             }
             Endpoint::AcknowledgeForm => match acknowledge_form::read(body) {
-                Ok(request) => Handled { action: Action::Call(request.into()), events: Vec::new() },
+                Ok(request) => Routed { action: Next::Request(None, request), events: Vec::new() },
                 Err(response) => respond(response.handler(target.handler)),
             },
             Endpoint::Description => {
@@ -245,7 +258,10 @@ impl Site {
             Endpoint::Reload => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
                 let dry_run = params.all("dry_run").last().is_some_and(|value| value == "true");
-                Handled { action: Action::Call(Call::Reload { dry_run }), events: Vec::new() }
+                Routed {
+                    action: Next::Request(None, request::Request::Reload { dry_run }),
+                    events: Vec::new(),
+                }
             }
             Endpoint::V1 => v1(head, target),
             Endpoint::V2(operation) => {
@@ -258,66 +274,14 @@ impl Site {
                     self.operate(head, body, operation, target, &mut events)
                 };
                 let action = done.unwrap_or_else(|response| {
-                    Action::Respond(self.add_api_headers(response.handler(target.handler), head))
+                    Next::Respond(self.add_api_headers(response.handler(target.handler), head))
                 });
-                if let Action::Respond(response) = &action {
+                if let Next::Respond(response) = &action {
                     events.push(refused(head, response));
                 }
-                Handled { action, events }
+                Routed { action, events }
             }
         }
-    }
-
-    /// Converts the node's reply to a call into an HTTP response.
-    pub fn reply(&self, head: &Head<'_>, reply: Reply) -> Response {
-        if let Some(reason) = reply.refusal() {
-            return self.refuse(head, self.target(head).ok().as_ref(), 403, reason);
-        }
-        if let Some(response) = acknowledge_form::reply(self, head, &reply) {
-            return response;
-        }
-        let (response, is_v2) = match reply {
-            Reply::AlertsPosted(errors) if errors.is_empty() => (Response::empty(200), true),
-            Reply::Drilled(result) => (receiver_test::to_response(&result), true),
-            Reply::AlertsPosted(errors) => (Response::message(400, &errors.join("\n")), true),
-            Reply::NotStored(text) => (Response::message(503, &text), true),
-            Reply::SilenceExpired(Ok(())) => (Response::empty(200), true),
-            Reply::SilenceExpired(Err(_)) => match self.target(head).map(|it| it.endpoint) {
-                Ok(Endpoint::V2(Operation::Beat)) => (heartbeats::unknown(), true),
-                _ => (Response::empty(404), true),
-            },
-            Reply::SilencePut(Ok(id)) => {
-                let endpoint = self.target(head).map(|target| target.endpoint);
-                let is_acknowledgement =
-                    endpoint == Ok(Endpoint::V2(Operation::PostAcknowledgement));
-                let key = if is_acknowledgement { "acknowledgementID" } else { "silenceID" };
-                let mut json = Json::new(Escape::Separators);
-                json.object(|json| json.text(key, &id.0));
-                (Response::json(200, json.text), true)
-            }
-            Reply::SilencePut(Err(error)) => {
-                let status = if error == SetError::NotFound { 404 } else { 400 };
-                (Response::message(status, &error.to_string()), true)
-            }
-            Reply::SilencesPut(results) => (Response::json(200, import_results(&results)), true),
-            Reply::Rehearsed(Ok(report)) => (Response::json(200, report), false),
-            Reply::Reloaded(Ok(())) => (Response::empty(200), false),
-            Reply::ReloadedWithWarnings(warnings) => {
-                let text = "The new configuration is active. Warnings:";
-                (Response::text(200, format!("{text}\n{warnings}\n")), false)
-            }
-            Reply::Reloaded(Err(error)) | Reply::Rehearsed(Err(error)) => {
-                (Response::text(500, format!("failed to reload config: {error}\n")), false)
-            }
-            Reply::WhatIf(result) => match self.target(head).map(|target| target.endpoint) {
-                Ok(Endpoint::AskWhatIf) => (page::what_if_redirect(self, head, &result), false),
-                _ => (what_if::to_response(&result), true),
-            },
-            Reply::Stopping => (Response::text(503, "The server is shutting down.\n"), false),
-        };
-        let handler = self.target(head).map_or("", |target| target.handler);
-        let response = response.handler(handler);
-        if is_v2 { self.add_api_headers(response, head) } else { response }
     }
 
     /// Returns the response for a GET request that exceeds the concurrency limit.
@@ -342,7 +306,7 @@ impl Site {
     }
 
     /// Routes a request, or returns an immediate response, such as that to a CORS preflight.
-    fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
+    pub(crate) fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
         let found = route(&self.mount, head);
         let handler = match &found {
             Ok(target) => Cow::Borrowed(target.handler),
@@ -382,51 +346,57 @@ impl Site {
         operation: Operation,
         target: &Target<'_>,
         events: &mut Vec<Event>,
-    ) -> Result<Action, Response> {
+    ) -> Result<Next, Response> {
         let mut params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
         let kind = match operation {
             Operation::PostAlerts => {
                 let batch = decode::alerts(body, self.mode).map_err(refuse)?;
-                return Ok(Action::Call(Call::PostAlerts(batch)));
+                return Ok(Next::Request(None, request::Request::PostAlerts(batch)));
             }
             Operation::PostSilence => {
                 let draft = decode::silence(body).map_err(refuse)?;
-                return Ok(Action::Call(Call::PutSilence(Box::new(draft))));
+                return Ok(Next::Request(None, request::Request::PutSilence(Box::new(draft))));
             }
             Operation::PostSilences => {
                 let drafts = decode::silences(body).map_err(refuse)?;
-                return Ok(Action::Call(Call::PutSilences(drafts)));
+                return Ok(Next::Request(None, request::Request::PutSilences(drafts)));
             }
             Operation::TestReceiver => {
-                return Ok(Action::Call(Call::Drill(Box::new(ReceiverTest::read(&params)?))));
+                return Ok(Next::Request(
+                    None,
+                    request::Request::TestReceiver(Box::new(ReceiverTest::read(&params)?)),
+                ));
             }
             Operation::AskWhatIf if self.storage.is_empty() => return Err(no_history()),
             Operation::AskWhatIf => {
-                return Ok(Action::Call(Call::WhatIf(what_if::read(&params, body)?)));
+                return Ok(Next::Request(
+                    None,
+                    request::Request::WhatIf(what_if::read(&params, body)?),
+                ));
             }
             Operation::WhatIf => {
                 let request = WhatIfRequest::Look(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(request)));
+                return Ok(Next::Request(None, request::Request::WhatIf(request)));
             }
             Operation::CancelWhatIf => {
                 let request = WhatIfRequest::Cancel(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(request)));
+                return Ok(Next::Request(None, request::Request::WhatIf(request)));
             }
             Operation::Forecast => {
                 QueryKind::Forecast(Box::new(decode::silence(body).map_err(refuse)?))
             }
             Operation::ExpireSilence => {
                 let id = uuid("silenceID", &target.id)?;
-                return Ok(Action::Call(Call::ExpireSilence(Id::from(id))));
+                return Ok(Next::Request(None, request::Request::ExpireSilence(Id::from(id))));
             }
             Operation::Silence => QueryKind::Silence(uuid("silenceID", &target.id)?.to_string()),
             Operation::PostAcknowledgement => {
                 let draft = decode::acknowledgement(body, self.mode).map_err(refuse)?;
-                return Ok(Action::Call(Request::Acknowledge(Box::new(draft)).into()));
+                return Ok(Next::Request(None, request::Request::Acknowledge(Box::new(draft))));
             }
             Operation::ExpireAcknowledgement => {
                 let id = uuid("id", &target.id)?.into();
-                return Ok(Action::Call(Request::ExpireAcknowledgement(id).into()));
+                return Ok(Next::Request(None, request::Request::ExpireAcknowledgement(id)));
             }
             Operation::Acknowledgement => {
                 QueryKind::Acknowledgement(uuid("id", &target.id)?.into())
@@ -436,7 +406,7 @@ impl Site {
             Operation::Status => QueryKind::Status,
             Operation::WhoAmI => QueryKind::WhoAmI,
             Operation::Health => QueryKind::Health,
-            Operation::Beat => return Ok(Action::Call(heartbeats::beat(head, &target.id))),
+            Operation::Beat => return Ok(Next::Request(None, heartbeats::beat(head, &target.id))),
             Operation::Heartbeats => QueryKind::Heartbeats,
             Operation::MaintenanceWindows => QueryKind::MaintenanceWindows,
             Operation::History(resource) if !self.storage.is_empty() => {
@@ -454,28 +424,8 @@ impl Site {
         events.append(&mut params.events);
         let handler = target.handler;
         let allowed = self.origins.allowed(head);
-        Ok(Action::Query(Query { kind, handler, allowed, history: None, actor: None }))
+        Ok(Next::Query(Query { kind, handler, allowed, history: None, actor: None }))
     }
-}
-
-/// Returns the result of a silence import as JSON: the IDs in request order, and the errors of the
-/// rejected silences.
-fn import_results(results: &[Result<Id, String>]) -> String {
-    let mut json = Json::new(Escape::Separators);
-    json.object(|json| {
-        let ids = results.iter().map(|result| result.as_ref().map_or("", |id| &*id.0));
-        json.texts("silenceIDs", ids);
-        let errors = results.iter().enumerate();
-        let errors = errors.filter_map(|(index, result)| Some((index, result.as_ref().err()?)));
-        json.key("errors");
-        json.list(errors, |json, (index, error)| {
-            json.object(|json| {
-                json.number("index", index);
-                json.text("message", error);
-            });
-        });
-    });
-    json.text
 }
 
 /// Returns a 413 response. It closes the connection, because the rest of the body is not read.
@@ -504,13 +454,13 @@ fn uuid<'a>(parameter: &str, id: &'a str) -> Result<&'a str, Response> {
     Err(Response::error(422, 601, &text))
 }
 
-fn v1(head: &Head<'_>, target: &Target<'_>) -> Handled {
+fn v1(head: &Head<'_>, target: &Target<'_>) -> Routed {
     let body = "{\"status\":\"deprecated\",\"error\":\"API v1 was deprecated in version 0.16.0 and \
         removed in version 0.27.0; use the equivalent API v2 endpoint\"}";
     let response = Response::json(410, body.into()).handler(target.handler);
     let event =
         Event::ApiV1Used { method: head.method.to_string(), path: head.raw_path().to_string() };
-    Handled { action: Action::Respond(response), events: vec![event] }
+    Routed { action: Next::Respond(response), events: vec![event] }
 }
 
 fn refused(head: &Head<'_>, response: &Response) -> Event {

@@ -1,27 +1,26 @@
 //! The server's command line: Alertmanager's flags and flag syntax, parsed into typed options.
 //!
-//! `parse` turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
+//! [`Settings::parse`] turns the arguments into settings or into text to print. It does no I/O: the caller
 //! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
 
 pub(crate) mod activation;
 mod command;
-mod extensions_file;
+
 mod flags;
 mod help;
 pub mod manual;
-mod options;
 mod parse;
 pub(crate) mod parsers;
 mod program;
 mod recorded;
 pub(crate) mod scan;
+mod settings;
 pub mod shell;
 mod startup;
 #[cfg(test)]
 mod tests;
 mod url;
 mod value;
-mod zone;
 
 pub(crate) use self::startup::has_invalid_port;
 pub use self::{
@@ -29,10 +28,10 @@ pub use self::{
     command::{Command, Flag, Kind, Values},
     flags::{FEATURES, server_flags},
     help::version,
-    options::{Cluster, Features, Options},
-    parse::{Invocation, parse, parse_with_extensions},
+    parse::Parsed,
     scan::{FlagValues, ReadFile, Scanned, scan},
-    url::{ExternalUrl, resolve_external_url, unused_config_message, welcome},
+    settings::{Capability, Cluster, Features, Settings},
+    url::{ExternalUrl, unused_config_message, welcome},
     value::parse_integer,
 };
 

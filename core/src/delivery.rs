@@ -43,7 +43,7 @@ use crate::{
         Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
         secret_cache::SecretCache,
     },
-    id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId},
+    id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId, WorkOwner},
     map::Map,
     nflog,
     notify::{
@@ -614,7 +614,7 @@ impl Deliveries {
     fn step(&mut self, ids: &mut Ids, id: DeliveryId, attempt: Box<Attempt>, fed: SessionInput) {
         let delivery = self.table.get_mut(&id).expect("the caller saw it");
         delivery.state = State::Working;
-        let work = WorkId(ids.work.next());
+        let work = WorkId::of(WorkOwner::Deliveries, ids.work.next());
         self.by_work.insert(work, id);
         let job = delivery.job().clone();
         self.emit(Effect::Work(work, Box::new(StepWork { attempt, job, fed })));

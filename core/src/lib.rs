@@ -1,58 +1,58 @@
 //! An Alertmanager as a deterministic state machine without I/O.
 //!
-//! A [`Node`] stores, groups, silences, inhibits and routes alerts, sends notifications and
+//! An [`Engine`] stores, groups, silences, inhibits and routes alerts, sends notifications and
 //! replicates its state to peers. It uses no clock, entropy, socket, file or thread. A runtime
-//! passes it events and the current time, and executes the commands that it returns. [`drive`] has
+//! passes it events and the current time, and executes the commands that it returns. [`Engine::turn`] is
 //! the event loop that both servers and the simulator share.
 //!
 //! # API
 //!
 //! | Task | Items |
 //! |---|---|
-//! | Create a node | [`Start`], [`Options`], [`Config`], [`load_config`], [`Saved`], [`Seed`] |
-//! | Run it | [`Node`], [`Input`], [`Output`], [`drive`], [`time`], [`id`] |
-//! | Run long computations on another thread | [`Work`], [`WorkResult`] |
-//! | Post alerts and change silences | [`Call`], [`Reply`], [`AlertBatch`], [`label`] |
+//! | Create an engine | [`engine::Start`], [`engine::Settings`], [`Config`], [`Saved`], [`Seed`] |
+//! | Run it | [`Engine`], [`engine::Input`], [`engine::Output`], [`time`], [`id`] |
+//! | Run long computations on another thread | [`engine::Work`] |
+//! | Post alerts, silence and acknowledge | [`engine::Request`], [`AlertBatch`], [`label`] |
 //! | Execute outputs | [`Exchange`], [`HttpResponse`], [`SendError`], [`Append`], [`Event`] |
-//! | Read the state | [`View`] |
+//! | Read the state | [`engine::Snapshot`] |
 //! | Forecast notifications in virtual time | [`simulation`] |
 //!
 //! The other public modules are hidden from this documentation. They serve campana's own programs,
-//! and their released paths keep compiling.
+//! and their released paths keep working. The released `Node` is an adapter over the engine.
 //!
 //! # Contract
 //!
-//! [`Node::handle`] takes one [`Input`], [`Node::poll`] returns the next [`Output`], and
-//! [`Node::deadline`] returns the time of the next timeout. [`Node::view`] returns an immutable
+//! [`Engine::handle`] takes one `Input`, [`Engine::poll`] returns the next `Output`, and
+//! [`Engine::deadline`] returns the time of the next timeout. [`Engine::snapshot`] returns an immutable
 //! snapshot that any thread can read.
 //!
 //! 1. Call `handle` any number of times, drain `poll` until it returns `None`, then sleep until the
 //!    deadline or the next input, whichever comes first. Without a deadline, only an input makes
-//!    the node act. Drain a new node before its first input.
-//! 2. Each ID gets at most one response. The node responds to a call with [`Output::Reply`], and
+//!    the engine act. Drain a new engine before its first input.
+//! 2. Each ID gets at most one response. The engine responds to a request with `Output::Response`, and
 //!    the runtime responds to an output with the matching input. A response with an unknown or late
 //!    ID is ignored, counted and logged.
-//! 3. An early [`Input::Timeout`] does nothing, and a late one only delays what was due.
+//! 3. An early `Input::Timeout` does nothing, and a late one only delays what was due.
 //! 4. `handle` does a bounded amount of work. If work remains, the deadline is the current time
 //!    ([`Reason::Backlog`](time::Reason::Backlog)), so that inputs are handled in between.
-//! 5. The outputs of one drain may be executed in any order, and concurrently. A view taken after
-//!    `poll` has returned a reply includes the change that the reply acknowledges.
+//! 5. The outputs of one drain may be executed in any order, and concurrently. A snapshot taken after
+//!    `poll` has returned a response includes the change that the response acknowledges.
 //! 6. The same seed, inputs and times produce the same outputs, byte for byte.
-//! 7. The monotonic clock must not go backwards between calls; the node panics if it does. The wall
+//! 7. The monotonic clock must not go backwards between calls; the engine panics if it does. The wall
 //!    clock may jump in either direction.
-//! 8. After [`Input::Shutdown`], the node ends the operations in progress, requests a final
-//!    checkpoint, and returns [`Output::Stopped`] as its last output.
+//! 8. After `Input::Shutdown`, the engine ends the operations in progress, requests a final
+//!    checkpoint, and returns `Output::Stopped` as its last output.
 //!
-//! `handle` returns nothing. The node reports an invalid input through its outputs, and panics if
+//! `handle` returns nothing. The engine reports an invalid input through its outputs, and panics if
 //! one of its own invariants is broken.
 //!
 //! # Example
 //!
-//! The `examples` directory also has `embedded`, which runs a node inside another program, and
+//! The `examples` directory also has `embedded`, which runs an engine inside another program, and
 //! `forecast`, which shows the receivers that an alert will notify, when and why.
 //!
 #![doc = "```"]
-#![doc = include_str!("../examples/node.rs")]
+#![doc = include_str!("../examples/engine.rs")]
 #![doc = "```"]
 #![no_std]
 #![forbid(unsafe_code)]
@@ -65,7 +65,7 @@ mod compat;
 
 // The documented API.
 
-pub mod drive;
+pub mod engine;
 pub mod simulation;
 
 #[doc(inline)]
@@ -73,24 +73,23 @@ pub use campana_base::{id, time};
 #[doc(inline)]
 pub use campana_labels::label;
 
+#[doc(hidden)]
+pub use self::view::View;
 #[doc(inline)]
 pub use self::{
     alert::{Alert, AlertBatch},
-    call::{Call, Reply},
-    cli::Options,
     client::{
         Exchange, HttpResponse, Secret, SendError, SendErrorKind, grpc::Call as GrpcCall,
         smtp::Session as SmtpSession,
     },
     cluster::{Settings as GossipSettings, StreamCommand, StreamEvent},
     config::{Config, ConfigError, RequiredFiles, TemplateFile},
+    engine::Engine,
     event::Event,
     label::Labels,
-    node::{Input, Node, Output, Served, Start, Work, WorkResult, gossip_settings, load_config},
     persist::{Append, Saved},
     rng::Seed,
     silence::Silence,
-    view::View,
 };
 
 // Public for campana's programs and for released paths. Clippy sees the modules unhidden, because
@@ -126,8 +125,7 @@ pub mod limits;
 pub mod metrics;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod nflog;
-#[cfg_attr(not(clippy), doc(hidden))]
-pub mod node;
+
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod on_call;
 #[cfg_attr(not(clippy), doc(hidden))]
@@ -158,12 +156,12 @@ pub use campana_yaml::yaml;
 pub mod notify {
     pub use campana_integrations::notify::*;
 
-    pub use crate::compat::*;
+    pub use crate::compat::notify::*;
 }
 
 // Private.
 
-mod call;
+mod request;
 mod work;
 
 use campana_base::{instrument, word};

@@ -41,11 +41,8 @@ pub use crate::{
         queue::{INTEGRATION_SENDS_MAX, SENDS_MAX},
         state::FLUSH_TIME_MIN,
     },
-    drive::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
-    health::FAILING_ATTEMPTS,
-    history::detail::HISTORY_WAIT,
-    nflog::notified::CLOCK_SKEW_MAX,
-    node::{
+    engine::turn::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
+    engine::{
         flow::FLUSHES_PER_CALL_MAX,
         history::{
             HISTORY_BUFFER_RECORDS, HISTORY_FILE_BYTES, HISTORY_FILE_PERIOD, HISTORY_PAUSE,
@@ -72,6 +69,9 @@ pub use crate::{
         storage::{INTENT_TIMEOUT, JOURNAL_RETRY},
         tracing::{SPAN_DRAIN, SPAN_TRIES_MAX, SPAN_WAIT, SPANS_PER_EXPORT_MAX, SPANS_WAITING_MAX},
     },
+    health::FAILING_ATTEMPTS,
+    history::detail::HISTORY_WAIT,
+    nflog::notified::CLOCK_SKEW_MAX,
     persist::{
         block::JOURNAL_SCAN_FACTOR,
         journal::{

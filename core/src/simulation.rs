@@ -1,6 +1,6 @@
 //! Simulates a node in virtual time: which receivers are notified of which alerts, when and why.
 //!
-//! A [`Run`] is a node in virtual time, in a [`World`] that executes its outputs. [`simulate`] is
+//! A [`run::Run`] is a node in virtual time, in a [`run::World`] that executes its outputs. [`run::simulate`] is
 //! the shortcut: it feeds inputs to a node whose receivers accept everything, and returns their
 //! notifications. [`reload`] compares two such nodes, [`past`] replays history, [`what_if`] replays
 //! it with another configuration, and [`forecast`] continues from a server's current state.
@@ -10,18 +10,16 @@
 //!
 //! use campana_core::{
 //!     alert::AlertBatch,
-//!     api::Call,
-//!     cli::Options,
 //!     id::CallId,
 //!     label::Labels,
-//!     node::{Input, load_config},
-//!     simulation::{Simulation, simulate},
+//!     engine::{Input, Request, Settings, load_config},
+//!     simulation::run::{Simulation, simulate},
 //!     time::{Stamp, Timestamp},
 //! };
 //!
 //! let text = b"route: {receiver: team, group_wait: 30s, repeat_interval: 4h}
 //! receivers: [{name: team, webhook_configs: [{url: 'http://example/'}]}]";
-//! let config = load_config(text, &Options::default()).expect("it is valid");
+//! let config = load_config(text, &Settings::default()).expect("it is valid");
 //!
 //! // An alert fires at 08:00 and never resolves.
 //! let mut batch = AlertBatch::new();
@@ -29,7 +27,7 @@
 //! let end = Timestamp::from_parts(1_000_000, 0);
 //! batch.push_labels(&labels, &Labels::empty(), "", (None, Some(Stamp::utc(end))));
 //! let sent = simulate(Simulation {
-//!     happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
+//!     happenings: vec![(Duration::ZERO, Input::request(CallId(1), Request::PostAlerts(batch)))],
 //!     lasts: Duration::from_secs(5 * 3600),
 //!     ..Simulation::new(config, Timestamp::from_parts(8 * 3600, 0))
 //! });
@@ -46,181 +44,24 @@ pub mod forecast;
 pub mod past;
 pub mod pending;
 pub mod reload;
+pub mod run;
 mod tally;
 pub mod unsendable;
 pub mod what_if;
 
-use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    cli::Options,
-    client::HttpResponse,
+    cli::Settings,
     config::Config,
-    drive::{self, Execute},
     event::{Event, Level},
-    node::{Input, Node, Output, Start, Work, WorkResult},
     notify::{Integration, Kind, log::LogConfig},
-    persist::Saved,
-    rng::Seed,
-    time::{Instant, Now, Timestamp},
+    time::Now,
 };
 
 pub use self::error::ReplayError;
 pub use crate::view::forecast::ForecastNotification;
-
-/// The environment of a simulated node: its disk, its receivers and its API clients.
-pub trait World {
-    /// Executes an output and returns the resulting input; `None` if there is none, or none yet.
-    fn carry_out(&mut self, now: Now, output: Output) -> Option<Input>;
-
-    /// Does work that the node runs within its turn.
-    fn work(&mut self, work: Work) -> WorkResult {
-        work.run()
-    }
-
-    /// Returns when the next delayed response is due.
-    fn next(&self) -> Option<Instant> {
-        None
-    }
-
-    /// Returns a delayed response that is due.
-    fn answer(&mut self, _now: Instant) -> Option<Input> {
-        None
-    }
-}
-
-/// A node that runs in virtual time.
-#[derive(Debug)]
-pub struct Run<W> {
-    /// The node.
-    pub node: Node,
-    /// Its environment.
-    pub world: W,
-    /// Its clocks. The wall clock may be changed freely.
-    pub now: Now,
-    /// The inputs that the node has not processed yet.
-    pub inputs: VecDeque<Input>,
-}
-
-impl<W: World> Run<W> {
-    /// Starts a run with a new node.
-    pub fn begin(now: Now, start: Start, world: W) -> Self {
-        Self::of(now, Node::new(now, start), world)
-    }
-
-    fn of(now: Now, mut node: Node, world: W) -> Self {
-        node.trust_calls();
-        let mut run = Self { node, world, now, inputs: VecDeque::new() };
-        run.settle();
-        run
-    }
-
-    /// Processes an input and everything that follows from it at the same instant.
-    pub fn input(&mut self, input: Input) {
-        self.inputs.push_back(input);
-        self.settle();
-    }
-
-    /// Processes the queued inputs, and those that result from them, until none is left.
-    pub fn settle(&mut self) {
-        loop {
-            self.turn(usize::MAX);
-            if self.inputs.is_empty() {
-                return;
-            }
-        }
-    }
-
-    /// Runs one turn of the event loop, with at most `inputs_max` of the inputs.
-    pub fn turn(&mut self, inputs_max: usize) {
-        let Self { node, world, now, inputs } = self;
-        let mut outputs = Outputs(Vec::new(), world);
-        let mut left = inputs_max;
-        let next = || {
-            left = left.checked_sub(1)?;
-            inputs.pop_front()
-        };
-        drive::turn(node, *now, next, &mut outputs);
-        // Inputs left over from a turn come before the results of its outputs.
-        let Outputs(outputs, world) = outputs;
-        for output in outputs {
-            inputs.extend(world.carry_out(*now, output));
-        }
-    }
-
-    /// Returns when the next deadline or response is due.
-    pub fn next(&self) -> Option<Instant> {
-        let deadline = self.node.deadline().map(|deadline| deadline.at);
-        let next = deadline.into_iter().chain(self.world.next()).min();
-        next.map(|next| next.max(self.now.instant))
-    }
-
-    /// Advances time to `end`, stopping at each deadline and response.
-    pub fn play_until(&mut self, end: Instant) {
-        let mut stops = usize::MAX;
-        self.play_for(end, &mut stops);
-    }
-
-    /// As [`play_until`](Self::play_until), but each stop decrements `stops`, and zero ends the
-    /// call. Returns whether `end` was reached.
-    pub fn play_for(&mut self, end: Instant, stops: &mut usize) -> bool {
-        while let Some(next) = self.next().filter(|next| *next <= end) {
-            let Some(left) = stops.checked_sub(1) else { return false };
-            *stops = left;
-            self.set(next);
-            while let Some(response) = self.world.answer(next) {
-                self.inputs.push_back(response);
-            }
-            self.settle();
-        }
-        self.set(end);
-        true
-    }
-
-    /// Advances both clocks to `at` without running the node.
-    pub fn set(&mut self, at: Instant) {
-        let passed = at.since(self.now.instant);
-        self.now = Now { instant: self.now.instant + passed, wall: self.now.wall + passed };
-    }
-}
-
-struct Outputs<'w, W>(Vec<Output>, &'w mut W);
-
-impl<W: World> Execute for Outputs<'_, W> {
-    fn execute(&mut self, output: Output) {
-        self.0.push(output);
-    }
-
-    fn run(&mut self, work: Work) -> WorkResult {
-        self.1.work(work)
-    }
-}
-
-/// Returns the result of an output in an environment where receivers accept every notification and
-/// every disk write succeeds. There are no files to read.
-pub fn successful_result(output: Output) -> Option<Input> {
-    let accepted = |status| Ok(HttpResponse { status, ..HttpResponse::default() });
-    Some(match output {
-        Output::Append(append) => Input::Appended(append.id, Ok(())),
-        Output::Glob(id, _) => Input::Globbed(id, Ok(Vec::new())),
-        Output::Grpc(id, ..) | Output::Send(id, ..) => Input::Sent(id, accepted(200)),
-        Output::Mail(id, ..) => Input::Sent(id, accepted(250)),
-        Output::Read(id, _) => Input::Read(id, Err("there are no files here".into())),
-        Output::Record(id, ..) => Input::Recorded(id, Ok(())),
-        Output::Resolve(id, _) => Input::Resolved(id, Err("there are no names here".into())),
-        Output::Save(id, ..) => Input::Saved(id, Ok(())),
-        Output::Work(id, work) => Input::Worked(id, work.run()),
-        Output::Cancel(_)
-        | Output::Datagram { .. }
-        | Output::Log(_)
-        | Output::Remove(_)
-        | Output::Reply(..)
-        | Output::Stopped
-        | Output::Stream(..)
-        | Output::Trace(_) => return None,
-    })
-}
 
 /// Receivers that accept everything and record their notifications. For a node whose integrations
 /// [only log](with_logging_integrations).
@@ -268,18 +109,6 @@ impl RecordingReceivers {
     }
 }
 
-impl World for RecordingReceivers {
-    fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
-        match output {
-            Output::Log(event) => {
-                self.on_event(now, event);
-                None
-            }
-            output => successful_result(output),
-        }
-    }
-}
-
 /// Replaces every integration with one that logs, and disables tracing and the event recorder.
 /// Timing is unaffected: it depends only on the names and indexes of integrations, and on
 /// `send_resolved`.
@@ -310,127 +139,19 @@ pub fn replace_integrations(
     config
 }
 
-/// Returns options for a run in which only the notifications matter: the node logs everything,
+/// Returns settings for a run in which only the notifications matter: the node logs everything,
 /// notifies without a start delay, and writes nothing to disk.
 #[must_use]
-pub fn simulation_options(options: &Options) -> Options {
-    let mut options = options.clone();
-    options.log_level = Level::Debug;
-    options.storage_journal = false;
-    options.maintenance_interval = Duration::from_secs(365 * 86_400);
-    options.dispatch_start_delay = Duration::ZERO;
-    options.dispatch_warm_up = Duration::ZERO;
-    options.features.event_recorder = false;
-    options.history_retention = Duration::ZERO;
-    options
-}
-
-/// The input of [`simulate`].
-#[derive(Debug)]
-pub struct Simulation {
-    /// The configuration.
-    pub config: Config,
-    /// The initial state of the node.
-    pub saved: Saved,
-    /// The wall clock time at which the simulation starts.
-    pub begins: Timestamp,
-    /// The inputs, each with its offset from the start.
-    pub happenings: Vec<(Duration, Input)>,
-    /// How long to simulate.
-    pub lasts: Duration,
-}
-
-impl Simulation {
-    /// Creates a simulation of a node without saved state and without inputs.
-    pub fn new(config: Config, begins: Timestamp) -> Self {
-        let saved = Saved::default();
-        let happenings = Vec::new();
-        let lasts = Duration::ZERO;
-        Self { config, saved, begins, happenings, lasts }
-    }
-}
-
-/// Runs a simulation and returns the notifications that would be sent, in chronological order.
-pub fn simulate(question: Simulation) -> Vec<ForecastNotification> {
-    let Simulation { config, saved, begins, mut happenings, lasts } = question;
-    let start = Start {
-        options: Arc::new(simulation_options(&Options::default())),
-        config: Arc::new(with_logging_integrations(config)),
-        external_url: Arc::default(),
-        hostname: Arc::default(),
-        gossip: None,
-        saved,
-        seed: Seed::from_number(0),
-    };
-    let first = Instant::from_nanos(0);
-    let mut run =
-        Run::begin(Now { instant: first, wall: begins }, start, RecordingReceivers::default());
-    happenings.sort_by_key(|(after, _)| *after);
-    for (after, input) in happenings.into_iter().filter(|(after, _)| *after <= lasts) {
-        run.play_until(first + after);
-        run.input(input);
-    }
-    run.play_until(first + lasts);
-    run.world.told
+pub fn simulation_settings(settings: &Settings) -> Settings {
+    let mut settings = settings.clone();
+    settings.log_level = Level::Debug;
+    settings.storage_journal = false;
+    settings.maintenance_interval = Duration::from_secs(365 * 86_400);
+    settings.dispatch_start_delay = Duration::ZERO;
+    settings.dispatch_warm_up = Duration::ZERO;
+    settings.features.event_recorder = false;
+    settings.history_retention = Duration::ZERO;
+    settings
 }
 
 released_names!(simulation);
-
-#[cfg(test)]
-mod tests {
-    use alloc::vec;
-
-    use super::*;
-    use crate::{
-        alert::AlertBatch, api::Call, id::CallId, label::Labels, node::load_config, time::Stamp,
-    };
-
-    #[test]
-    fn notifications_have_their_receiver_time_and_reason() {
-        let text = b"
-route:
-  receiver: a
-  group_by: [alertname]
-  group_wait: 2s
-  group_interval: 5s
-  routes: [{matchers: [team=db], receiver: b}]
-receivers:
-  - {name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/', send_resolved: false}]}
-  - {name: b, email_configs: [{to: me@h, from: it@h, smarthost: 'h:25'}]}
-";
-        let config = load_config(text, &Options::default()).expect("valid");
-        let post = |alert: &str, team: &str, ends: i64| {
-            let mut batch = AlertBatch::new();
-            let labels = Labels::from_pairs([("alertname", alert), ("team", team)]);
-            let ends = Stamp::utc(Timestamp::from_parts(ends, 0));
-            batch.push_labels(&labels, &Labels::empty(), "", (None, Some(ends)));
-            Input::Call(CallId(1), Call::PostAlerts(batch))
-        };
-        let at = Duration::from_secs;
-        let sent = simulate(Simulation {
-            happenings: vec![
-                (at(4), post("A", "web", 104)),
-                (at(0), post("A", "web", 900)),
-                (at(1), post("B", "db", 900)),
-            ],
-            lasts: at(60),
-            ..Simulation::new(config, Timestamp::from_parts(100, 0))
-        });
-        let sent: Vec<(i64, &str, &str, &str, u64, u64)> = sent
-            .iter()
-            .map(|it| {
-                let at = it.at.parts().0;
-                (at, &*it.receiver, &*it.integration, &*it.reason, it.firing, it.resolved)
-            })
-            .collect();
-        assert_eq!(
-            sent,
-            [
-                (102, "a", "webhook[0]", "first notification", 1, 0),
-                (102, "a", "webhook[1]", "first notification", 1, 0),
-                (103, "b", "email[0]", "first notification", 1, 0),
-                (107, "a", "webhook[0]", "all alerts resolved", 0, 1),
-            ]
-        );
-    }
-}

@@ -4,7 +4,7 @@
 use alloc::boxed::Box;
 
 use crate::{
-    node::{Records, Work, WorkResult, load_config},
+    engine::{Records, Work, WorkResult, load_config},
     simulation::{reload, what_if},
 };
 
@@ -21,8 +21,8 @@ impl Work {
             }
             Self::EncodeState(state) => WorkResult::State(state.encode()),
             Self::EncodeCheckpoint(state) => WorkResult::Checkpoint(state.encode()),
-            Self::LoadConfig { text, options } => {
-                WorkResult::Config(Box::new(load_config(&text, &options)))
+            Self::LoadConfig { text, settings } => {
+                WorkResult::Config(Box::new(load_config(&text, &settings)))
             }
             Self::CompleteConfig { config, files } => {
                 WorkResult::Config(Box::new(config.complete(&files)))
@@ -31,9 +31,9 @@ impl Work {
             Self::Part(part) => WorkResult::Part(part.go_on()),
             Self::ReadStream(unread) => WorkResult::StreamRead(Box::new(unread.read())),
             Self::Regroup(job) => WorkResult::Regrouped(Box::new(job.run())),
-            Self::Rehearse(dry_run) => WorkResult::Rehearsed(reload::dry_run_report(*dry_run)),
+            Self::DryRun(dry_run) => WorkResult::DryRun(reload::dry_run(*dry_run)),
             Self::Step(work) => WorkResult::Step(Box::new(work.run())),
-            Self::WhatIf(request) => WorkResult::Part(what_if::begin(*request)),
+            Self::WhatIf(request) => WorkResult::Part(what_if::start(*request)),
         }
     }
 }

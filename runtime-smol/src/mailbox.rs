@@ -10,9 +10,8 @@ use std::{
 };
 
 use campana_core::{
-    api::{Call, Reply},
-    node::Input,
-    view::View,
+    access::Actor,
+    engine::{Input, Request, RequestResult, Snapshot},
 };
 use campana_host::{
     event_loop,
@@ -26,7 +25,8 @@ use smol::{channel, lock::Semaphore};
 const GOSSIP_MAILBOX_MAX: usize = 1024;
 
 /// A message to the event loop.
-pub(crate) type Message = event_loop::Message<channel::Sender<Reply>, channel::Sender<Arc<View>>>;
+pub(crate) type Message =
+    event_loop::Message<channel::Sender<RequestResult>, channel::Sender<Snapshot>>;
 
 /// The input queue of the event loop.
 ///
@@ -98,14 +98,18 @@ impl Mailbox {
     }
 
     /// Makes an API call. Returns `None` if the event loop has exited.
-    pub(crate) async fn call(&self, call: Call) -> Option<Reply> {
+    pub(crate) async fn call(
+        &self,
+        actor: Option<Arc<Actor>>,
+        call: Request,
+    ) -> Option<RequestResult> {
         let (sender, receiver) = channel::bounded(1);
-        self.put_with_room(Message::Call(call, sender)).await;
+        self.put_with_room(Message::Request(actor, call, sender)).await;
         receiver.recv().await.ok()
     }
 
     /// Returns a snapshot of the state, or `None` if the event loop has exited.
-    pub(crate) async fn view(&self) -> Option<Arc<View>> {
+    pub(crate) async fn view(&self) -> Option<Snapshot> {
         let (sender, receiver) = channel::bounded(1);
         self.put_with_room(Message::View(sender)).await;
         receiver.recv().await.ok()
@@ -131,7 +135,7 @@ impl Mailbox {
         match &message {
             Message::Input(_) => {}
             Message::Gossip(_) => self.gossip_room.add_permits(1),
-            Message::Call(..) | Message::View(_) => self.room.add_permits(1),
+            Message::Request(..) | Message::View(_) => self.room.add_permits(1),
         }
         Some(message)
     }

@@ -25,7 +25,9 @@ use std::{
 };
 
 use async_io::{Async, Timer};
-use campana_core::{api::Site, event::Event, limits::SHUTDOWN_GRACE, metrics::Traffic, node::Node};
+use campana_core::{
+    api::Site, engine::Engine, event::Event, limits::SHUTDOWN_GRACE, metrics::Traffic,
+};
 use campana_host::{
     event_loop::Resources,
     listen::CONNECTIONS_SHARE,
@@ -40,8 +42,8 @@ use campana_host::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::BufferPool, connections::Connections, dialer::Dialer, exchange::Client, gossip::Gossip,
-    listen::Listeners, mailbox::Mailbox, mailer::Mailer, node::Runtime, resolver::Resolver,
+    body::BufferPool, connections::Connections, dialer::Dialer, engine::Runtime, exchange::Client,
+    gossip::Gossip, listen::Listeners, mailbox::Mailbox, mailer::Mailer, resolver::Resolver,
     serve::Server, stream_protocol::Driver,
 };
 
@@ -69,11 +71,11 @@ fn main() -> ExitCode {
 
 /// Serves until a shutdown signal. The error is the reason why startup failed.
 fn serve(started: Started) -> Result<(), Event> {
-    let Started { clock, log, cores, files_max, options, external_url, .. } = started;
+    let Started { clock, log, cores, files_max, settings, external_url, .. } = started;
     let _lock = started.lock;
     let signals = signal::take().map_err(|e| startup_failed("signals", &e))?;
-    let mut node = Node::new(clock.now(), started.start);
-    campana_host::storage::restore_tokens(&mut node, &options);
+    let mut node = Engine::new(clock.now(), started.start);
+    campana_host::storage::restore_tokens(&mut node, &settings);
 
     let [executor, senders, compute] = [(); 3].map(|()| leak(Executor::new()));
     threads::wait(cores, [executor, senders]).map_err(|e| startup_failed("threads", &e))?;
@@ -81,25 +83,25 @@ fn serve(started: Started) -> Result<(), Event> {
     let mailbox: &'static Mailbox = leak(Mailbox::new());
     let web: Option<&'static WebConfig> = started.web.map(|web| leak(web) as _);
     let server: &'static Server = leak(Server {
-        site: Site::new(&options, &external_url, cores),
+        site: Site::with_settings(&settings, &external_url, cores),
         mailbox,
         executor,
         compute,
         log,
         refusals: Refusals::new(log),
-        traffic: Mutex::new(Traffic::new(options.get_concurrency(cores))),
+        traffic: Mutex::new(Traffic::new(settings.get_concurrency(cores))),
         large_bodies: Semaphore::new(LARGE_BODIES_MAX),
         web,
         access: started.access.clone(),
         password_checks: Semaphore::new(1),
-        readers: Readers::new(Site::new(&options, &external_url, cores)),
+        readers: Readers::new(Site::with_settings(&settings, &external_url, cores)),
         buffer_pool: BufferPool::default(),
     });
     let (stop, stopping) = channel::bounded::<()>(1);
     let connections = Connections::new(connections_max(files_max), clock);
     let listeners: &'static Listeners = leak(Listeners { server, connections, stop: stopping });
     let (alive, gone) = channel::bounded::<()>(1);
-    start::serve_at(started.listeners, web, &options, &external_url, log, |listener, address| {
+    start::serve_at(started.listeners, web, &settings, &external_url, log, |listener, address| {
         let listener = Async::new(listener).map_err(|e| startup_failed(address, &e))?;
         executor.spawn(listen::accept(listeners, listener, alive.clone())).detach();
         Ok(())
@@ -117,14 +119,14 @@ fn serve(started: Started) -> Result<(), Event> {
 
     let resolver: &'static Resolver =
         leak(Resolver::new().map_err(|e| startup_failed("threads", &e))?);
-    let write_timeout = options.cluster.tcp_timeout;
+    let write_timeout = settings.cluster().tcp_timeout;
     let gossip =
         started.sockets.map(|it| Gossip::new(executor, mailbox, resolver, it, write_timeout));
     let gossip = gossip.transpose().map_err(|e| startup_failed("--cluster.listen-address", &e))?;
     let gossip: Option<&'static Gossip> = gossip.map(|it| leak(it) as _);
     gossip.inspect(|gossip| gossip.start());
-    let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
-    let dialer: &'static Dialer = leak(Dialer { resolver, egress: options.egress.clone(), log });
+    let journal = Writer::start(settings.storage_path(), |input| mailbox.push(input));
+    let dialer: &'static Dialer = leak(Dialer { resolver, egress: settings.egress().clone(), log });
     let journal = journal.map_err(|e| startup_failed("threads", &e))?;
     let resources = Resources { clock, log, journal, access: started.access };
     let driver = leak(Driver::new(dialer));

@@ -6,13 +6,11 @@ use std::{
 };
 
 use campana_core::{
-    api::Reply,
     client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
+    engine::{Engine, Input, RequestResult, Snapshot},
     id::{ResolveId, SendId, StreamId},
-    node::{Input, Node},
     time::Instant,
-    view::View,
 };
 use campana_host::{
     clock::Clock,
@@ -43,7 +41,7 @@ pub(crate) struct Runtime {
 }
 
 /// Runs the node on this thread until it has stopped.
-pub(crate) fn run(node: Node, runtime: &Runtime, resources: &Resources) {
+pub(crate) fn run(node: Engine, runtime: &Runtime, resources: &Resources) {
     runtime.mailbox.attach();
     let mut event_loop = EventLoop::new(node, runtime, resources);
     loop {
@@ -64,15 +62,15 @@ impl Runtime {
 }
 
 impl Backend for Runtime {
-    type ReplySender = channel::Sender<Reply>;
-    type ViewSender = channel::Sender<Arc<View>>;
+    type ReplySender = channel::Sender<RequestResult>;
+    type ViewSender = channel::Sender<Snapshot>;
     type Delivery = Task<()>;
 
-    fn send_reply(sender: Self::ReplySender, reply: Reply) {
+    fn send_reply(sender: Self::ReplySender, reply: RequestResult) {
         sender.try_send(reply).ok();
     }
 
-    fn send_view(sender: Self::ViewSender, view: Arc<View>) {
+    fn send_view(sender: Self::ViewSender, view: Snapshot) {
         sender.try_send(view).ok();
     }
 

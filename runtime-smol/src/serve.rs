@@ -8,10 +8,9 @@ use std::{
 use async_io::Timer;
 use campana_core::{
     access::{Actor, Peer},
-    api::{Action, Admit, Handled, Head, Query, Reply, Response, Site},
+    api::{Admit, Head, Next, Query, Response, Routed, Site},
+    engine::{Input, RequestError, Served, Snapshot},
     metrics::{ConcurrencyLimitReached, Traffic},
-    node::{Input, Served},
-    view::View,
 };
 use campana_host::{
     access::{AccessControl, Authentication, PendingLogin},
@@ -191,18 +190,18 @@ async fn dispatch(
     } else {
         handle(server, head, &body, actor.as_ref())
     };
-    let Ok(Handled { action, events }) = handled else {
+    let Ok(Routed { action, events }) = handled else {
         return Ok((response::internal_error(), None));
     };
     events.iter().for_each(|event| server.log.write(event));
     let response = match action {
-        Action::Respond(response) => response,
-        Action::Call(call) => {
-            let reply = server.mailbox.call(call).await;
-            let reply = reply.unwrap_or(Reply::Stopping);
-            head.with(|head| server.site.reply(head, reply))
+        Next::Respond(response) => response,
+        Next::Request(actor, call) => {
+            let reply = server.mailbox.call(actor, call).await;
+            let reply = reply.unwrap_or(Err(RequestError::Stopping));
+            head.with(|head| server.site.respond(head, reply))
         }
-        Action::Query(query) if query.wants_history(&server.site, clock::wall()).is_some() => {
+        Next::Query(query) if query.wants_history(&server.site, clock::wall()).is_some() => {
             // Readers have their own limit, and must not keep other requests out.
             drop((in_flight, held));
             let (gzips, timeout) = (head.with(response::accepts_gzip), server.site.timeout());
@@ -211,8 +210,8 @@ async fn dispatch(
                 smol::unblock(move || server.readers.respond(query, gzips, timeout, view)).await
             );
         }
-        Action::Query(query) => match server.mailbox.view().await {
-            None => head.with(|head| server.site.reply(head, Reply::Stopping)),
+        Next::Query(query) => match server.mailbox.view().await {
+            None => head.with(|head| server.site.respond(head, Err(RequestError::Stopping))),
             Some(view) => {
                 let head = head.clone();
                 let work = move || catch_panic(|| run_query(server, &head, &query, &view));
@@ -229,20 +228,15 @@ fn handle(
     head: &OwnedHead,
     body: &[u8],
     actor: Option<&Arc<Actor>>,
-) -> Result<Handled, String> {
-    catch_panic(|| {
-        head.with(|head| match actor {
-            Some(actor) => server.site.handle_as(head, body, actor),
-            None => server.site.handle(head, body),
-        })
-    })
+) -> Result<Routed, String> {
+    catch_panic(|| head.with(|head| server.site.route(head, body, actor)))
 }
 
 fn run_query(
     server: &Server,
     head: &OwnedHead,
     query: &Query,
-    view: &Arc<View>,
+    view: &Snapshot,
 ) -> (Response, Option<Rest>) {
     let packets_dropped = server.mailbox.dropped();
     let traffic = || server.traffic().clone();

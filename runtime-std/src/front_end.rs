@@ -614,7 +614,7 @@ fn bounded(room: usize, more: u64) -> Result<usize, CloseReason> {
 mod tests {
     use campana_core::{
         api::Site,
-        cli::{ExternalUrl, Options},
+        cli::{ExternalUrl, Settings},
         event::{Format, Level},
     };
 
@@ -625,7 +625,7 @@ mod tests {
     fn start(connections_max: usize) -> (Arc<FrontEnd>, std::net::SocketAddr) {
         let log = Log { level: Level::Error, format: Format::Logfmt };
         let external = ExternalUrl { text: "http://x".into(), route_prefix: "/".into() };
-        let site = Site::new(&Options::default(), &external, 1);
+        let site = Site::with_settings(&Settings::default(), &external, 1);
         let access = Arc::new(campana_host::access::AccessControl::new(None, Clock::start()));
         let server = Arc::new(Server::new(site, Mailbox::new().0, log, None, access));
         let (inner, requests) = Inner::start(&[]).expect("a server");

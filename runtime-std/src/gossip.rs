@@ -13,10 +13,10 @@ use std::{
 
 use campana_core::{
     cluster::{StreamCommand, StreamEvent},
+    engine::Input,
     event::Event,
     id::{ResolveId, StreamId},
     limits::{GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX},
-    node::Input,
 };
 use campana_host::{
     gossip::{Sockets, Tls, canonical, for_socket_family, resolved},

@@ -10,14 +10,13 @@ use std::{
 };
 
 use campana_core::{
-    api::{Call, Reply},
-    node::Input,
-    view::View,
+    access::Actor,
+    engine::{Input, Request, RequestResult, Snapshot},
 };
 use campana_host::{event_loop, lanes::MAILBOX_MAX};
 
 /// A message to the event loop. Input from peers shares the one queue, as `Input`.
-pub(crate) type Message = event_loop::Message<SyncSender<Reply>, SyncSender<Arc<View>>>;
+pub(crate) type Message = event_loop::Message<SyncSender<RequestResult>, SyncSender<Snapshot>>;
 
 /// The input queue of the event loop. Senders block while it is full; the event loop itself never
 /// sends.
@@ -60,16 +59,17 @@ impl Mailbox {
     /// Makes an API call. Returns `None` if the event loop has exited.
     pub(crate) fn call(
         &self,
-        call: Call,
+        actor: Option<Arc<Actor>>,
+        call: Request,
         within: Option<Duration>,
-    ) -> Result<Option<Reply>, TimedOut> {
+    ) -> Result<Option<RequestResult>, TimedOut> {
         let (sender, receiver) = sync_channel(1);
-        self.sender.send(Message::Call(call, sender)).ok();
+        self.sender.send(Message::Request(actor, call, sender)).ok();
         wait(&receiver, within)
     }
 
     /// Returns a snapshot of the state, or `None` if the event loop has exited.
-    pub(crate) fn view(&self, within: Option<Duration>) -> Result<Option<Arc<View>>, TimedOut> {
+    pub(crate) fn view(&self, within: Option<Duration>) -> Result<Option<Snapshot>, TimedOut> {
         let (sender, receiver) = sync_channel(1);
         self.sender.send(Message::View(sender)).ok();
         wait(&receiver, within)

@@ -20,7 +20,7 @@ use std::{
     time::Instant,
 };
 
-use campana_core::{api::Site, cli::Options, event::Event, node::Node};
+use campana_core::{api::Site, cli::Settings, engine::Engine, event::Event};
 use campana_host::{
     client::{Client, Mailer},
     event_loop::Resources,
@@ -33,7 +33,7 @@ use campana_host::{
 use socket2::SockRef;
 
 use crate::{
-    front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox, node::Runtime,
+    engine::Runtime, front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox,
     serve::Server,
 };
 
@@ -56,29 +56,29 @@ fn main() -> ExitCode {
 
 /// Serves until a shutdown signal. The error is the reason why startup failed.
 fn serve(started: Started) -> Result<(), Event> {
-    let Started { clock, log, cores, files_max, options, external_url, listeners, .. } = started;
+    let Started { clock, log, cores, files_max, settings, external_url, listeners, .. } = started;
     let _lock = started.lock;
     let signals = signal::take().map_err(|e| startup_failed("signals", &e))?;
-    let mut node = Node::new(clock.now(), started.start);
-    campana_host::storage::restore_tokens(&mut node, &options);
+    let mut node = Engine::new(clock.now(), started.start);
+    campana_host::storage::restore_tokens(&mut node, &settings);
 
     let (mailbox, inbox) = Mailbox::new();
-    let site = Site::new(&options, &external_url, cores);
+    let site = Site::with_settings(&settings, &external_url, cores);
     let server =
         Arc::new(Server::new(site, mailbox.clone(), log, started.web, started.access.clone()));
-    let (inner, requests) = Inner::start(&[Path::new(&options.storage_path)])
+    let (inner, requests) = Inner::start(&[Path::new(settings.storage_path())])
         .map_err(|e| startup_failed("the HTTP server", &e))?;
     server.start(requests).map_err(|e| startup_failed("threads", &e))?;
     let gossip = started.sockets.map(|sockets| Gossip::start(sockets, mailbox.clone(), log));
-    let journal = writer(&options, mailbox.clone())?;
+    let journal = writer(&settings, mailbox.clone())?;
     let resources = Resources { clock, log, journal, access: started.access };
     let runtime = Runtime {
         compute: Pool::new("compute", cores, COMPUTE_STACK)
             .map_err(|e| startup_failed("threads", &e))?,
         disk: waiting("disk", cores, DISK_STACK)?,
         senders: waiting("sender", cores, SENDER_STACK)?,
-        client: Client::new(options.egress.clone(), log).into(),
-        mailer: Mailer::new(options.egress.clone(), log).into(),
+        client: Client::new(settings.egress().clone(), log).into(),
+        mailer: Mailer::new(settings.egress().clone(), log).into(),
         gossip: gossip.transpose().map_err(|e| startup_failed("threads", &e))?,
         mailbox: mailbox.clone(),
         clock,
@@ -89,7 +89,7 @@ fn serve(started: Started) -> Result<(), Event> {
     let on_signal = {
         let front_end = front_end.clone();
         let stopping = stopping.clone();
-        let listeners = own_listeners(&options, &listeners)?;
+        let listeners = own_listeners(&settings, &listeners)?;
         move || {
             stopping.get_or_init(Instant::now);
             front_end.close();
@@ -101,7 +101,7 @@ fn serve(started: Started) -> Result<(), Event> {
     };
     let watched = mailbox.clone();
     signal::pass(signals, mailbox, log, on_signal).map_err(|e| startup_failed("threads", &e))?;
-    start::serve_at(listeners, server.web(), &options, &external_url, log, |listener, _| {
+    start::serve_at(listeners, server.web(), &settings, &external_url, log, |listener, _| {
         front_end.open(listener).map_err(|e| startup_failed("threads", &e))
     })?;
     service_manager::start_watchdog(log, move || matches!(watched.view(None), Ok(Some(_))))
@@ -118,17 +118,17 @@ fn serve(started: Started) -> Result<(), Event> {
 
 /// Returns the listeners to shut down on exit. Sockets inherited from systemd outlive this process.
 fn own_listeners(
-    options: &Options,
+    settings: &Settings,
     listeners: &[(TcpListener, String)],
 ) -> Result<Vec<TcpListener>, Event> {
-    let own = listeners.iter().filter(|_| !options.web_systemd_socket);
+    let own = listeners.iter().filter(|_| !*settings.web_systemd_socket());
     let own = own.map(|(listener, _)| listener.try_clone());
     own.collect::<Result<_, _>>().map_err(|e| startup_failed("files", &e))
 }
 
-fn writer(options: &Options, mailbox: Mailbox) -> Result<Writer, Event> {
+fn writer(settings: &Settings, mailbox: Mailbox) -> Result<Writer, Event> {
     let done = move |input| mailbox.push(input);
-    Writer::start(&options.storage_path, done).map_err(|e| startup_failed("threads", &e))
+    Writer::start(settings.storage_path(), done).map_err(|e| startup_failed("threads", &e))
 }
 
 /// Creates a pool for blocking I/O. A few threads serve all jobs while they are fast; a job that

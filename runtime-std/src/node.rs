@@ -11,14 +11,12 @@ use std::{
 };
 
 use campana_core::{
-    api::Reply,
     client::{Exchange, HttpResponse, SendError, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
+    engine::{Engine, Input, RequestResult, Snapshot},
     id::{ResolveId, SendId, StreamId},
     limits::SHUTDOWN_GRACE,
-    node::{Input, Node},
     time::Instant,
-    view::View,
 };
 use campana_host::{
     client::{Client, Mailer},
@@ -55,7 +53,7 @@ pub(crate) struct Runtime {
 
 /// Runs the node on this thread until it has stopped and the last requests have completed.
 pub(crate) fn run(
-    node: Node,
+    node: Engine,
     inbox: &Receiver<Message>,
     runtime: &Runtime,
     resources: &Resources,
@@ -94,16 +92,16 @@ fn next_message(inbox: &Receiver<Message>, lanes: &mut Lanes<Message>) -> Option
 }
 
 impl Backend for Runtime {
-    type ReplySender = SyncSender<Reply>;
-    type ViewSender = SyncSender<Arc<View>>;
+    type ReplySender = SyncSender<RequestResult>;
+    type ViewSender = SyncSender<Snapshot>;
     /// The cancellation flag.
     type Delivery = Arc<AtomicBool>;
 
-    fn send_reply(sender: Self::ReplySender, reply: Reply) {
+    fn send_reply(sender: Self::ReplySender, reply: RequestResult) {
         sender.send(reply).ok();
     }
 
-    fn send_view(sender: Self::ViewSender, view: Arc<View>) {
+    fn send_view(sender: Self::ViewSender, view: Snapshot) {
         sender.send(view).ok();
     }
 

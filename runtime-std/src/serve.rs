@@ -11,12 +11,12 @@ use std::{
 use campana_core::{
     access::{Actor, Peer},
     api::{
-        Action, Admit, Head, Reply, Response, Site,
+        Admit, Head, Next, Response, Site,
         frame::{Frame, TICKET},
     },
+    engine::{Input, RequestError, Served},
     event::Event,
     metrics::Traffic,
-    node::{Input, Served},
 };
 use campana_host::{
     access::{AccessControl, Authentication},
@@ -252,26 +252,23 @@ impl Server {
         let Some(in_flight) = InFlightGuard::new(self, head.method) else {
             return (self.site.gate_full(), None);
         };
-        let handled = match actor {
-            Some(actor) => self.site.handle_as(head, body, actor),
-            None => self.site.handle(head, body),
-        };
+        let handled = self.site.route(head, body, actor);
         handled.events.iter().for_each(|event| self.log.write(event));
         let rest = || self.site.timeout().map(|limit| limit.saturating_sub(begun.elapsed()));
         let response = match handled.action {
-            Action::Respond(response) => response,
-            Action::Call(call) => match self.mailbox.call(call, rest()) {
-                Ok(reply) => self.site.reply(head, reply.unwrap_or(Reply::Stopping)),
+            Next::Respond(response) => response,
+            Next::Request(actor, call) => match self.mailbox.call(actor, call, rest()) {
+                Ok(reply) => self.site.respond(head, reply.unwrap_or(Err(RequestError::Stopping))),
                 Err(_) => self.site.timed_out(),
             },
-            Action::Query(query) if query.wants_history(&self.site, clock::wall()).is_some() => {
+            Next::Query(query) if query.wants_history(&self.site, clock::wall()).is_some() => {
                 // Readers have their own limit, and must not keep other requests out.
                 drop(in_flight);
                 let (mailbox, timeout) = (self.mailbox.clone(), rest());
                 let view = move || mailbox.view(timeout).ok().flatten();
                 return self.readers.respond(query, response::accepts_gzip(head), timeout, view);
             }
-            Action::Query(query) => match self.mailbox.view(rest()) {
+            Next::Query(query) => match self.mailbox.view(rest()) {
                 Ok(Some(view)) => {
                     let packets_dropped = self.mailbox.dropped();
                     let traffic = || self.traffic().clone();
@@ -284,7 +281,7 @@ impl Server {
                         traffic,
                     );
                 }
-                Ok(None) => self.site.reply(head, Reply::Stopping),
+                Ok(None) => self.site.respond(head, Err(RequestError::Stopping)),
                 Err(_) => self.site.timed_out(),
             },
         };

@@ -3,8 +3,8 @@
 use std::{io, process, thread};
 
 use campana_core::{
+    engine::Input,
     event::{self, Event},
-    node::Input,
 };
 use campana_host::{log::Log, service_manager};
 use signal_hook::{

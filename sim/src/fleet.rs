@@ -277,7 +277,7 @@ impl Fleet {
     /// Returns whether a host has a silence.
     pub fn has_silence(&self, number: usize, silence: &str) -> bool {
         let node = self.world.node(self.hosts[number]);
-        node.is_some_and(|node| node.view().silences.get(silence).is_some())
+        node.is_some_and(|node| node.snapshot().view().silences.get(silence).is_some())
     }
 
     /// Partitions hosts from all others, in both directions.
@@ -327,7 +327,7 @@ impl Fleet {
         let node = self.world.node(id)?;
         // The margin exceeds any clock skew, so that all hosts agree on which entries have expired.
         let soon = self.world.wall(self.hosts[0]) + Duration::from_secs(600);
-        let view = node.view();
+        let view = node.snapshot().view();
         let silences = view.silences.iter().filter(|silence| silence.ends_at > soon);
         let silences = silences.map(|silence| (silence.id.to_string(), format!("{silence:?}")));
         let records = node.on_call_records();

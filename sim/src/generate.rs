@@ -7,7 +7,7 @@ mod grid;
 mod random;
 pub mod workload;
 
-use campana_core::cli::Options;
+use campana_core::cli;
 
 pub use self::{faults::FaultKind, grid::grid};
 use crate::schedule::{Link, Schedule, Settings};
@@ -89,7 +89,9 @@ pub fn empty(seed: u64, members: usize) -> Schedule {
 
 /// Returns the server's default flags and route timers.
 pub(crate) fn default_settings(is_clustered: bool) -> Settings {
-    let Options { cluster, dispatch_start_delay, dispatch_warm_up, .. } = Options::default();
+    let flags = cli::Settings::default();
+    let (cluster, dispatch_start_delay, dispatch_warm_up) =
+        (flags.cluster(), *flags.dispatch_start_delay(), *flags.dispatch_warm_up());
     let if_clustered = |it: std::time::Duration| if is_clustered { it.as_secs_f64() } else { 0.0 };
     Settings {
         group_wait: 30.0,

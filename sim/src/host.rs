@@ -8,23 +8,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    api::{Reply, Site},
-    cli::{self, ExternalUrl, Invocation, Options, resolve_external_url},
-    config::Config,
-    drive,
-    event::Event,
-    history,
-    id::{AppendId, CallId, SendId},
-    metrics::Traffic,
-    nflog,
-    node::{Input, Node, Output, Start, Work, WorkResult, gossip_settings, load_config},
-    persist::{self, Saved, Step},
-    rng::Seed,
-    silence::Id,
-    simulation::unsendable::{self, Unsendable},
-    time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
-};
+use campana_core::{api::Site, cli::{ExternalUrl, Settings}, config::Config, engine::{Capability, Engine, Input, Output, RequestResult, Start, Work, WorkResult, gossip_settings, load_config, Execute}, event::Event, history, id::{AppendId, CallId, SendId}, metrics::Traffic, nflog, persist::{self, Saved, Step}, rng::Seed, silence::Id, simulation::unsendable::{self, Unsendable}, time::{Instant, Now, Reason, Timestamp, zone::LocalZone}};
 
 use crate::{clock::Clock, disk::Disk};
 
@@ -130,7 +114,7 @@ impl Confirmed {
         self.silences.insert(id.clone());
     }
 
-    pub(crate) fn append_begins(&mut self, id: AppendId, node: &Node) {
+    pub(crate) fn append_begins(&mut self, id: AppendId, node: &Engine) {
         self.appending.insert(id, node.nflog().clone());
     }
 
@@ -139,7 +123,7 @@ impl Confirmed {
     }
 
     /// Records a log event: a journal failure, its recovery, or a delivered notification.
-    pub(crate) fn observe(&mut self, node: &Node, event: &Event) {
+    pub(crate) fn observe(&mut self, node: &Engine, event: &Event) {
         match event {
             Event::AppendFailed { .. } => self.is_broken = true,
             Event::AppendRecovered { .. } => self.is_broken = false,
@@ -165,8 +149,8 @@ impl Confirmed {
     }
 
     /// Returns the acknowledged state that a restarted node has lost.
-    fn lost(&self, node: &Node, now: Timestamp) -> Vec<String> {
-        let view = node.view();
+    fn lost(&self, node: &Engine, now: Timestamp) -> Vec<String> {
+        let view = node.snapshot().view();
         let is_stored = |id: &Id| {
             view.silences.get(&id.0).is_some() || view.acknowledgements().get(&id.0).is_some()
         };
@@ -199,7 +183,7 @@ pub(crate) struct Host {
     pub(crate) site: Site,
     pub(crate) traffic: Traffic,
     pub(crate) inbox: VecDeque<Input>,
-    pub(crate) replies: BTreeMap<CallId, Reply>,
+    pub(crate) replies: BTreeMap<CallId, RequestResult>,
     /// The requests in flight that were not cancelled, each with its index at the receivers.
     pub(crate) sends: BTreeMap<SendId, Option<usize>>,
     pub(crate) log: Vec<(Timestamp, Event)>,
@@ -210,7 +194,7 @@ pub(crate) struct Host {
     /// The process incarnation. Events for an earlier one are dropped.
     pub(crate) run: u32,
     /// `None` while the process is down.
-    pub(crate) node: Option<Node>,
+    pub(crate) node: Option<Engine>,
     /// Whether the process is frozen and takes no turns.
     pub(crate) is_paused: bool,
     pub(crate) calls: u64,
@@ -225,22 +209,20 @@ pub(crate) struct Host {
     gossips: bool,
     batch_size: Option<usize>,
     adapter: Adapter,
-    options: Arc<Options>,
+    settings: Arc<Settings>,
     external: ExternalUrl,
 }
 
 impl Host {
     pub(crate) fn new(id: HostId, spec: HostSpec) -> Result<Self, String> {
-        let mut argv = vec!["campana".to_owned(), format!("--config.file={CONFIG_FILE}")];
-        argv.extend(spec.flags);
-        let invocation =
-            cli::parse_with_extensions(&argv, &mut |path| Err(format!("{path}: no such file")))?;
-        let Invocation::Run(mut options) = invocation else {
-            return Err("the flags ask for a text and not for a run".into());
-        };
-        options.set_local_zone(&spec.local_zone);
-        let external = resolve_external_url(&options, "host", PORT)?;
-        let site = Site::new(&options, &external, 2).without_access_control();
+        let file = format!("--config.file={CONFIG_FILE}");
+        let flags: Vec<&str> = [&file].into_iter().chain(&spec.flags).map(String::as_str).collect();
+        let settings = Settings::from_flags(&flags)?
+            .with_local_zone(spec.local_zone.clone())
+            .with(Capability::AccessControl)
+            .with(Capability::OrderedWrites);
+        let external = ExternalUrl::resolve(&settings, "host", PORT)?;
+        let site = Site::with_settings(&settings, &external, 2).without_access_control();
         let mut disk = Disk::default();
         disk.write(CONFIG_FILE, spec.config.as_bytes());
         let in_zone = |config: &Arc<Config>| (**config).clone().in_zone(&spec.local_zone);
@@ -261,7 +243,7 @@ impl Host {
             is_paused: false,
             calls: 0,
             confirmed: Confirmed::default(),
-            options: Arc::new(*options),
+            settings: Arc::new(settings),
             external,
             clock: spec.clock,
             packets: 0,
@@ -283,7 +265,7 @@ impl Host {
     /// Starts the process from the state on the disk.
     pub(crate) fn start(&mut self, at: Instant, seed: u64) -> Result<(), String> {
         let text = self.disk.read(CONFIG_FILE)?;
-        let config = load_config(&text, &self.options).map_err(|e| e.to_string())?;
+        let config = load_config(&text, &self.settings).map_err(|e| e.to_string())?;
         let mut config = self.adapter.config(config);
         if config.templates.is_none() {
             let files = self.disk.glob(&config.template_globs)?;
@@ -291,27 +273,25 @@ impl Host {
         }
         let saved = self.recover(at)?;
         let gossip = if self.gossips {
-            Some(gossip_settings(&self.options, address(self.id))?)
+            Some(gossip_settings(&self.settings, address(self.id))?)
         } else {
             None
         };
         self.run += 1;
-        let start = Start {
-            options: self.options.clone(),
-            hostname: format!("host{}", self.id.0).into(),
-            external_url: self.external.text.as_str().into(),
-            config: Arc::new(config),
-            saved,
-            gossip,
-            seed: Seed::from_number(
+        let start = Start::new(
+            self.settings.clone(),
+            Arc::new(config),
+            Seed::from_number(
                 seed.wrapping_mul(1_000_003)
                     .wrapping_add(u64::from(self.run))
                     .wrapping_add(u64::from(self.id.0) << 32),
             ),
-        };
-        let mut node = Node::new(self.now(at), start);
-        node.trust_calls();
-        node.let_writes_overtake_syncs();
+        )
+        .with_address(self.external.text.as_str().into(), format!("host{}", self.id.0).into())
+        .with_saved(saved)
+        .with_gossip(gossip);
+        let mut node = Engine::new(self.now(at), start);
+
         if let Some(batch_size) = self.batch_size {
             node.set_batch_size(batch_size);
         }
@@ -330,7 +310,7 @@ impl Host {
         let wall = self.now(at).wall;
         let mut found = self.disk.all();
         found.retain(|file| persist::is_state(&file.name));
-        let recovery = persist::recover(found, self.options.storage_repair)?;
+        let recovery = persist::recover(found, *self.settings.storage_repair())?;
         self.log.extend(recovery.events.into_iter().map(|event| (wall, event)));
         for step in recovery.steps {
             match step {
@@ -353,10 +333,10 @@ impl Host {
     /// Records that a silence or an acknowledgement was confirmed to a client.
     pub(crate) fn confirm(&mut self, id: &Id) {
         self.confirmed.silence(id);
-        if let Some(view) = self.node.as_ref().map(Node::view)
+        if let Some(view) = self.node.as_ref().map(|it| it.snapshot().view())
             && let Some(it) = view.acknowledgements().get(&id.0)
         {
-            let until = it.ends_at + self.options.data_retention;
+            let until = it.ends_at + *self.settings.data_retention();
             self.confirmed.retained_until.insert(id.clone(), until);
         }
     }
@@ -402,7 +382,7 @@ impl Host {
         let Some(node) = &mut self.node else { return Vec::new() };
         let mut collector = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
         let inbox = &mut self.inbox;
-        let deadline = drive::turn(node, now, || inbox.pop_front(), &mut collector);
+        let deadline = node.turn(now, || inbox.pop_front(), &mut collector);
         // Inputs that are left over need another turn immediately.
         let again = (!inbox.is_empty()).then_some(at);
         self.wake_at = again.or(deadline.map(|deadline| match deadline.reason {
@@ -488,7 +468,7 @@ struct Collect<'a> {
     adapter: &'a Adapter,
 }
 
-impl drive::Execute for Collect<'_> {
+impl Execute for Collect<'_> {
     fn execute(&mut self, output: Output) {
         self.outputs.push(HostOutput { output, run: self.run });
     }

@@ -7,12 +7,12 @@ mod gossip;
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{
-    api::{Action, Admit, Head, QueryContext, Reply, Response},
+    api::{Admit, Head, Next, QueryContext, Response},
     client::{Exchange, SendError, SendErrorKind, smtp::Session},
+    engine::{self, Engine, Input, Output},
     event::{Event, Level},
     id::{CallId, SendId},
     metrics::Process,
-    node::{Input, Node, Output},
     persist::Append,
     simulation::forecast,
     time::{Instant, Timestamp},
@@ -54,7 +54,7 @@ pub(crate) enum Submitted {
     /// The response needed no call to the node.
     Done(Option<Response>),
     /// A call, with the method, the target and the `Content-Length` of its request.
-    Call(HostId, CallId, [String; 3]),
+    Request(HostId, CallId, [String; 3]),
 }
 
 /// A message from a host to a receiver.
@@ -227,11 +227,11 @@ impl World {
         if let Admit::Respond(response) = host.site.admit(&head) {
             return Ok(Submitted::Done(Some(response)));
         }
-        let handled = host.site.handle(&head, body);
+        let handled = host.site.route(&head, body, None);
         host.log.extend(handled.events.into_iter().map(|event| (wall, event)));
         match handled.action {
-            Action::Respond(response) => Ok(Submitted::Done(Some(response))),
-            Action::Query(query) => {
+            Next::Respond(response) => Ok(Submitted::Done(Some(response))),
+            Next::Query(query) => {
                 let side = QueryContext {
                     traffic: &host.traffic,
                     process: Process::default(),
@@ -243,13 +243,18 @@ impl World {
                     Some(files) => query.with_history(files.clone().into_iter().collect()),
                     None => query,
                 };
-                Ok(Submitted::Done(Some(query.response(&host.site, &node.view(), wall, &side))))
+                Ok(Submitted::Done(Some(query.response(
+                    &host.site,
+                    &node.snapshot().view(),
+                    wall,
+                    &side,
+                ))))
             }
-            Action::Call(call) => {
+            Next::Request(_, call) => {
                 host.calls += 1;
                 let call_id = CallId(host.calls);
-                self.put(id, Input::Call(call_id, call));
-                Ok(Submitted::Call(id, call_id, [method.to_owned(), target.to_owned(), length]))
+                self.put(id, Input::request(call_id, call));
+                Ok(Submitted::Request(id, call_id, [method.to_owned(), target.to_owned(), length]))
             }
         }
     }
@@ -258,17 +263,18 @@ impl World {
     pub(crate) fn response(&mut self, submitted: &mut Submitted) -> Option<Response> {
         let (host, call, [method, target, length]) = match submitted {
             Submitted::Done(response) => return response.take(),
-            Submitted::Call(id, call, head) => (self.host_mut(*id), call, head),
+            Submitted::Request(id, call, head) => (self.host_mut(*id), call, head),
         };
         let reply = host.replies.remove(call)?;
         match &reply {
-            Reply::SilencePut(Ok(silence)) => host.confirm(silence),
-            Reply::SilencesPut(all) => {
+            Ok(engine::Response::SilenceStored(id)) => host.confirm(id),
+            Ok(engine::Response::Acknowledged(id)) => host.confirm(&(**id).into()),
+            Ok(engine::Response::SilencesImported(all)) => {
                 all.iter().flatten().for_each(|it| host.confirmed.silence(it))
             }
             _ => {}
         }
-        Some(host.site.reply(&Head { method, target, headers: &headers(length) }, reply))
+        Some(host.site.respond(&Head { method, target, headers: &headers(length) }, reply))
     }
 
     /// Runs until a simulated time.
@@ -326,7 +332,7 @@ impl World {
     }
 
     /// Returns the node of a host, unless it does not run.
-    pub fn node(&self, id: HostId) -> Option<&Node> {
+    pub fn node(&self, id: HostId) -> Option<&Engine> {
         self.host(id).node.as_ref()
     }
 
@@ -568,7 +574,7 @@ impl World {
                 let content = self.host(id).disk.read(&path);
                 self.heap.push(file_at, input_event(Input::Read(read, content)));
             }
-            Output::Reply(call, reply) => {
+            Output::Response(call, reply) => {
                 self.trace.note(now, format_args!("{id:?} replies {reply:?}"));
                 let earlier = self.host_mut(id).replies.insert(call, reply);
                 assert!(earlier.is_none(), "{id:?} answers call {call} twice");
@@ -602,6 +608,7 @@ impl World {
                 let done = self.host(id).work(job);
                 self.heap.push(now, input_event(Input::Worked(work, done)));
             }
+            _ => unreachable!("a new output needs a capability, and its handler here"),
         }
     }
 

@@ -8,13 +8,13 @@ mod seeds;
 use std::collections::BTreeSet;
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     history::{EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, bundle},
     limits::REPLAY_TOLERANCE,
     simulation::{
         compare::verify,
         excerpt::excerpt,
-        past::{Repeated, read_config, repeat},
+        past::{Repeated, load_routing, repeat},
         what_if::{Candidate, Job, Period},
     },
     time::Timestamp,
@@ -226,7 +226,7 @@ fn check_what_if(seed: u64, workload: &Workload, other: &Setup) -> usize {
     let mut fleet = workload.play(None).expect("it runs");
     let runs = [accepted(&fleet), accepted(&workload.play(Some(other)).expect("it runs"))];
     let (history, (since, until)) = history_of(&mut fleet, 0);
-    let config = read_config(other.text().as_bytes(), &Options::default()).expect("valid");
+    let config = load_routing(other.text().as_bytes(), &Settings::default()).expect("valid");
     let candidate = Candidate { config, lacks_templates: false };
     let mut job = Job::new(&history, candidate, Period { since, until }).expect("it has history");
     let mut steps = std::iter::repeat_with(|| job.step().expect("valid")).take(10_000);

@@ -7,9 +7,9 @@ use std::{
 
 use campana_core::{
     api::{Head, Site},
-    cli::{Options, resolve_external_url},
+    cli::{ExternalUrl, Settings},
+    engine::load_config,
     label::Labels,
-    node::load_config,
     silence,
 };
 use campana_counts::load::{self, CONFIG, FLUSH_ONCE, Host};
@@ -88,7 +88,7 @@ fn silences(c: &mut Criterion) {
                 })
             });
         });
-        let view = host.0.node.view();
+        let view = host.0.node.snapshot().view();
         let mut scratch = silence::Scratch::default();
         let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
         group.throughput(Throughput::Elements(100));
@@ -114,9 +114,9 @@ fn silences(c: &mut Criterion) {
 
 /// Routing alerts through 500 sibling routes.
 fn routing(c: &mut Criterion) {
-    let options = Options::default();
+    let settings = Settings::default();
     let text = load::many_routes(500);
-    let config = load_config(text.as_bytes(), &options).expect("valid");
+    let config = load_config(text.as_bytes(), &settings).expect("valid");
     let alerts: Vec<Labels> = (0..500).map(|n| load::labels(n, n)).collect();
     let mut group = c.benchmark_group("routing");
     group.throughput(Throughput::Elements(500));
@@ -204,9 +204,9 @@ fn burst(c: &mut Criterion) {
 
 /// Decoding the JSON of a POST into a batch, which happens off the event loop.
 fn decode(c: &mut Criterion) {
-    let options = Options::default();
-    let url = resolve_external_url(&options, "localhost", 9093).expect("the default is valid");
-    let site = Site::new(&options, &url, 1);
+    let settings = Settings::default();
+    let url = ExternalUrl::resolve(&settings, "localhost", 9093).expect("the default is valid");
+    let site = Site::with_settings(&settings, &url, 1);
     let body = load::body((0..POST).map(|i| (i, i)));
     let length = body.len().to_string();
     let headers = [("Content-Type", "application/json"), ("Content-Length", length.as_str())];
@@ -224,7 +224,7 @@ fn decode(c: &mut Criterion) {
 /// Taking a snapshot of many alerts for one reader.
 fn view(c: &mut Criterion) {
     let host = Host::with_alerts(CONFIG, 1000, 100);
-    c.bench_function("view of 100000 alerts", |b| b.iter(|| host.0.node.view()));
+    c.bench_function("view of 100000 alerts", |b| b.iter(|| host.0.node.snapshot().view()));
 }
 
 /// Returns the median round time multiplied by the number of rounds, because some rounds are

@@ -6,7 +6,10 @@
 
 use std::{alloc::System, io::Write as _, time::Duration};
 
-use campana_core::{api::Call, id::CallId, node::Input};
+use campana_core::{
+    engine::{Input, Request},
+    id::CallId,
+};
 use campana_counts::load::{self, CONFIG, FLUSH_ONCE, Host};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
@@ -58,7 +61,7 @@ fn a_refresh_allocates_nothing() {
     let mut host = Host::with_alerts(CONFIG, 1000, 1);
     let mut refresh = |count: usize| {
         let batch = load::batch((0..count).map(|i| (i, 0)));
-        let input = Input::Call(CallId(1), Call::PostAlerts(batch));
+        let input = Input::request(CallId(1), Request::PostAlerts(batch));
         allocations(|| host.handle(input))
     };
     // The first batch of this size grows a buffer.
@@ -77,7 +80,7 @@ fn a_refresh_that_moves_the_end_allocates_nothing() {
         host.settle();
         let end = load::START + Duration::from_secs(400 * 86_400 + minute * 60);
         let batch = load::batch_until((0..1000).map(|i| (i, 0)), end);
-        let input = Input::Call(CallId(1), Call::PostAlerts(batch));
+        let input = Input::request(CallId(1), Request::PostAlerts(batch));
         let count = allocations(|| host.handle(input));
         // Buffers grow in the first round.
         assert!(minute == 0 || count == 0, "{count} allocations in minute {minute}");
@@ -87,11 +90,12 @@ fn a_refresh_that_moves_the_end_allocates_nothing() {
 fn a_refresh_under_a_reader_copies_each_chunk_once() {
     let mut host = Host::with_alerts(CONFIG, 1000, 1);
     let refresh = |host: &mut Host| {
-        let input = Input::Call(CallId(1), Call::PostAlerts(load::batch((0..64).map(|i| (i, 0)))));
+        let input =
+            Input::request(CallId(1), Request::PostAlerts(load::batch((0..64).map(|i| (i, 0)))));
         allocations(|| host.handle(input))
     };
     refresh(&mut host);
-    let view = host.0.node.view();
+    let view = host.0.node.snapshot().view();
     assert!(refresh(&mut host) <= 4, "a chunk and its parts");
     assert_eq!(refresh(&mut host), 0, "the chunk is the node's own now");
     drop(view);
@@ -103,7 +107,7 @@ fn cost(host: &mut Host, input: Input) -> u64 {
 }
 
 fn post(alerts: impl Iterator<Item = (usize, usize)>) -> Input {
-    Input::Call(CallId(1), Call::PostAlerts(load::batch(alerts)))
+    Input::request(CallId(1), Request::PostAlerts(load::batch(alerts)))
 }
 
 fn a_new_alert_allocates_its_strings_and_little_else() {

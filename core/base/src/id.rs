@@ -87,8 +87,14 @@ impl ReadId {
 
     /// Returns the component that requested the read.
     #[inline]
-    pub const fn asker(self) -> Requester {
+    pub const fn requester(self) -> Requester {
         Requester::of(self.0)
+    }
+
+    #[deprecated(note = "renamed to `requester`")]
+    #[doc(hidden)]
+    pub const fn asker(self) -> Requester {
+        self.requester()
     }
 }
 
@@ -101,8 +107,48 @@ impl SendId {
 
     /// Returns the component that issued the request.
     #[inline]
-    pub const fn asker(self) -> Requester {
+    pub const fn requester(self) -> Requester {
         Requester::of(self.0)
+    }
+
+    #[deprecated(note = "renamed to `requester`")]
+    #[doc(hidden)]
+    pub const fn asker(self) -> Requester {
+        self.requester()
+    }
+}
+
+/// What waits for the result of a job. The top byte of each [`WorkId`] encodes it.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkOwner {
+    Deliveries,
+    Cluster,
+    Storage,
+    Reload,
+    Regrouping,
+    DryRun,
+    Observers,
+    Nobody,
+}
+
+#[doc(hidden)]
+impl WorkId {
+    #[inline]
+    pub const fn of(owner: WorkOwner, n: u64) -> Self {
+        Self((owner as u64) << 56 | n)
+    }
+
+    #[inline]
+    pub const fn number(self) -> u64 {
+        self.0 & u64::MAX >> 8
+    }
+
+    #[inline]
+    pub const fn owner(self) -> WorkOwner {
+        use WorkOwner::*;
+        [Deliveries, Cluster, Storage, Reload, Regrouping, DryRun, Observers, Nobody]
+            [(self.0 >> 56) as usize % 8]
     }
 }
 

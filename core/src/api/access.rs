@@ -1,11 +1,10 @@
 //! Applies the access rules to requests, and describes the caller (`GET /api/v2/whoami`).
 
-use alloc::{boxed::Box, format, string::String, sync::Arc};
+use alloc::{boxed::Box, format, string::String};
 
-use super::{Action, Admit, Call, Handled, Head, Response, Site, route::Target};
+use super::{Admit, Head, Response, Site, route::Target};
 use crate::{
     access::{Actor, Permission, Source},
-    call::Request,
     history::audit::AuditRecord,
     wire::json::{Escape, Json},
 };
@@ -18,13 +17,6 @@ pub struct Denial {
     pub response: Response,
     /// The audit record, which the runtime rate-limits and passes to the node.
     pub record: AuditRecord,
-}
-
-impl Denial {
-    /// Returns the call that makes the node store and log a record. The node does not reply to it.
-    pub fn audit_call(record: AuditRecord) -> Call {
-        Call::from(Request::Audit(Box::new(record)))
-    }
 }
 
 impl Site {
@@ -46,31 +38,8 @@ impl Site {
         Ok(target.map_or_else(Admit::Respond, |target| self.admit_target(head, &target)))
     }
 
-    /// Like [`handle`](Self::handle), for a request that [`admit_as`](Self::admit_as) admitted.
-    pub fn handle_as(&self, head: &Head<'_>, body: &[u8], actor: &Arc<Actor>) -> Handled {
-        let target = self.target(head);
-        let authorized = self.authorize(head, target.as_ref().ok(), actor);
-        let target = match authorized.map_err(|denial| denial.response).and(target) {
-            Ok(target) => target,
-            Err(response) => return Handled::respond(response),
-        };
-        let mut handled = self.handle_target(head, body, &target);
-        handled.action = match handled.action {
-            // Posts are neither scoped nor audited.
-            Action::Call(call) if target.permission != Permission::Post => {
-                Action::Call(Call::from(Request::As(actor.clone(), Box::new(call))))
-            }
-            Action::Query(mut query) => {
-                query.actor = Some(actor.clone());
-                Action::Query(query)
-            }
-            action => action,
-        };
-        handled
-    }
-
     /// Checks a request. It has no target if the router responds itself, as with a redirect.
-    fn authorize(
+    pub(super) fn authorize(
         &self,
         head: &Head<'_>,
         target: Option<&Target<'_>>,

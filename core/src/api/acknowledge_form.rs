@@ -1,17 +1,12 @@
 //! The submission of the acknowledge page's forms, which work without JavaScript.
 
-use alloc::{
-    boxed::Box,
-    format,
-    string::{String, ToString as _},
-};
+use alloc::{boxed::Box, format, string::String};
 
-use super::{
-    Head, Reply, Request, Response, Site, decode::limit_to_seen, head::parse_query, route::Endpoint,
-};
+use super::{Head, Response, Site, decode::limit_to_seen, head::parse_query};
 use crate::{
     label::Mode,
-    on_call::{AcknowledgementDraft, AcknowledgementError},
+    on_call::AcknowledgementDraft,
+    request::{Request, RequestError, RequestResult},
     time::duration::parse_prometheus,
     ui::{self, About},
 };
@@ -37,25 +32,19 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
     Ok(Request::Acknowledge(Box::new(draft)))
 }
 
-/// Responds to a submitted form, usually by returning to its page. Returns `None` for other
-/// requests, and for the replies that any call can get.
-pub(super) fn reply(site: &Site, head: &Head<'_>, reply: &Reply) -> Option<Response> {
-    let error = match reply {
-        Reply::SilencePut(Ok(_)) | Reply::SilenceExpired(_) => None,
-        Reply::AlertsPosted(errors) => Some(errors.first()?),
-        _ => return None,
+/// Responds to a submitted form, usually by returning to its page. Returns `None` for the errors
+/// that any request can get.
+pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
+    let is_late = match result {
+        Ok(_) | Err(RequestError::NotFound) => false,
+        Err(RequestError::NothingToAcknowledge) => true,
+        Err(RequestError::Invalid(error)) => return Some(refuse(error)),
+        Err(_) => return None,
     };
-    let target = site.target(head).ok().filter(|it| it.endpoint == Endpoint::AcknowledgeForm)?;
-    let response = match error {
-        Some(error) if *error != AcknowledgementError::NoAlerts.to_string() => refuse(error),
-        late => {
-            let prefix = &site.mount.link_prefix(head);
-            let about = About { prefix, mode: site.mode, build: &site.build };
-            let query = parse_query(head.raw_query().unwrap_or_default());
-            Response::redirect(303, ui::acknowledge_link(about, &query, late.is_some()), false)
-        }
-    };
-    Some(response.handler(target.handler))
+    let prefix = &site.mount.link_prefix(head);
+    let about = About { prefix, mode: site.mode, build: &site.build };
+    let query = parse_query(head.raw_query().unwrap_or_default());
+    Some(Response::redirect(303, ui::acknowledge_link(about, &query, is_late), false))
 }
 
 fn refuse(why: &str) -> Response {

@@ -1,30 +1,26 @@
 //! Heartbeats: the request of a beat, and their state as JSON and as metrics.
 
-use alloc::{string::ToString as _, vec::Vec};
+use alloc::vec::Vec;
 
 use super::{
-    Call, Request, Response,
+    Response,
     head::{Head, parse_query},
 };
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
-    on_call::{BeatError, HeartbeatStatus},
+    on_call::HeartbeatStatus,
+    request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
     ui::write_set,
     view::View,
     wire::json::Json,
 };
 
-/// Returns the call for a beat. Its query parameters are labels.
-pub(super) fn beat(head: &Head<'_>, name: &str) -> Call {
+/// Returns the request for a beat. Its query parameters are labels.
+pub(super) fn beat(head: &Head<'_>, name: &str) -> Request {
     let labels = Labels::from_pairs(parse_query(head.raw_query().unwrap_or_default()));
-    Request::Beat { name: name.into(), labels }.into()
-}
-
-/// Returns the response to a beat for an unknown name.
-pub(super) fn unknown() -> Response {
-    Response::message(404, &BeatError::Unknown.to_string())
+    Request::Beat { name: name.into(), labels }
 }
 
 pub(super) fn list(view: &View) -> Response {

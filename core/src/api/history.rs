@@ -39,7 +39,7 @@ enum TimeSpec {
 
 /// The kind of result that a history query requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Resource {
+pub(crate) enum Resource {
     Events,
     Problems,
     /// The raw history files.

@@ -5,8 +5,8 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use super::{
     Head, Query, Response, WhatIfRequest,
     head::parse_query,
+    query_context::{ForecastFn, ForecastSubject},
     route::prefix_of,
-    side::{ForecastFn, ForecastSubject},
     site::Site,
 };
 use crate::{

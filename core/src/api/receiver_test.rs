@@ -8,8 +8,8 @@ use alloc::{
 
 use super::{params::Params, response::Response};
 use crate::{
-    call::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
     label::{Labels, quote::quote},
+    request::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
     wire::json::{Escape, Json},
 };
 

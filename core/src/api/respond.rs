@@ -13,7 +13,7 @@ use alloc::{
 use super::{
     Query, Response, access, acknowledgements, forecast, health, heartbeats, maintenance,
     query::QueryKind,
-    side::{ForecastSubject, QueryContext},
+    query_context::{ForecastSubject, QueryContext},
     site::Site,
     stream::{self, ITEM_BYTES, ResponseStream},
 };

@@ -18,7 +18,7 @@ use crate::{
 
 /// The endpoint that a request addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Endpoint {
+pub(crate) enum Endpoint {
     /// A web UI page. The specific page is resolved again when the request is handled.
     Page,
     /// A static asset of the web UI.
@@ -45,7 +45,7 @@ pub(super) enum Endpoint {
 
 /// The operations of API v2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Operation {
+pub(crate) enum Operation {
     Status,
     Receivers,
     Alerts,
@@ -84,8 +84,8 @@ impl Operation {
 
 /// A routed request: its endpoint and its `handler` label for the metrics.
 #[derive(Clone, Debug)]
-pub(super) struct Target<'a> {
-    pub(super) endpoint: Endpoint,
+pub(crate) struct Target<'a> {
+    pub(crate) endpoint: Endpoint,
     pub(super) handler: &'static str,
     pub(super) permission: Permission,
     /// The decoded path parameter: an ID or an alert fingerprint.

@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use super::{head::Head, response::Response};
-use crate::{metrics::handler_label, node::Served};
+use crate::{engine::Served, metrics::handler_label};
 
 impl Served {
     /// Creates the record from a request and its response.

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::{mount::Mount, origin::Origins};
 use crate::{
-    cli::{ExternalUrl, Options},
+    cli::{ExternalUrl, Settings},
     label::Mode,
     metrics::Build,
 };
@@ -29,8 +29,8 @@ pub struct Site {
 
 impl Site {
     /// Creates the request handler for a host with `cores` cores.
-    pub fn new(options: &Options, external: &ExternalUrl, cores: usize) -> Self {
-        let features = &options.features;
+    pub fn with_settings(settings: &Settings, external: &ExternalUrl, cores: usize) -> Self {
+        let features = &settings.features;
         let mode = match (features.classic_mode, features.utf8_strict_mode) {
             (true, _) => Mode::Classic,
             (false, true) => Mode::Utf8,
@@ -40,14 +40,14 @@ impl Site {
         Self {
             mount: Mount::new(external),
             mode,
-            get_max: usize::try_from(options.get_concurrency(cores)).unwrap_or(usize::MAX),
-            timeout: options.web_timeout.filter(|timeout| !timeout.is_zero()),
+            get_max: usize::try_from(settings.get_concurrency(cores)).unwrap_or(usize::MAX),
+            timeout: settings.web_timeout.filter(|timeout| !timeout.is_zero()),
             revision: format!("campana-{}-{}", build.version, build.revision),
-            origins: Origins::new(options.web_cors_origin.as_deref(), &external.text),
-            storage: if options.history_retention.is_zero() || options.history_size_max == 0 {
+            origins: Origins::new(settings.web_cors_origin.as_deref(), &external.text),
+            storage: if settings.history_retention.is_zero() || settings.history_size_max == 0 {
                 String::new()
             } else {
-                options.storage_path.clone()
+                settings.storage_path.clone()
             },
             ignores_rules: false,
             build,

@@ -11,11 +11,7 @@ use core::time::Duration;
 use proptest::prelude::*;
 
 use super::{history::Resource, mount::Mount, *};
-use crate::{
-    cli::{Features, Options, resolve_external_url},
-    label::Mode,
-    silence::NotFound,
-};
+use crate::{cli::{Features, Options, resolve_external_url}, label::Mode, silence::{NotFound, SetError}};
 
 const JSON: (&str, &str) = ("Content-Type", "application/json");
 

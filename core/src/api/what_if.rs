@@ -13,9 +13,9 @@ use super::{
     response::Response,
 };
 use crate::{
-    call::WhatIfRequest,
     config::join_extensions,
     label::quote::quote,
+    request::WhatIfRequest,
     time::duration,
     view::compared::{WHAT_IF_ITEMS_MAX, WhatIfJob},
     wire::json::{Escape, Json},

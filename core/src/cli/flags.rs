@@ -1,6 +1,10 @@
 //! The flag table: the single source of flag names, defaults, setters and help texts.
 
-use alloc::string::{String, ToString as _};
+use alloc::{
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time;
 
 use self::InHistory::{Recorded, Unrecorded};
 use super::{
@@ -8,30 +12,35 @@ use super::{
         Command, Flag,
         Kind::{self, Choice, Duration, Integer, Number, Switch, Text},
     },
-    options::Options,
     parsers,
+    settings::{Capability, Cluster, Features},
     value::{Value, ValueError},
 };
-use crate::time::duration::format_go_duration;
+use crate::{
+    client::{Environment, egress::Egress},
+    event::{Format, Level},
+    persist::Sync,
+    time::{duration::format_go_duration, zone::LocalZone},
+};
 
 /// Whether a flag affects which notifications are sent, and when.
 #[derive(Clone, Copy)]
 pub(super) enum InHistory {
     /// It does. History records its value, which the function returns, and a replay runs with it.
     /// The value must have no spaces and no secrets.
-    Recorded(fn(&Options) -> String),
+    Recorded(fn(&Settings) -> String),
     /// It does not, or history records its effect instead: the state that was read from the disk,
     /// the accepted silences, failed requests, the wait for the cluster, and peers' notifications.
     Unrecorded,
 }
 
-/// Validates a flag's value, and stores it in the options. It also runs for the default.
-type Setter = fn(&mut Options, Value<'_>) -> Result<(), ValueError>;
+/// Validates a flag's value, and stores it in the settings. It also runs for the default.
+type Setter = fn(&mut Settings, Value<'_>) -> Result<(), ValueError>;
 
-/// Makes the [`Setter`] that stores the result of a parser in a field of [`Options`].
+/// Makes the [`Setter`] that stores the result of a parser in a field of [`Settings`].
 macro_rules! set {
     ($($field:ident).+, $parser:path) => {
-        |options, value| $parser(value).map(|parsed| options.$($field).+ = parsed)
+        |settings, value| $parser(value).map(|parsed| settings.$($field).+ = parsed)
     };
 }
 
@@ -73,9 +82,50 @@ const fn ignored(name: &'static str, kind: Kind, default: &'static str) -> Row {
 /// The address Alertmanager gossips on by default.
 pub(super) const CLUSTER_ADDRESS: &str = "0.0.0.0:9094";
 
-/// Every flag, in the order of the help.
-pub(super) const TABLE: &[Row] = &[
-    flag(
+/// Defines [`TABLE`] and [`Settings`]. A row after `@name: Type =` gets a field and a getter.
+macro_rules! table {
+    ($( $(@$field:ident: $type:ty =)? $row:expr, )*) => {
+        /// Every flag, in the order of the help.
+        pub(super) const TABLE: &[Row] = &[$($row),*];
+
+        /// Everything that is fixed when an engine starts: the values of the server's flags, and
+        /// what the runtime knows about its host and itself.
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct Settings {
+            $($( pub(crate) $field: $type, )?)*
+            pub(crate) cluster: Cluster,
+            /// The file name under which the binary was invoked.
+            pub(crate) program: String,
+            pub(crate) environment: Environment,
+            pub(crate) local_zone: LocalZone,
+            pub(crate) capabilities: Vec<Capability>,
+        }
+
+        impl Settings {
+            /// Returns empty values for the setters to overwrite.
+            pub(super) fn blank(program: &str) -> Self {
+                Self {
+                    $($( $field: Default::default(), )?)*
+                    cluster: Cluster::default(),
+                    program: program.into(),
+                    environment: Environment::default(),
+                    local_zone: LocalZone::default(),
+                    capabilities: Vec::new(),
+                }
+            }
+
+            $($(
+                /// Returns the value of the flag with this name.
+                pub const fn $field(&self) -> &$type {
+                    &self.$field
+                }
+            )?)*
+        }
+    };
+}
+
+table! {
+    @config_file: Option<String> = flag(
         "config.file",
         Text,
         "",
@@ -84,17 +134,17 @@ pub(super) const TABLE: &[Row] = &[
         "Configuration file.",
     )
     .of("FILE"),
-    flag(
+    @extensions_file: Option<String> = flag(
         "config.extensions-file",
         Text,
         "",
-        |options, value| value.optional().map(|path| options.set_extensions_file(path)),
+        set!(extensions_file, Value::optional),
         Unrecorded,
         "File with campana's own settings, such as escalations. It is loaded and reloaded together \
          with the configuration file.",
     )
     .of("FILE"),
-    flag(
+    @storage_path: String = flag(
         "storage.path",
         Text,
         "data/",
@@ -102,7 +152,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Data directory. It is created if it does not exist.",
     ),
-    flag(
+    @storage_sync: Sync = flag(
         "storage.sync",
         Choice(&["mixed", "always", "interval", "never"]),
         "mixed",
@@ -113,7 +163,7 @@ pub(super) const TABLE: &[Row] = &[
          acknowledged. interval: everything every second. never: when the operating system \
          decides. Except with always, routine resends of alerts take up to a minute.",
     ),
-    flag(
+    @storage_journal: bool = flag(
         "storage.journal",
         Switch,
         "true",
@@ -122,7 +172,7 @@ pub(super) const TABLE: &[Row] = &[
         "Write every change to a journal. Without it, a crash loses all changes since the last \
          checkpoint.",
     ),
-    flag(
+    @storage_repair: bool = flag(
         "storage.repair",
         Switch,
         "false",
@@ -130,7 +180,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Move damaged data files aside and start with the data that is readable.",
     ),
-    flag(
+    @storage_export: Option<String> = flag(
         "storage.export",
         Text,
         "",
@@ -140,7 +190,7 @@ pub(super) const TABLE: &[Row] = &[
          then exit.",
     )
     .of("DIRECTORY"),
-    flag(
+    @data_retention: time::Duration = flag(
         "data.retention",
         Duration,
         "120h",
@@ -149,7 +199,7 @@ pub(super) const TABLE: &[Row] = &[
         "How long to retain the notification log, expired silences and the on-call records of \
          resolved alerts. 0 means 24h, since less would repeat notifications.",
     ),
-    flag(
+    @maintenance_interval: time::Duration = flag(
         "data.maintenance-interval",
         Duration,
         "15m",
@@ -157,7 +207,7 @@ pub(super) const TABLE: &[Row] = &[
         Recorded(|it| format_go_duration(it.maintenance_interval)),
         "Interval of garbage collection and checkpoints. 0: the default.",
     ),
-    flag(
+    @history_retention: time::Duration = flag(
         "history.retention",
         Duration,
         "14d",
@@ -165,7 +215,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "How long to retain alert and notification history. 0: no history.",
     ),
-    flag(
+    @history_size_max: u64 = flag(
         "history.size-max",
         Text,
         "200MB",
@@ -174,7 +224,7 @@ pub(super) const TABLE: &[Row] = &[
         "Maximum disk space for history; the oldest files are deleted first. 0: no history.",
     )
     .of("SIZE"),
-    flag(
+    @silences_max: u64 = flag(
         "silences.max-silences",
         Integer,
         "0",
@@ -182,7 +232,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Maximum number of silences, including expired ones. 0: no limit.",
     ),
-    flag(
+    @silence_size_max: u64 = flag(
         "silences.max-silence-size-bytes",
         Integer,
         "0",
@@ -190,7 +240,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Maximum encoded size of one silence in bytes. 0: no limit.",
     ),
-    flag(
+    @log_silences: bool = flag(
         "log.silences",
         Switch,
         "false",
@@ -198,7 +248,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Log when silences are created, updated or expired.",
     ),
-    flag(
+    @alerts_gc_interval: time::Duration = flag(
         "alerts.gc-interval",
         Duration,
         "30m",
@@ -206,7 +256,7 @@ pub(super) const TABLE: &[Row] = &[
         Recorded(|it| format_go_duration(it.alerts_gc_interval)),
         "Interval at which resolved alerts are removed from memory.",
     ),
-    flag(
+    @alerts_per_alertname_limit: u64 = flag(
         "alerts.per-alertname-limit",
         Integer,
         "0",
@@ -214,7 +264,7 @@ pub(super) const TABLE: &[Row] = &[
         Recorded(|it| it.alerts_per_alertname_limit.to_string()),
         "Maximum number of alerts with the same alertname. More are rejected. 0: no limit.",
     ),
-    flag(
+    @dispatch_maintenance_interval: time::Duration = flag(
         "dispatch.maintenance-interval",
         Duration,
         "30s",
@@ -222,7 +272,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Accepted, without effect: empty groups are removed at once.",
     ),
-    flag(
+    @dispatch_start_delay: time::Duration = flag(
         "dispatch.start-delay",
         Duration,
         "0s",
@@ -231,7 +281,7 @@ pub(super) const TABLE: &[Row] = &[
         "Minimum time from startup to the first notification. Set it to Prometheus' resend \
          delay.",
     ),
-    flag(
+    @dispatch_flush_on_unmute: bool = flag(
         "dispatch.flush-on-unmute",
         Switch,
         "true",
@@ -240,7 +290,7 @@ pub(super) const TABLE: &[Row] = &[
         "Notify as soon as a silence expires. If off, its alerts wait for the group's next \
          flush, as in Alertmanager.",
     ),
-    flag(
+    @dispatch_warm_up: time::Duration = flag(
         "dispatch.warm-up",
         Duration,
         "1m15s",
@@ -249,7 +299,7 @@ pub(super) const TABLE: &[Row] = &[
         "How long after startup an older alert that an inhibit rule could mute waits for the \
          inhibiting alert, and a restored alert that was muted waits to be posted again.",
     ),
-    flag(
+    @egress: Egress = flag(
         "notify.deny-egress",
         Text,
         "",
@@ -272,7 +322,7 @@ pub(super) const TABLE: &[Row] = &[
     )
     .of("RANGES")
     .repeated(),
-    flag(
+    @web_systemd_socket: bool = flag(
         "web.systemd-socket",
         Switch,
         "false",
@@ -280,7 +330,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Use systemd socket activation instead of --web.listen-address.",
     ),
-    flag(
+    @web_listen_addresses: Vec<String> = flag(
         "web.listen-address",
         Text,
         ":9093",
@@ -289,7 +339,7 @@ pub(super) const TABLE: &[Row] = &[
         "Address to listen on. May be repeated.",
     )
     .repeated(),
-    flag(
+    @web_config_file: Option<String> = flag(
         "web.config.file",
         Text,
         "",
@@ -298,7 +348,7 @@ pub(super) const TABLE: &[Row] = &[
         "File with the TLS and authentication settings of the API and the web UI.",
     )
     .of("FILE"),
-    flag(
+    @web_external_url: Option<String> = flag(
         "web.external-url",
         Text,
         "",
@@ -308,7 +358,7 @@ pub(super) const TABLE: &[Row] = &[
          default of --web.route-prefix.",
     )
     .of("URL"),
-    flag(
+    @web_route_prefix: Option<String> = flag(
         "web.route-prefix",
         Text,
         "",
@@ -317,7 +367,7 @@ pub(super) const TABLE: &[Row] = &[
         "Prefix of all routes. Defaults to the path of --web.external-url.",
     )
     .of("PATH"),
-    flag(
+    @web_cors_origin: Option<String> = flag(
         "web.cors.origin",
         Text,
         "",
@@ -327,7 +377,7 @@ pub(super) const TABLE: &[Row] = &[
          It must match the whole origin, such as https://(a|b)\\.example\\.org. Empty: none.",
     )
     .of("REGEX"),
-    flag(
+    @web_get_concurrency: Option<u32> = flag(
         "web.get-concurrency",
         Integer,
         "0",
@@ -335,7 +385,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Maximum number of concurrent GET requests. 0: the number of cores, and at least 8.",
     ),
-    flag(
+    @web_timeout: Option<time::Duration> = flag(
         "web.timeout",
         Duration,
         "0s",
@@ -360,7 +410,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Limit the memory of Go's runtime. Accepted, without effect.",
     ),
-    flag(
+    @auto_gomemlimit_ratio: f64 = flag(
         "auto-gomemlimit.ratio",
         Number,
         "0.9",
@@ -519,7 +569,7 @@ pub(super) const TABLE: &[Row] = &[
         "Label that gossip packets and streams must carry.",
     )
     .of("LABEL"),
-    flag(
+    @features: Features = flag(
         "enable-feature",
         Text,
         "",
@@ -528,7 +578,7 @@ pub(super) const TABLE: &[Row] = &[
         "Features to enable, separated by commas. See below.",
     )
     .of("LIST"),
-    flag(
+    @log_level: Level = flag(
         "log.level",
         Choice(&["debug", "info", "warn", "error"]),
         "info",
@@ -536,7 +586,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Minimum level to log. One of: debug, info, warn, error.",
     ),
-    flag(
+    @log_format: Format = flag(
         "log.format",
         Choice(&["logfmt", "json"]),
         "logfmt",
@@ -544,7 +594,7 @@ pub(super) const TABLE: &[Row] = &[
         Unrecorded,
         "Format of log lines. One of: logfmt, json.",
     ),
-];
+}
 
 /// The flags that are not parsed in table order, each list with the flag that it precedes.
 ///

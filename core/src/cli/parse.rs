@@ -1,17 +1,18 @@
-//! From arguments to options, in the dialect of Alertmanager's flag library (kingpin).
+//! From arguments to settings, in the dialect of Alertmanager's flag library (kingpin).
 
 use alloc::{
     boxed::Box,
     format,
     string::{String, ToString as _},
+    vec::Vec,
 };
 
 use thiserror::Error;
 
 use super::{
     flags, help, manual,
-    options::Options,
     scan::{FlagValues, ReadFile, ScanError, Scanned, scan_arguments},
+    settings::Settings,
     shell,
     value::{Value, ValueError},
 };
@@ -19,42 +20,40 @@ use crate::wire::text::invisible;
 
 /// The action that a command line requests.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Invocation {
-    /// Run the server with these options.
-    Run(Box<Options>),
+pub enum Parsed {
+    /// Run the server with these settings.
+    Run(Box<Settings>),
     /// Print this text to standard output and exit with status 0.
     Print(String),
 }
 
-/// Parses a command line, whose first argument is the path of the program.
-///
-/// `read_file` returns the contents of a file, for `@file` arguments. The error is the complete
-/// message for standard error, without a trailing newline; the caller exits with status 1.
-///
-/// `--config.extensions-file` is an error: a server that does not read that file would run without
-/// its access rules. One that does calls [`parse_with_extensions`].
-pub fn parse(
-    argv: &[String],
-    read_file: &mut dyn FnMut(&str) -> Result<String, String>,
-) -> Result<Invocation, String> {
-    match parse_with_extensions(argv, read_file)? {
-        Invocation::Run(options) if options.extensions_file().is_some() => {
-            Err("error: this server does not support --config.extensions-file; upgrade it".into())
+impl Settings {
+    /// Returns the settings for some flags, such as `--data.retention=24h`.
+    ///
+    /// # Errors
+    /// A flag is invalid, or only prints a text.
+    pub fn from_flags(flags: &[&str]) -> Result<Self, String> {
+        let argv: Vec<String> = ["campana"].iter().chain(flags).map(|it| (*it).into()).collect();
+        match Self::parse(&argv, &mut |path| Err(format!("{path}: no such file")))? {
+            Parsed::Run(settings) => Ok(*settings),
+            Parsed::Print(_) => Err("the flags ask for a text and not for a run".into()),
         }
-        invocation => Ok(invocation),
     }
-}
 
-/// Like [`parse`], for a server that loads the extensions file and applies its access rules.
-pub fn parse_with_extensions(
-    argv: &[String],
-    read_file: &mut dyn FnMut(&str) -> Result<String, String>,
-) -> Result<Invocation, String> {
-    let path = argv.first().map_or("campana", String::as_str);
-    let program = path.rsplit(['/', '\\']).next().unwrap_or(path);
-    run(program, argv.get(1..).unwrap_or_default(), read_file)
-        .map_err(|error| invisible::annotate(error.to_string()))
-        .map_err(|message| format!("{program}: error: {message}, try --help"))
+    /// Parses a command line, whose first argument is the path of the program.
+    ///
+    /// `read_file` returns the contents of a file, for `@file` arguments. The error is the complete
+    /// message for standard error, without a trailing newline; the caller exits with status 1.
+    pub fn parse(
+        argv: &[String],
+        read_file: &mut dyn FnMut(&str) -> Result<String, String>,
+    ) -> Result<Parsed, String> {
+        let path = argv.first().map_or("campana", String::as_str);
+        let program = path.rsplit(['/', '\\']).next().unwrap_or(path);
+        run(program, argv.get(1..).unwrap_or_default(), read_file)
+            .map_err(|error| invisible::annotate(error.to_string()))
+            .map_err(|message| format!("{program}: error: {message}, try --help"))
+    }
 }
 
 /// An invalid command line.
@@ -66,7 +65,7 @@ enum UsageError {
     Value(#[from] ValueError),
 }
 
-fn run(program: &str, argv: &[String], read_file: ReadFile<'_>) -> Result<Invocation, UsageError> {
+fn run(program: &str, argv: &[String], read_file: ReadFile<'_>) -> Result<Parsed, UsageError> {
     // Hidden flags for packaging and shell completion.
     let texts = match argv.first().map_or("", |first| first) {
         "--help-long" => Some(help::help(program)),
@@ -77,34 +76,34 @@ fn run(program: &str, argv: &[String], read_file: ReadFile<'_>) -> Result<Invoca
         _ => None,
     };
     if let Some(text) = texts {
-        return Ok(Invocation::Print(text));
+        return Ok(Parsed::Print(text));
     }
     let mut line = Scanned::default();
     let scanned = scan_arguments(&flags::SERVER, argv, read_file, &mut line);
     // `--help` takes precedence over a later error; `--version` does not.
     if line.help {
-        return Ok(Invocation::Print(help::help(program)));
+        return Ok(Parsed::Print(help::help(program)));
     }
     scanned?;
     if line.version {
-        return Ok(Invocation::Print(help::version(program)));
+        return Ok(Parsed::Print(help::version(program)));
     }
-    Ok(Invocation::Run(Box::new(options(program, &line.given)?)))
+    Ok(Parsed::Run(Box::new(settings(program, &line.given)?)))
 }
 
-impl Default for Options {
-    /// The options of the command line `campana` without any flag.
+impl Default for Settings {
+    /// The settings of the command line `campana` without any flag.
     fn default() -> Self {
-        options("campana", &FlagValues::default())
+        settings("campana", &FlagValues::default())
             .expect("the defaults of the flag table are valid")
     }
 }
 
 /// Calls the setter of every flag, with the given value or the default.
-fn options(program: &str, given: &FlagValues) -> Result<Options, ValueError> {
-    let mut options = Options { program: program.into(), ..Options::blank() };
+fn settings(program: &str, given: &FlagValues) -> Result<Settings, ValueError> {
+    let mut settings = Settings::blank(program);
     for row in flags::in_parse_order() {
-        (row.set)(&mut options, Value::new(program, &row.flag, given))?;
+        (row.set)(&mut settings, Value::new(program, &row.flag, given))?;
     }
-    Ok(options)
+    Ok(settings)
 }

@@ -4,7 +4,7 @@ use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 use core::time::Duration;
 
 use super::{
-    options::{Features, Options},
+    settings::{Features, Settings},
     url,
     value::{Malformed, Value, ValueError},
 };
@@ -76,14 +76,17 @@ pub(super) fn allowed_egress(value: Value<'_>) -> Result<Egress, ValueError> {
 
 /// Sets the listen addresses. With socket activation they are unused, and not validated.
 pub(super) fn set_listen_addresses(
-    options: &mut Options,
+    settings: &mut Settings,
     value: Value<'_>,
 ) -> Result<(), ValueError> {
-    options.web_listen_addresses = value.list()?;
-    if options.web_systemd_socket {
+    settings.web_listen_addresses = value.list()?;
+    if settings.web_systemd_socket {
         return Ok(());
     }
-    options.web_listen_addresses.iter().try_for_each(|address| check_listen_address(value, address))
+    settings
+        .web_listen_addresses
+        .iter()
+        .try_for_each(|address| check_listen_address(value, address))
 }
 
 /// Validates a listen address: `host:port`, with IPv6 hosts in brackets.
@@ -134,20 +137,26 @@ pub(super) fn web_timeout(value: Value<'_>) -> Result<Option<Duration>, ValueErr
 }
 
 /// Enables the memory limit, which `--enable-feature` may have enabled already.
-pub(super) fn set_memory_limit(options: &mut Options, value: Value<'_>) -> Result<(), ValueError> {
-    options.features.auto_gomemlimit |= value.switch()?;
+pub(super) fn set_memory_limit(
+    settings: &mut Settings,
+    value: Value<'_>,
+) -> Result<(), ValueError> {
+    settings.features.auto_gomemlimit |= value.switch()?;
     Ok(())
 }
 
 /// Sets the ratio. As in Alertmanager, its range is checked only if the memory limit is enabled.
-pub(super) fn set_memory_ratio(options: &mut Options, value: Value<'_>) -> Result<(), ValueError> {
+pub(super) fn set_memory_ratio(
+    settings: &mut Settings,
+    value: Value<'_>,
+) -> Result<(), ValueError> {
     let text = value.text();
     let ratio = text.parse().ok().filter(|ratio: &f64| ratio.is_finite());
     let ratio = ratio.ok_or_else(|| value.invalid(text, Malformed::Number))?;
-    if options.features.auto_gomemlimit && (ratio <= 0.0 || ratio > 1.0) {
+    if settings.features.auto_gomemlimit && (ratio <= 0.0 || ratio > 1.0) {
         return Err(ValueError::RatioOutOfRange { flag: value.name() });
     }
-    options.auto_gomemlimit_ratio = ratio;
+    settings.auto_gomemlimit_ratio = ratio;
     Ok(())
 }
 

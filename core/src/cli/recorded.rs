@@ -6,12 +6,11 @@ use core::time::Duration;
 use super::{
     command::Kind,
     flags::{InHistory, TABLE},
-    options::Options,
-    parse::{Invocation, parse},
+    settings::Settings,
 };
 use crate::history::local_zone;
 
-impl Options {
+impl Settings {
     /// Returns the values of the flags that a history file omits: the defaults of its first
     /// version.
     fn unrecorded() -> Self {
@@ -21,7 +20,7 @@ impl Options {
     /// Returns the local time zone and the recorded flags, unless they can be omitted.
     pub(crate) fn recorded_flags(&self) -> String {
         let defaults = Self::unrecorded();
-        let mut words = Vec::from_iter(self.local_zone().text().map(|zone| format!("TZ={zone}")));
+        let mut words = Vec::from_iter(self.local_zone.text().map(|zone| format!("TZ={zone}")));
         for row in TABLE {
             let InHistory::Recorded(value_of) = row.in_history else { continue };
             let (name, value) = (row.flag.name, value_of(self));
@@ -36,24 +35,17 @@ impl Options {
         words.join(" ")
     }
 
-    /// Parses [recorded flags](Self::recorded_flags) into options. Unknown flags, such as those of
+    /// Parses [recorded flags](Self::recorded_flags) into settings. Unknown flags, such as those of
     /// a later version, are ignored.
     pub(crate) fn of_recorded(flags: &str) -> Self {
-        let read = |words: &[&str]| {
-            let argv = ["campana"].iter().chain(words).map(|word| String::from(*word));
-            match parse(&argv.collect::<Vec<_>>(), &mut |_| Err(String::new())) {
-                Ok(Invocation::Run(options)) => Some(*options),
-                _ => None,
-            }
-        };
+        let read = |words: &[&str]| Self::from_flags(words).ok();
         let is_known = |word: &&str| word.starts_with("--") && read(&[word]).is_some();
         let known: Vec<&str> = flags.split_whitespace().filter(is_known).collect();
-        let mut options = read(&known).unwrap_or_default();
+        let mut settings = read(&known).unwrap_or_default();
         if !known.iter().any(|word| word.starts_with("--dispatch.warm-up=")) {
-            options.dispatch_warm_up = Self::unrecorded().dispatch_warm_up;
+            settings.dispatch_warm_up = Self::unrecorded().dispatch_warm_up;
         }
-        options.set_local_zone(&local_zone(flags));
-        options
+        settings.with_local_zone(local_zone(flags))
     }
 }
 
@@ -72,12 +64,12 @@ mod tests {
                 Kind::Integer => format!("--{}=7", flag.name),
                 _ => format!("--{}=classic-mode", flag.name),
             };
-            let options =
-                Options::of_recorded(&format!("TZ=Asia/Tokyo {word} --of-a-later-version"));
-            assert_ne!(options, Options::of_recorded("TZ=Asia/Tokyo"), "{word}");
-            assert_eq!(options.recorded_flags(), format!("TZ=Asia/Tokyo {word}"));
+            let settings =
+                Settings::of_recorded(&format!("TZ=Asia/Tokyo {word} --of-a-later-version"));
+            assert_ne!(settings, Settings::of_recorded("TZ=Asia/Tokyo"), "{word}");
+            assert_eq!(settings.recorded_flags(), format!("TZ=Asia/Tokyo {word}"));
         }
-        assert_eq!(Options::default().recorded_flags(), "--dispatch.warm-up=1m15s");
-        assert_eq!(Options::of_recorded("").dispatch_warm_up, Duration::from_secs(15));
+        assert_eq!(Settings::default().recorded_flags(), "--dispatch.warm-up=1m15s");
+        assert_eq!(Settings::of_recorded("").dispatch_warm_up, Duration::from_secs(15));
     }
 }

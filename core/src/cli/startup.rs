@@ -1,11 +1,11 @@
-//! The events that the server logs at startup about its build and its options.
+//! The events that the server logs at startup about its build and its settings.
 
 use alloc::{format, vec::Vec};
 
-use super::options::Options;
+use super::settings::Settings;
 use crate::{event::Event, metrics::Build};
 
-impl Options {
+impl Settings {
     /// Returns the events to log at startup: the build, the features and any ignored settings.
     pub fn start_events(&self) -> Vec<Event> {
         let build = Build::this();

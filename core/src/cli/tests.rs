@@ -13,21 +13,21 @@ use crate::{
     time::Timestamp,
 };
 
-fn call(argv: &[&str]) -> Result<Invocation, String> {
+fn call(argv: &[&str]) -> Result<Parsed, String> {
     let argv: Vec<String> = argv.iter().map(|&word| word.to_owned()).collect();
-    parse_with_extensions(&argv, &mut |path| match path {
+    Settings::parse(&argv, &mut |path| match path {
         "flags" => Ok("# notes\n--log.silences\n\n  \n--data.retention\n5d\n".to_owned()),
         "loop" => Ok("@loop".to_owned()),
         _ => Err("no such file or directory".to_owned()),
     })
 }
 
-fn options(argv: &[&str]) -> Options {
+fn settings(argv: &[&str]) -> Settings {
     let mut words = alloc::vec!["/usr/bin/campana"];
     words.extend(argv);
     match call(&words).expect("valid") {
-        Invocation::Run(options) => *options,
-        Invocation::Print(text) => panic!("printed {text}"),
+        Parsed::Run(settings) => *settings,
+        Parsed::Print(text) => panic!("printed {text}"),
     }
 }
 
@@ -41,8 +41,8 @@ fn error(argv: &[&str]) -> String {
 
 #[test]
 fn defaults_are_alertmanagers() {
-    let o = options(&[]);
-    assert_eq!(o, Options::default());
+    let o = settings(&[]);
+    assert_eq!(o, Settings::default());
     assert_eq!((o.config_file, o.storage_path.as_str()), (None, "data/"));
     assert_eq!(o.data_retention, Duration::from_secs(120 * 3600));
     assert_eq!(o.web_listen_addresses, [":9093"]);
@@ -51,19 +51,17 @@ fn defaults_are_alertmanagers() {
     assert!(
         o.cluster.listen_address.as_deref() == Some("0.0.0.0:9094") && o.cluster.peers.is_empty()
     );
-    let Ok(Invocation::Run(o)) = call(&["/bin/alertmanager"]) else { panic!("runs") };
+    let Ok(Parsed::Run(o)) = call(&["/bin/alertmanager"]) else { panic!("runs") };
     assert_eq!(o.config_file.as_deref(), Some("alertmanager.yml"));
     assert_eq!((o.get_concurrency(2), o.get_concurrency(32)), (8, 32));
-    let Ok(Invocation::Run(o)) = call(&["/usr/bin/prometheus-alertmanager"]) else {
-        panic!("runs")
-    };
+    let Ok(Parsed::Run(o)) = call(&["/usr/bin/prometheus-alertmanager"]) else { panic!("runs") };
     assert_eq!(o.config_file.as_deref(), Some("/etc/prometheus/alertmanager.yml"));
     assert_eq!(o.storage_path, "/var/lib/prometheus/alertmanager/");
 }
 
 #[test]
 fn command_lines_of_the_newest_alertmanager_work() {
-    let o = options(&[
+    let o = settings(&[
         "--auto-gomemlimit",
         "--auto-gomemlimit.ratio=0.5",
         "--auto-gomemlimit.refresh-interval=1m",
@@ -83,7 +81,7 @@ fn command_lines_of_the_newest_alertmanager_work() {
 
 #[test]
 fn zero_disables_optional_intervals_or_selects_a_fallback() {
-    let o = options(&[
+    let o = settings(&[
         "--data.retention=0",
         "--data.maintenance-interval=0s",
         "--cluster.peer-timeout=0s",
@@ -95,7 +93,7 @@ fn zero_disables_optional_intervals_or_selects_a_fallback() {
         "--cluster.peers-resolve-timeout=0s",
     ]);
     assert_eq!(o.data_retention, Duration::from_secs(86_400));
-    assert_eq!(o.maintenance_interval, Options::default().maintenance_interval);
+    assert_eq!(o.maintenance_interval, Settings::default().maintenance_interval);
     assert_eq!(o.cluster.peer_timeout, Duration::from_millis(200));
     let cluster = &o.cluster;
     let off = [
@@ -109,7 +107,7 @@ fn zero_disables_optional_intervals_or_selects_a_fallback() {
 
 #[test]
 fn values_that_alertmanager_starts_with_are_accepted() {
-    let o = options(&[
+    let o = settings(&[
         "--silences.max-silence-size-bytes=1e+06",
         "--silences.max-silences=1_000",
         "--web.get-concurrency=8.0",
@@ -123,7 +121,7 @@ fn values_that_alertmanager_starts_with_are_accepted() {
     assert_eq!((o.silence_size_max, o.silences_max), (1_000_000, 1000));
     assert_eq!(o.web_get_concurrency, Some(8));
     assert_eq!(o.data_retention, Duration::from_secs(86_400));
-    let defaults = Options::default().cluster;
+    let defaults = Settings::default().cluster;
     assert_eq!(o.cluster.tcp_timeout, defaults.tcp_timeout);
     assert_eq!(o.cluster.probe_timeout, defaults.probe_timeout);
     assert_eq!(o.cluster.pushpull_interval, Duration::ZERO);
@@ -136,7 +134,7 @@ fn values_that_alertmanager_starts_with_are_accepted() {
 
 #[test]
 fn the_help_of_a_flag_without_effect_says_so() {
-    let o = options(&["--dispatch.maintenance-interval=1m", "--auto-gomemlimit"]);
+    let o = settings(&["--dispatch.maintenance-interval=1m", "--auto-gomemlimit"]);
     let ignored = o.start_events().into_iter().filter_map(|event| match event {
         Event::SettingIgnored { setting, .. } => flags::find(&setting),
         _ => None,
@@ -146,7 +144,7 @@ fn the_help_of_a_flag_without_effect_says_so() {
 
 #[test]
 fn values_come_in_both_forms() {
-    let o = options(&[
+    let o = settings(&[
         "--config.file=/etc/a=b.yml",
         "--storage.path",
         "/var/lib/x",
@@ -174,10 +172,10 @@ fn values_come_in_both_forms() {
     assert_eq!(o.web_listen_addresses, ["127.0.0.1:0", "[::1]:9093"]);
     assert_eq!((o.silences_max, o.get_concurrency(64), o.web_timeout), (0, 3, None));
     assert_eq!(o.web_cors_origin.as_deref(), Some("https://a"));
-    assert_eq!(options(&["--web.cors.origin="]).web_cors_origin, None);
+    assert_eq!(settings(&["--web.cors.origin="]).web_cors_origin, None);
     assert_eq!((o.log_level, o.log_format), (Level::Warn, Format::Json));
     assert_eq!(o.features.names(), ["receiver-name-in-metrics", "classic-mode"]);
-    let o = options(&["@flags", "--no-cluster.allow-insecure-public-advertise-address-discovery"]);
+    let o = settings(&["@flags", "--no-cluster.allow-insecure-public-advertise-address-discovery"]);
     assert!(o.log_silences);
     assert_eq!(o.data_retention, Duration::from_secs(5 * 86_400));
 }
@@ -261,12 +259,12 @@ fn every_flag_is_parsed_once() {
 
 #[test]
 fn setters_see_the_flags_that_they_depend_on() {
-    assert!(options(&["--web.listen-address=9093", "--web.systemd-socket"]).web_systemd_socket);
-    assert_eq!(options(&["--auto-gomemlimit.ratio=2"]).auto_gomemlimit_ratio, 2.0);
+    assert!(settings(&["--web.listen-address=9093", "--web.systemd-socket"]).web_systemd_socket);
+    assert_eq!(settings(&["--auto-gomemlimit.ratio=2"]).auto_gomemlimit_ratio, 2.0);
     let text = error(&["--auto-gomemlimit.ratio=2", "--enable-feature=auto-gomemlimit"]);
     assert!(text.starts_with("--auto-gomemlimit.ratio must be"), "{text}");
-    let denied = options(&["--notify.deny-egress=private"]).egress;
-    let excepted = options(&["--notify.allow-egress=10.0.0.1", "--notify.deny-egress=private"]);
+    let denied = settings(&["--notify.deny-egress=private"]).egress;
+    let excepted = settings(&["--notify.allow-egress=10.0.0.1", "--notify.deny-egress=private"]);
     let address = [10, 0, 0, 1].into();
     assert!(denied.check(address).is_err() && excepted.egress.check(address).is_ok());
     assert!(excepted.egress.check([10, 0, 0, 2].into()).is_err());
@@ -274,7 +272,7 @@ fn setters_see_the_flags_that_they_depend_on() {
 
 #[test]
 fn help_and_version_print() {
-    let Ok(Invocation::Print(text)) = call(&["/x/alertmanager", "--log.silences", "-h", "--nope"])
+    let Ok(Parsed::Print(text)) = call(&["/x/alertmanager", "--log.silences", "-h", "--nope"])
     else {
         panic!("help wins over what follows")
     };
@@ -286,7 +284,7 @@ fn help_and_version_print() {
     for flag in flags::FLAGS {
         assert!(text.contains(flag.name) != flag.hidden, "{}", flag.name);
     }
-    let Ok(Invocation::Print(text)) = call(&["alertmanager", "--version"]) else {
+    let Ok(Parsed::Print(text)) = call(&["alertmanager", "--version"]) else {
         panic!("prints the version")
     };
     assert!(text.starts_with("alertmanager, version 0.35.1 (branch: "));
@@ -302,7 +300,7 @@ fn help_and_version_print() {
             "  tags:            "
         ]
     );
-    let Ok(Invocation::Print(text)) = call(&["campana-std", "--version"]) else {
+    let Ok(Parsed::Print(text)) = call(&["campana-std", "--version"]) else {
         panic!("prints the version")
     };
     assert!(text.starts_with(concat!(
@@ -318,23 +316,23 @@ fn help_and_version_print() {
 #[test]
 fn startup_events_are_logged() {
     let logged = |argv: &[&str]| -> Vec<&'static str> {
-        options(argv).start_events().iter().map(|e| e.record(Timestamp::EPOCH).msg).collect()
+        settings(argv).start_events().iter().map(|e| e.record(Timestamp::EPOCH).msg).collect()
     };
     assert_eq!(logged(&["--cluster.listen-address="]), ["Starting campana", "Build context"]);
     assert_eq!(
         logged(&["--enable-feature=classic-mode,auto-gomemlimit"])[2..],
         ["Feature enabled", "Feature enabled", "Setting has no effect"]
     );
-    assert!(options(&["--enable-feature=group-key-in-metrics"]).detail().group_keys);
+    assert!(settings(&["--enable-feature=group-key-in-metrics"]).features.detail().group_keys);
 }
 
 fn external(url: &str, prefix: &str) -> Result<(String, String), String> {
-    let options = Options {
+    let settings = Settings {
         web_external_url: Some(url.to_string()).filter(|url| !url.is_empty()),
         web_route_prefix: Some(prefix.to_string()).filter(|prefix| !prefix.is_empty()),
-        ..Options::default()
+        ..Settings::default()
     };
-    resolve_external_url(&options, "host", 9093).map(|url| (url.text, url.route_prefix))
+    ExternalUrl::resolve(&settings, "host", 9093).map(|url| (url.text, url.route_prefix))
 }
 
 #[test]

@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use campana_base::wire::url::{split_userinfo, unescape};
 
-use super::options::Options;
+use super::settings::Settings;
 
 /// The server's external URL and route prefix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,29 +28,25 @@ impl ExternalUrl {
         let path = split(&self.text).ok().and_then(|parts| decode(parts.path)).unwrap_or_default();
         path.split('/').filter(|step| !step.is_empty()).flat_map(|step| ["/", step]).collect()
     }
+
+    /// Determines the external URL and the route prefix.
+    ///
+    /// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is the
+    /// one that the first listener is bound to. The prefix is `--web.route-prefix` or the URL's path.
+    /// Fails if the scheme is not http or https.
+    pub fn resolve(settings: &Settings, hostname: &str, bound_port: u16) -> Result<Self, String> {
+        resolve(settings, hostname, bound_port).map_err(|error| error.to_string())
+    }
 }
 
-/// Determines the external URL and the route prefix.
-///
-/// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is the
-/// one that the first listener is bound to. The prefix is `--web.route-prefix` or the URL's path.
-/// Fails if the scheme is not http or https.
-pub fn resolve_external_url(
-    options: &Options,
-    hostname: &str,
-    bound_port: u16,
-) -> Result<ExternalUrl, String> {
-    resolve(options, hostname, bound_port).map_err(|error| error.to_string())
-}
-
-fn resolve(options: &Options, hostname: &str, bound_port: u16) -> Result<ExternalUrl, UrlError> {
-    let given = match &options.web_external_url {
+fn resolve(settings: &Settings, hostname: &str, bound_port: u16) -> Result<ExternalUrl, UrlError> {
+    let given = match &settings.web_external_url {
         Some(text) => text.clone(),
         None => format!("http://{hostname}:{bound_port}/"),
     };
     let parts = split(&given)?;
     let path = parts.path.trim_end_matches('/');
-    let prefix = match &options.web_route_prefix {
+    let prefix = match &settings.web_route_prefix {
         Some(prefix) => prefix.clone(),
         None => decode(path).ok_or_else(|| refuse(&given, Defect::Path))?,
     };

@@ -4,6 +4,9 @@
 /// inside its module, and importing it from here would make a cycle.
 macro_rules! released_names {
     (api) => {
+        #[doc(hidden)]
+        pub use $crate::compat::call::{Action, Call, Handled, Reply, Request};
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
@@ -14,6 +17,11 @@ macro_rules! released_names {
         };
     };
     (cli) => {
+        #[doc(hidden)]
+        pub use $crate::compat::options::{
+            Invocation, Options, parse, parse_with_extensions, resolve_external_url,
+        };
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
@@ -31,6 +39,17 @@ macro_rules! released_names {
         pub use self::{LoadOptions as Rules, RequiredFiles as Needs, lint_warnings as advise};
     };
     (crate) => {
+        #[doc(hidden)]
+        pub use $crate::compat::{
+            call::{Call, Reply},
+            drive,
+            node::{
+                self, Input, Node, Output, Served, Start, Work, WorkResult, gossip_settings,
+                load_config,
+            },
+            options::Options,
+        };
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{decision_log as trail, simulation as foresee};
@@ -126,6 +145,11 @@ macro_rules! released_names {
         pub use self::{AckCondition as Promise, DataFile as Found};
     };
     (simulation) => {
+        #[doc(hidden)]
+        pub use $crate::compat::simulation::{
+            Run, Simulation, World, simulate, simulation_options, successful_result,
+        };
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::{
@@ -140,9 +164,20 @@ macro_rules! released_names {
         pub use self::make_forecast as look;
     };
     (simulation::reload) => {
+        #[doc(hidden)]
+        pub use $crate::compat::simulation::dry_run_report;
+
         #[deprecated(note = "renamed")]
         #[doc(hidden)]
         pub use self::dry_run_report as answer;
+    };
+    (simulation::past) => {
+        #[doc(hidden)]
+        pub use $crate::compat::simulation::{read_config, replay};
+    };
+    (simulation::what_if) => {
+        #[doc(hidden)]
+        pub use $crate::compat::simulation::begin;
     };
     (ui) => {
         #[deprecated(note = "renamed")]

@@ -17,6 +17,7 @@ use crate::{
     alert::Alert,
     client::secret::MASK,
     config::shareable,
+    engine::group_state,
     history::{
         Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord,
         Record, RecordedHistory, Resolution, TICK, Text, Writer,
@@ -26,7 +27,6 @@ use crate::{
     },
     label::Labels,
     nflog,
-    node::group_state,
     silence::{Silence, State},
     time::{Stamp, Timestamp},
     view::View,

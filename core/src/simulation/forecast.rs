@@ -5,19 +5,21 @@ use alloc::{boxed::Box, collections::BTreeSet, string::ToString as _, sync::Arc,
 use core::time::Duration;
 
 use super::{
-    ForecastNotification, RecordingReceivers, Run, World, simulation_options,
-    with_logging_integrations,
+    ForecastNotification, RecordingReceivers,
+    run::{Run, World},
+    simulation_settings, with_logging_integrations,
 };
 use crate::{
     alert::{Alert, AlertBatch},
-    api::{Call, ForecastSubject},
-    cli::Options,
+    api::ForecastSubject,
+    cli::Settings,
     cow::Slab,
     decision_log::IntegrationId,
+    engine::{Engine, Input, Output},
     event::Event,
     group::Group,
     id::{AlertId, CallId, GroupId},
-    node::{Input, Node, Output},
+    request::Request,
     silence::{self, Draft},
     time::{Now, Stamp, Timestamp},
     view::{
@@ -115,7 +117,8 @@ fn alert(view: &View, id: AlertId) -> Forecast {
     let ends_at = Stamp::utc(now.min(entry.alert.ends_at.at));
     // An alert that was posted with an end only also starts at that time.
     let starts_at = Stamp::utc(ends_at.at.min(entry.alert.starts_at.at));
-    let resolve = Call::PostAlerts(AlertBatch::of(&entry.alert, (Some(starts_at), Some(ends_at))));
+    let resolve =
+        Request::PostAlerts(AlertBatch::of(&entry.alert, (Some(starts_at), Some(ends_at))));
     let ends = subject.run(Some(resolve), end, FORECAST_ITEMS_MAX);
     let until = stays.until.min(ends.until);
     Forecast { alerts: 1, until, first: stays.before(until), second: ends.before(until) }
@@ -131,7 +134,7 @@ fn silence(view: &View, draft: &Draft) -> Forecast {
     let end = draft.ends_at + intervals.max().unwrap_or_default() + Duration::from_secs(1);
     let without = subject.run(None, draft.ends_at, usize::MAX);
     let id = draft.id.clone().filter(|id| view.silences.get(id).is_some());
-    let put = Call::PutSilence(Box::new(Draft { id, ..draft.clone() }));
+    let put = Request::PutSilence(Box::new(Draft { id, ..draft.clone() }));
     let with = subject.run(Some(put), end, usize::MAX);
     let is_complete = without.until == draft.ends_at && with.until == end;
     // Readers recognize a complete forecast by an `until` after the end of the silence.
@@ -190,7 +193,7 @@ impl<'a> Subject<'a> {
 
     /// Makes an API call, then simulates the groups until `end`, or until `count` notifications or
     /// the work limit are reached.
-    fn run(&self, call: Option<Call>, end: Timestamp, count: usize) -> Outcome {
+    fn run(&self, call: Option<Request>, end: Timestamp, count: usize) -> Outcome {
         let (start, mut sent) = (self.view.at, Vec::new());
         if self.groups.is_empty() {
             return Outcome { sent, until: end };
@@ -200,12 +203,12 @@ impl<'a> Subject<'a> {
         }
         let mut run = Run::of(start, self.fork(), Metered::default());
         if let Some(call) = call {
-            run.input(Input::Call(CallId(1), call));
+            run.input(Input::request(CallId(1), call));
         }
         for (id, group) in (0..).zip(&self.groups).filter(|(_, it)| it.flight.is_some()) {
             let interval = self.view.config.tree.route(group.route).group_interval;
             let tick = self.view.wall_at(group.next_flush) - interval;
-            run.node.resume_flush(start, GroupId(id), tick);
+            run.engine.resume_flush(start, GroupId(id), tick);
         }
         run.settle();
         let mut stops = FORECAST_STOPS * self.groups.len();
@@ -214,7 +217,7 @@ impl<'a> Subject<'a> {
             let mut later = BTreeSet::new();
             let own = new.iter().rev().filter(|it| {
                 let is_last = later.insert((&it.receiver, &it.integration, &it.group_key));
-                self.is_in(&run.node, it, is_last)
+                self.is_in(&run.engine, it, is_last)
             });
             sent.extend(own.collect::<Vec<_>>().into_iter().rev().cloned());
             let Some(next) = run.next() else { break };
@@ -233,7 +236,7 @@ impl<'a> Subject<'a> {
 
     /// Returns a node with the groups of the subject only. Their alerts, and those that inhibit
     /// them, keep firing as if their senders renewed them.
-    fn fork(&self) -> Node {
+    fn fork(&self) -> Engine {
         let (view, now) = (self.view, self.view.at.wall);
         let mut alerts = Slab::from(&view.alerts);
         let mut renew = |id: AlertId| {
@@ -267,20 +270,20 @@ impl<'a> Subject<'a> {
             groups.insert(group);
         }
         let part = View { alerts: alerts.snapshot(), groups: groups.snapshot(), ..view.clone() };
-        let options = Options {
+        let settings = Settings {
             alerts_gc_interval: FOREVER,
             dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
-            ..simulation_options(&Options::default())
+            ..simulation_settings(&Settings::default())
         };
         let config = with_logging_integrations((*view.config).clone());
-        let mut node = Node::fork(&part, Arc::new(options), Arc::new(config));
+        let mut node = Engine::fork(&part, Arc::new(settings), Arc::new(config));
         node.adopt_pending(view);
         node
     }
 
     /// Returns whether a notification that the node has just sent has an alert of the subject.
     /// Unless it `is_last` under its key, the log shows the resolution that followed it.
-    fn is_in(&self, node: &Node, sent: &ForecastNotification, is_last: bool) -> bool {
+    fn is_in(&self, node: &Engine, sent: &ForecastNotification, is_last: bool) -> bool {
         let receiver = self.view.config.receiver(&sent.receiver);
         let mut integrations = receiver.iter().flat_map(|it| &it.integrations);
         let entry = integrations

@@ -3,29 +3,23 @@
 
 mod world;
 
-use alloc::{
-    collections::{BTreeSet, VecDeque},
-    format,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::{BTreeSet, VecDeque}, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 pub(super) use self::world::Slot;
 use self::world::{Findings, ReplayWorld};
-use super::{ReplayError, Run, simulation_options};
+use super::{ReplayError, run::Run, simulation_settings};
 use crate::{
     alert::Alert,
-    cli::Options,
+    cli::Settings,
     config::{Config, ConfigError},
+    engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config},
     event::Level,
     history::{
-        RecordedHistory, ReplayInput, Step, TICK,
+        RecordedHistory, Step, TICK,
         detail::State,
         script::{Action, Purpose, Restart, Script},
     },
-    node::{Input, Node, Start, history::HISTORY_FILE_PERIOD, load_config},
     persist::Saved,
     rng::Seed,
     template,
@@ -45,15 +39,10 @@ const FIRST: Instant = Instant::from_nanos(1 << 58);
 ///
 /// # Errors
 /// The configuration is invalid.
-pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
-    load_routing(text, options).map_err(|error| error.to_string())
-}
-
-/// As [`read_config`], with a typed error.
-pub(super) fn load_routing(text: &[u8], options: &Options) -> Result<Config, ConfigError> {
-    let mut config = load_config(text, options)?;
+pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
+    let mut config = load_config(text, settings)?;
     if config.templates.is_none() {
-        config.templates = Some(template::Set::with_defaults().in_zone(&options.local_zone()));
+        config.templates = Some(template::Set::with_defaults().in_zone(&settings.local_zone));
     }
     Ok(config)
 }
@@ -63,29 +52,29 @@ pub(super) fn load_routing(text: &[u8], options: &Options) -> Result<Config, Con
 /// # Errors
 /// The configuration is invalid.
 pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayError> {
-    let options =
-        Options { config_file: Some("recorded.yml".into()), ..Options::of_recorded(flags) };
-    load_routing(text.as_bytes(), &options).map_err(ReplayError::RecordedConfig)
+    let settings =
+        Settings { config_file: Some("recorded.yml".into()), ..Settings::of_recorded(flags) };
+    load_routing(text.as_bytes(), &settings).map_err(ReplayError::RecordedConfig)
 }
 
-/// Returns the options of a recorded process for its replay.
-fn options_of(restart: &Restart) -> Options {
-    let recorded = Options::of_recorded(&restart.flags);
-    let mut options = simulation_options(&recorded);
-    options.maintenance_interval = recorded.maintenance_interval;
+/// Returns the settings of a recorded process for its replay.
+fn options_of(restart: &Restart) -> Settings {
+    let recorded = Settings::of_recorded(&restart.flags);
+    let mut settings = simulation_settings(&recorded);
+    settings.maintenance_interval = recorded.maintenance_interval;
     let age = match &restart.running {
         Some((running, _)) => restart.wall.since(running.started_at),
         None if restart.is_start => Duration::ZERO,
         None => Duration::MAX,
     };
-    options.dispatch_warm_up = recorded.dispatch_warm_up.saturating_sub(age);
-    options.dispatch_start_delay = recorded.dispatch_start_delay.saturating_sub(age);
+    settings.dispatch_warm_up = recorded.dispatch_warm_up.saturating_sub(age);
+    settings.dispatch_start_delay = recorded.dispatch_start_delay.saturating_sub(age);
     // History has only the alerts that were accepted.
-    options.alerts_per_alertname_limit = 0;
-    options.log_level = Level::Error;
-    options.history_retention = HISTORY_FILE_PERIOD * 3650;
-    options.history_size_max = u64::MAX;
-    options
+    settings.alerts_per_alertname_limit = 0;
+    settings.log_level = Level::Error;
+    settings.history_retention = HISTORY_FILE_PERIOD * 3650;
+    settings.history_size_max = u64::MAX;
+    settings
 }
 
 /// A replay in progress, through one configuration or through the recorded ones.
@@ -110,42 +99,23 @@ fn start_node(
     (restart, saved): (&Restart, Saved),
     fixed: Option<&Config>,
     world: &ReplayWorld,
-) -> Result<Node, ReplayError> {
-    let options = options_of(restart);
+) -> Result<Engine, ReplayError> {
+    let settings = options_of(restart);
     let config = match fixed {
-        Some(config) => config.clone().in_zone(&options.local_zone()),
+        Some(config) => config.clone().in_zone(&settings.local_zone),
         None => read_recorded_config(&restart.config, &restart.flags)?,
     };
-    let start = Start {
-        options: Arc::new(options),
-        config: Arc::new(world.adapt(config)),
-        external_url: Arc::default(),
-        hostname: Arc::default(),
-        gossip: None,
-        saved: Saved { history: Some(Vec::new()), ..saved },
-        seed: Seed::from_number(0),
-    };
-    let mut node = Node::new(now, start);
+    let start = Start::new(Arc::new(settings), Arc::new(world.adapt(config)), Seed::from_number(0))
+        .with_saved(Saved { history: Some(Vec::new()), ..saved });
+    let mut node = Engine::new(now, start);
     // History has `HeartbeatMissing` like any other alert.
     node.disable_heartbeats();
-    node.trust_calls();
+    node.enable(Capability::AccessControl);
     node.replay_start(now, restart);
     Ok(node)
 }
 
 impl Replay {
-    /// Starts replaying `replay_input` with its recorded flags; the options are ignored.
-    ///
-    /// # Errors
-    /// The recorded configuration is invalid.
-    pub fn begin(
-        replay_input: ReplayInput,
-        config: Option<Config>,
-        _options: &Options,
-    ) -> Result<Self, String> {
-        Ok(Self::of(Arc::new(replay_input.into()), config)?)
-    }
-
     /// Begins a script with a configuration whose notifications fail if they could not be rendered
     /// or addressed.
     pub(super) fn checked(
@@ -159,11 +129,11 @@ impl Replay {
     }
 
     /// Starts a script. The node's first turn runs when the replay is played.
-    pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, ReplayError> {
+    pub(crate) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, ReplayError> {
         let (world, first) = (ReplayWorld::new(&script), &script.first);
         let now = Now { instant: FIRST, wall: first.wall };
         let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
-        let run = Run { node, world, now, inputs: VecDeque::from([Input::Timeout]) };
+        let run = Run { engine: node, world, now, inputs: VecDeque::from([Input::Timeout]) };
         let flags = first.flags.clone();
         Ok(Self { run, script, next: 0, fixed, flags, is_down: false, is_over: false })
     }
@@ -225,23 +195,23 @@ impl Replay {
     /// turns.
     fn halt(&mut self) {
         self.run.settle();
-        self.run.node.flush_history(self.run.now);
+        self.run.engine.flush_history(self.run.now);
         self.run.settle();
         self.is_down = true;
     }
 
     /// Returns the state of the node at the time that the replay has reached.
     pub(super) fn view(&self) -> View {
-        View { at: self.run.now, ..(*self.run.node.view()).clone() }
+        View { at: self.run.now, ..(*self.run.engine.view()).clone() }
     }
 
     pub(super) fn alert_count(&self) -> usize {
-        self.run.node.alert_count()
+        self.run.engine.alert_count()
     }
 
     /// Returns the state with which a history file would begin at that time.
     pub(super) fn state(&mut self) -> Option<State> {
-        self.run.node.history_state(self.run.now)
+        self.run.engine.history_state(self.run.now)
     }
 
     /// Removes and returns the oldest history file that is complete.
@@ -267,7 +237,7 @@ impl Replay {
     }
 
     fn take(&mut self, action: &Action) -> Result<(), ReplayError> {
-        let Run { node, world, now, .. } = &mut self.run;
+        let Run { engine: node, world, now, .. } = &mut self.run;
         let times = |alert: &Alert| (Some(alert.starts_at), Some(alert.ends_at));
         match action {
             Action::Step(Step::Alert(alert)) => node.replay_post(*now, alert, times(alert)),
@@ -324,7 +294,7 @@ impl Replay {
     }
 
     fn restart(&mut self, restart: &Restart) -> Result<(), ReplayError> {
-        let Run { node, world, now, inputs } = &mut self.run;
+        let Run { engine: node, world, now, inputs } = &mut self.run;
         let saved = if restart.is_complete && self.script.purpose == Purpose::Repeat {
             restart.saved.clone()
         } else {
@@ -350,26 +320,15 @@ impl Replay {
         RecordedHistory::read(self.run.world.files.into_iter().collect())
     }
 
-    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<RecordedHistory, ReplayError> {
+    pub(crate) fn finish(
+        mut self,
+        mut watch: impl FnMut(f64),
+    ) -> Result<RecordedHistory, ReplayError> {
         while !self.advance(REPLAY_STOPS)? {
             watch(self.done());
         }
         Ok(self.end())
     }
-}
-
-/// Replays all of `replay_input`. `watch` receives the progress, from 0 to 1. A [`ReplayInput`]
-/// lacks some of the recorded state; [`repeat`] is exact.
-///
-/// # Errors
-/// A recorded configuration is invalid.
-pub fn replay(
-    replay_input: &ReplayInput,
-    config: Option<Config>,
-    options: &Options,
-    watch: impl FnMut(f64),
-) -> Result<RecordedHistory, String> {
-    Ok(Replay::begin(replay_input.clone(), config, options)?.finish(watch)?)
 }
 
 /// The result of [`repeat`].
@@ -426,18 +385,20 @@ pub fn repeat(
     Ok(Repeated { past: history, span, caveats })
 }
 
+released_names!(simulation::past);
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
         alert::AlertBatch,
-        api::Call,
         client::HttpResponse,
+        engine::Output,
         history::replay_input,
         id::CallId,
         label::Labels,
-        node::Output,
-        simulation::{World, compare::verify},
+        request::Request,
+        simulation::{compare::verify, run::World},
     };
 
     /// Receivers that respond with a delay, and a disk.
@@ -468,8 +429,8 @@ mod tests {
 
     const START: Timestamp = Timestamp::from_parts(1_800_000_000, 0);
 
-    fn options() -> Options {
-        Options { config_file: Some("c.yml".into()), ..Options::default() }
+    fn settings() -> Settings {
+        Settings { config_file: Some("c.yml".into()), ..Settings::default() }
     }
 
     /// Starts a node that records history, with two webhooks and the timers of a route.
@@ -478,23 +439,16 @@ mod tests {
             "route: {{receiver: a, group_by: [alertname], group_wait: 1s, {timers}}}
 receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/2'}}]}}]"
         );
-        let config = load_config(text.as_bytes(), &options()).expect("valid");
-        let start = Start {
-            options: Arc::new(options()),
-            config: Arc::new(config),
-            external_url: Arc::default(),
-            hostname: Arc::default(),
-            gossip: None,
-            saved: Saved { history: Some(Vec::new()), ..Saved::default() },
-            seed: Seed::from_number(1),
-        };
+        let config = load_config(text.as_bytes(), &settings()).expect("valid");
+        let start = Start::new(Arc::new(settings()), Arc::new(config), Seed::from_number(1))
+            .with_saved(Saved { history: Some(Vec::new()), ..Saved::default() });
         Run::begin(Now { instant: FIRST, wall: START }, start, SlowReceivers::default())
     }
 
     fn post(run: &mut Run<SlowReceivers>, labels: &Labels, ends: Timestamp) {
         let mut batch = AlertBatch::new();
         batch.push_labels(labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
-        run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        run.input(Input::request(CallId(1), Request::PostAlerts(batch)));
     }
 
     /// Stops a node after another minute. Returns its history and the time.
@@ -545,7 +499,8 @@ receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/
         let (history, until) = end(run);
         let replay_input = replay_input(&history, START, until).expect("it began");
         assert!(!replay_input.deliveries.is_empty());
-        let replayed = replay(&replay_input, None, &options(), |_| {}).expect("it is valid");
+        let replayed =
+            replay(&replay_input, None, &Default::default(), |_| {}).expect("it is valid");
         let verdict = verify(
             &history,
             &replayed,

@@ -9,13 +9,14 @@ use alloc::{
 };
 
 use super::{
-    ForecastNotification, RecordingReceivers, Run, simulation_options, with_logging_integrations,
+    ForecastNotification, RecordingReceivers, run::Run, simulation_settings,
+    with_logging_integrations,
 };
 use crate::{
     config::Config,
+    engine::{Engine, ReloadDryRun},
     group::{Change, Next},
     id::GroupId,
-    node::{Node, ReloadDryRun},
     view::View,
     wire::json::Json,
 };
@@ -26,15 +27,15 @@ pub const DRY_RUN_ITEMS_MAX: usize = 1000;
 
 /// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of
 /// the change itself are listed, not notifications that are due anyway.
-pub fn dry_run_report(dry_run: ReloadDryRun) -> String {
-    let ReloadDryRun { view, options, config } = dry_run;
-    let options = Arc::new(simulation_options(&options));
+pub(crate) fn dry_run(dry_run: ReloadDryRun) -> String {
+    let ReloadDryRun { view, settings, config } = dry_run;
+    let settings = Arc::new(simulation_settings(&settings));
     let before = Arc::new(with_logging_integrations((*view.config).clone()));
-    let node = Node::fork(&view, options.clone(), before.clone());
+    let node = Engine::fork(&view, settings.clone(), before.clone());
     let change = node.compare_groups(&config);
     let due = flush_all(node, &view, None);
     let after = Arc::new(with_logging_integrations((*config).clone()));
-    let sent = flush_all(Node::fork(&view, options, before), &view, Some(after));
+    let sent = flush_all(Engine::fork(&view, settings, before), &view, Some(after));
     let caused = caused(&view, &config, &change, &due, sent);
     report(&view, &config, &change, &caused)
 }
@@ -42,7 +43,7 @@ pub fn dry_run_report(dry_run: ReloadDryRun) -> String {
 /// Returns the notifications that a node sends if every group flushes now, after applying `config`
 /// if one is given.
 fn flush_all(
-    mut node: Node,
+    mut node: Engine,
     view: &View,
     config: Option<Arc<Config>>,
 ) -> Vec<ForecastNotification> {
@@ -55,7 +56,7 @@ fn flush_all(
     let mut run = Run::of(view.at, node, RecordingReceivers::default());
     // Growing a large list may make the allocator copy it while other threads wait for memory.
     run.world.told.reserve(view.groups.len());
-    run.node.flush_all(view.at);
+    run.engine.flush_all(view.at);
     run.play_until(view.at.instant);
     run.world.told
 }

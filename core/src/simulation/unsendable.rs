@@ -7,7 +7,7 @@ use crate::{
     client::{SessionInput, outcome::fail},
     config::Config,
     delivery::{StepDone, StepWork},
-    node::WorkResult,
+    engine::WorkResult,
     notify::{Job, Step, dry_run},
 };
 

@@ -19,12 +19,12 @@ use super::{
 };
 use crate::{
     config::{Config, SERVER_EXTENSIONS},
+    engine::{Part, PartResult, WhatIf},
     history::{
         RecordedHistory,
         script::{Purpose, Script},
     },
     id::RouteId,
-    node::{Part, PartResult, WhatIf},
 };
 
 /// The maximum number of untested routes or other parts that a note names.
@@ -267,7 +267,7 @@ struct ServerJob {
 }
 
 /// Starts a job on a server: reads the history and both configurations.
-pub fn begin(request: WhatIf) -> PartResult {
+pub(crate) fn start(request: WhatIf) -> PartResult {
     match ServerJob::new(request) {
         Ok(job) => PartResult::GoesOn(0.0, Box::new(job)),
         Err(error) => PartResult::Ended(Err(error.into())),
@@ -276,7 +276,7 @@ pub fn begin(request: WhatIf) -> PartResult {
 
 impl ServerJob {
     fn new(request: WhatIf) -> Result<Self, ReplayError> {
-        let config = load_routing(request.config.as_bytes(), &request.options)
+        let config = load_routing(request.config.as_bytes(), &request.settings)
             .map_err(ReplayError::Candidate)?;
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
@@ -302,3 +302,5 @@ impl Part for ServerJob {
         }
     }
 }
+
+released_names!(simulation::what_if);

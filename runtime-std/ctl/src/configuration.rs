@@ -1,7 +1,7 @@
 //! Loads a configuration from a file or from the server.
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     config::{self, Config, LoadOptions, Origin},
 };
 
@@ -50,7 +50,8 @@ pub(crate) fn with_extensions(session: &Session, main: Vec<u8>) -> Result<Vec<u8
 /// Reads a configuration's text.
 pub(crate) fn parse(session: &Session, file: &str, text: &[u8]) -> Result<Config, Failure> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    let rules = LoadOptions { mode: session.mode, retention: Options::default().data_retention };
+    let rules =
+        LoadOptions { mode: session.mode, retention: *Settings::default().data_retention() };
     let config = config::load(text, &Origin { file, directory }, &rules);
     Ok(config.map_err(|e| e.to_string())?.in_zone(&session.local_zone()))
 }

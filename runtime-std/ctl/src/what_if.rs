@@ -4,10 +4,10 @@
 use std::borrow::Cow;
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     config::keep_extensions,
+    engine::load_config,
     history::{EventKind, RecordedHistory},
-    node::load_config,
     simulation::{
         compare::Comparison,
         what_if::{Candidate, Job, Period, Report},
@@ -69,8 +69,8 @@ fn last_config(history: &RecordedHistory) -> Option<Cow<'_, str>> {
 
 /// Loads a configuration with those of its template files that exist on this host.
 fn candidate(path: &str, text: &[u8]) -> Result<Candidate, Failure> {
-    let options = Options { config_file: Some(path.to_owned()), ..Options::default() };
-    let config = load_config(text, &options).map_err(|e| e.to_string())?;
+    let settings = Settings::default().with_config_file(path);
+    let config = load_config(text, &settings).map_err(|e| e.to_string())?;
     let templates = files::glob(&config.template_globs)?;
     let lacks_templates = !config.unmatched_globs(&templates).is_empty();
     let config = config.complete(&templates).map_err(|e| e.to_string())?;

@@ -8,12 +8,7 @@ use std::sync::{
     },
 };
 
-use campana_core::{
-    access::{Actor, Peer, RefusalLimit, Rules},
-    api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site},
-    id::CallId,
-    node::Input,
-};
+use campana_core::{access::{Actor, Peer, RefusalLimit, Rules}, api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site}, engine::Input};
 
 use crate::{clock::Clock, web::WebConfig};
 
@@ -112,8 +107,7 @@ impl AccessControl {
             let record = refusals.admit(self.clock.now().instant, record);
             drop(refusals);
             if let Some(record) = record {
-                // The event loop numbers the calls that have a reply from 1.
-                send(Input::Call(CallId(0), Denial::audit_call(record)));
+                send(Input::Audit(Box::new(record)));
             }
             match web {
                 Some(web) => web.add_challenge(response),

@@ -5,16 +5,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
-use campana_core::{
-    api::{Call, Reply},
-    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
-    cluster::StreamCommand,
-    drive::{self, Execute},
-    id::{CallId, ResolveId, SendId, StreamId},
-    node::{Input, Node, Output, Work, WorkResult},
-    time::Instant,
-    view::View,
-};
+use campana_core::{access::Actor, client::{Exchange, smtp::Session, stream_protocol::StreamProtocol}, cluster::StreamCommand, engine::{Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work, WorkResult}, id::{CallId, ResolveId, SendId, StreamId}, time::Instant};
 
 use crate::{
     access::AccessControl,
@@ -36,7 +27,7 @@ pub enum Message<R, V> {
     /// Input from a cluster peer, if the runtime's queue has a separate capacity for peers.
     Gossip(Input),
     /// An API call that changes state.
-    Call(Call, R),
+    Request(Option<Arc<Actor>>, Request, R),
     /// A request for a snapshot that includes all changes queued before it.
     View(V),
 }
@@ -45,7 +36,7 @@ impl<R, V> Message<R, V> {
     /// Appends the message to its lane, depending on whether a client waits for it.
     pub fn enqueue(self, lanes: &mut Lanes<Self>) {
         match &self {
-            Self::Call(..) | Self::View(_) | Self::Input(Input::Appended(..)) => {
+            Self::Request(..) | Self::View(_) | Self::Input(Input::Appended(..)) => {
                 lanes.push_awaited(self);
             }
             Self::Input(_) | Self::Gossip(_) => lanes.push_other(self),
@@ -64,10 +55,10 @@ pub trait Backend {
     type Delivery;
 
     /// Sends a reply. It is discarded if the client has disconnected.
-    fn send_reply(sender: Self::ReplySender, reply: Reply);
+    fn send_reply(sender: Self::ReplySender, reply: RequestResult);
 
     /// Sends a snapshot. It is discarded if the reader has disconnected.
-    fn send_view(sender: Self::ViewSender, view: Arc<View>);
+    fn send_view(sender: Self::ViewSender, view: Snapshot);
 
     /// Runs blocking disk I/O on another thread and queues its result.
     fn spawn_disk_io(&self, job: impl FnOnce() -> Input + Send + 'static);
@@ -130,16 +121,14 @@ pub struct EventLoop<'a, B: Backend> {
     resources: &'a Resources,
     /// Both the input source and the output executor of a turn use this.
     pending: RefCell<Pending<B>>,
-    node: Node,
+    node: Engine,
     consolidator: Consolidator,
     stopped_at: Option<std::time::Instant>,
 }
 
 impl<'a, B: Backend> EventLoop<'a, B> {
     /// Creates the event loop of a node.
-    pub fn new(mut node: Node, backend: &'a B, resources: &'a Resources) -> Self {
-        node.let_writes_overtake_syncs();
-        node.trust_calls();
+    pub fn new(node: Engine, backend: &'a B, resources: &'a Resources) -> Self {
         let pending = RefCell::new(Pending {
             last_call: 0,
             calls: BTreeMap::new(),
@@ -176,13 +165,13 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             replaceable_journal,
         };
         let now = resources.clock.now();
-        let deadline = drive::turn(node, now, next_input, &mut executor);
+        let deadline = node.turn(now, next_input, &mut executor);
         resources.access.update(node.access_rules());
         pending.get_mut().reloads.drain(..).for_each(|(sender, it)| B::send_reply(sender, it));
         consolidator.poll(now.instant, deadline);
         let readers = std::mem::take(&mut pending.get_mut().views);
         if !readers.is_empty() {
-            let view = node.view();
+            let view = node.snapshot();
             for reader in readers {
                 B::send_view(reader, view.clone());
             }
@@ -208,7 +197,7 @@ struct Pending<B: Backend> {
     deliveries: BTreeMap<SendId, B::Delivery>,
     views: Vec<B::ViewSender>,
     /// The replies to reloads, which wait until the new access rules apply.
-    reloads: Vec<(B::ReplySender, Reply)>,
+    reloads: Vec<(B::ReplySender, RequestResult)>,
     /// The number of jobs running on compute threads.
     compute_jobs: usize,
 }
@@ -229,11 +218,11 @@ impl<B: Backend> Pending<B> {
                     }
                     return Some(input);
                 }
-                Message::Call(call, sender) => {
+                Message::Request(actor, request, sender) => {
                     self.last_call += 1;
                     let id = CallId(self.last_call);
                     self.calls.insert(id, sender);
-                    return Some(Input::Call(id, call));
+                    return Some(Input::Request(id, actor, request));
                 }
                 Message::View(sender) => self.views.push(sender),
             }
@@ -290,11 +279,11 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                 });
             }
             Output::Remove(name) => journal.remove(name),
-            Output::Reply(id, reply @ (Reply::Reloaded(_) | Reply::ReloadedWithWarnings(_))) => {
+            Output::Response(id, reply @ Ok(Response::Reloaded(_))) => {
                 let sender = pending.calls.remove(&id);
                 pending.reloads.extend(sender.map(|sender| (sender, reply)));
             }
-            Output::Reply(id, reply) => {
+            Output::Response(id, reply) => {
                 if let Some(sender) = pending.calls.remove(&id) {
                     B::send_reply(sender, reply);
                 }
@@ -325,6 +314,7 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                     None => backend.spawn_compute(job),
                 }
             }
+            _ => unreachable!("a new output needs a capability, and its handler here"),
         }
     }
 

@@ -10,13 +10,13 @@ use std::{
 };
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     client::http::TlsVersion,
-    cluster::{Settings, local_addresses},
+    cluster::{self, local_addresses},
     config::{GossipTls, Origin, gossip_tls},
+    engine::{Input, gossip_start},
     event::Event,
     id::ResolveId,
-    node::{Input, gossip_start},
 };
 use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -79,10 +79,10 @@ impl Tls {
 ///
 /// # Errors
 /// The event to log before the process exits.
-pub fn open(log: &Log, options: &Options) -> Result<Option<(Sockets, Settings)>, Event> {
-    let Some(address) = &options.cluster.listen_address else { return Ok(None) };
+pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::Settings)>, Event> {
+    let Some(address) = &options.cluster().listen_address else { return Ok(None) };
     let failed = |address: &str, err| Event::ListenFailed { address: address.into(), err };
-    let tls = options.cluster.tls_config.as_ref().map(|file| read_tls(log, file)).transpose();
+    let tls = options.cluster().tls_config.as_ref().map(|file| read_tls(log, file)).transpose();
     let tls = tls.map_err(|err| failed("--cluster.tls-config", err))?;
     let (address, warning) = listen::gossip_address(address);
     let address = &*address;

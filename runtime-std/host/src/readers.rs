@@ -17,9 +17,9 @@ use std::{
 
 use campana_core::{
     api::{Query, Response, Site},
+    engine::Snapshot,
     metrics::{Process, Traffic},
     persist::LazyFile,
-    view::View,
 };
 
 use crate::{
@@ -67,7 +67,7 @@ impl Readers {
         query: Query,
         accepts_gzip: bool,
         timeout: Option<Duration>,
-        view: impl FnOnce() -> Option<Arc<View>> + Send + 'static,
+        view: impl FnOnce() -> Option<Snapshot> + Send + 'static,
     ) -> (Response, Option<Rest>) {
         let busy = query.history_busy(&self.site);
         let (site, memory) = (self.site.clone(), self.unsent_bytes.clone());
@@ -89,7 +89,7 @@ impl Readers {
 fn run(
     site: &Site,
     mut query: Query,
-    view: &Arc<View>,
+    view: &Snapshot,
     accepts_gzip: bool,
     memory: &Quota,
 ) -> io::Result<Option<(Response, Option<Rest>)>> {
@@ -97,7 +97,7 @@ fn run(
     if let Some((directory, since)) = query.wants_history(site, now) {
         query = query.with_lazy_history(history::open(Path::new(directory), since)?);
     }
-    let (mut response, mut parts) = query.download(site, view, now).unwrap_or_else(|| {
+    let (mut response, mut parts) = query.download(site, &view.view(), now).unwrap_or_else(|| {
         let metrics = (&Traffic::new(0), Process::default(), 0);
         (response::evaluate(site, &query, view, metrics).0, Vec::new())
     });

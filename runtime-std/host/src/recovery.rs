@@ -7,18 +7,22 @@ use std::{
 };
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     persist::{self, LazyFile, Recovery},
 };
 
 use crate::lazy_files;
 
 /// Recovers the state. The error names the file and the remedy.
-pub(crate) fn recover(options: &Options) -> Result<Recovery, String> {
-    let directory = options.storage_path.trim_end_matches('/');
+pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
+    let directory = settings.storage_path().trim_end_matches('/');
     let files = list(Path::new(directory))?;
-    persist::recover_lazily(&files, options.storage_repair, Some(options.alerts_gc_interval))
-        .map_err(|text| format!("{directory}/{text}"))
+    persist::recover_lazily(
+        &files,
+        *settings.storage_repair(),
+        Some(*settings.alerts_gc_interval()),
+    )
+    .map_err(|text| format!("{directory}/{text}"))
 }
 
 /// Copies a file within a directory, atomically and durably, without holding it in memory.

@@ -1,12 +1,12 @@
 //! API responses that are the same in every runtime.
 
-use std::{io, sync::Arc, thread};
+use std::{io, thread};
 
 use campana_core::{
     api::{Head, Query, QueryContext, Response, ResponseStream, Site},
+    engine::Snapshot,
     metrics::{Process, Traffic},
     simulation::forecast,
-    view::View,
 };
 
 use crate::{clock, compress, download::Download, process};
@@ -39,7 +39,7 @@ pub fn respond(
     site: &Site,
     head: &Head<'_>,
     query: &Query,
-    view: &Arc<View>,
+    view: &Snapshot,
     packets_dropped: u64,
     traffic: impl FnOnce() -> Traffic,
 ) -> (Response, Option<Rest>) {
@@ -58,7 +58,7 @@ pub fn respond(
 pub(crate) fn evaluate(
     site: &Site,
     query: &Query,
-    view: &Arc<View>,
+    view: &Snapshot,
     (traffic, process, packets_dropped): (&Traffic, Process, u64),
 ) -> (Response, Option<ResponseStream>) {
     let query_context = QueryContext {
@@ -68,7 +68,7 @@ pub(crate) fn evaluate(
         give_way: thread::yield_now,
         foresee: forecast::make_forecast,
     };
-    query.begin(site, view, clock::wall(), &query_context, RESPONSE_CHUNK_BYTES)
+    query.begin(site, &view.view(), clock::wall(), &query_context, RESPONSE_CHUNK_BYTES)
 }
 
 pub(crate) fn gzip(mut response: Response) -> Response {

@@ -11,10 +11,10 @@ use std::{
 };
 
 use campana_core::{
-    cli::{self, ExternalUrl, Invocation, Options},
+    cli::{self, ExternalUrl, Parsed, Settings},
     config,
+    engine::{Capability, Start, load_config},
     event::Event,
-    node::{Start, load_config},
     rng::Seed,
     time::zone::LocalZone,
 };
@@ -52,8 +52,8 @@ pub struct Started {
     pub cores: usize,
     /// The limit on open files.
     pub files_max: usize,
-    /// The command-line options.
-    pub options: Arc<Options>,
+    /// The command-line settings.
+    pub settings: Arc<Settings>,
     /// The external URL of this instance.
     pub external_url: ExternalUrl,
     /// The HTTP listeners, each with its address.
@@ -77,21 +77,25 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
     let files_max = process::raise_file_limit();
     let argv: Vec<String> =
         env::args_os().map(|argument| argument.to_string_lossy().into_owned()).collect();
-    match cli::parse_with_extensions(&argv, &mut files::read_text) {
-        Ok(Invocation::Print(text)) => {
+    match Settings::parse(&argv, &mut files::read_text) {
+        Ok(Parsed::Print(text)) => {
             // Ignore a closed standard output.
             io::stdout().write_all(text.as_bytes()).ok();
             ExitCode::SUCCESS
         }
-        Ok(Invocation::Run(mut options)) => {
-            options.environment.extend(process::environment());
-            let log = Log { level: options.log_level, format: options.log_format };
-            options.set_local_zone(&zone::local().unwrap_or_else(|err| {
+        Ok(Parsed::Run(settings)) => {
+            let log = Log { level: *settings.log_level(), format: *settings.log_format() };
+            let zone = zone::local().unwrap_or_else(|err| {
                 log.write(&Event::TimeZoneUnknown { err });
                 LocalZone::default()
-            }));
-            let result = match storage::export(&log, &options) {
-                Ok(false) => start(clock, log, files_max, *options, has_http2)
+            });
+            let settings = settings
+                .with_environment(process::environment())
+                .with_local_zone(zone)
+                .with(Capability::AccessControl)
+                .with(Capability::OrderedWrites);
+            let result = match storage::export(&log, &settings) {
+                Ok(false) => start(clock, log, files_max, settings, has_http2)
                     .and_then(|started| crate::log::in_background(|| serve(started))),
                 done => done.map(drop),
             };
@@ -115,39 +119,34 @@ fn start(
     clock: Clock,
     log: Log,
     files_max: usize,
-    options: Options,
+    settings: Settings,
     has_http2: bool,
 ) -> Result<Started, Event> {
-    options.start_events().iter().for_each(|event| log.write(event));
-    let options = Arc::new(options);
-    let config = Arc::new(read_config(&log, &options)?);
-    let (saved, lock) = storage::open(&log, &options)?;
-    let web = options.web_config_file.as_ref().map(|file| {
+    settings.start_events().iter().for_each(|event| log.write(event));
+    let settings = Arc::new(settings);
+    let config = Arc::new(read_config(&log, &settings)?);
+    let (saved, lock) = storage::open(&log, &settings)?;
+    let web = settings.web_config_file().as_ref().map(|file| {
         let failed = |err| Event::ListenFailed { address: "--web.config.file".into(), err };
         WebConfig::open(file, has_http2, clock, log).map_err(failed)
     });
     let web = web.transpose()?;
-    let listeners = bind(&options)?;
-    let (sockets, gossip) = gossip::open(&log, &options)?.unzip();
-    let external_url = external_url(&options, &listeners)?;
+    let listeners = bind(&settings)?;
+    let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
+    let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
     let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock));
-    let start = Start {
-        options: options.clone(),
-        external_url: external_url.text.as_str().into(),
-        hostname: process::hostname().into(),
-        config,
-        gossip,
-        saved,
-        seed,
-    };
+    let start = Start::new(settings.clone(), config, seed)
+        .with_address(external_url.text.as_str().into(), process::hostname().into())
+        .with_saved(saved)
+        .with_gossip(gossip);
     let cores = thread::available_parallelism().map_or(1, usize::from);
     Ok(Started {
         clock,
         log,
         cores,
         files_max,
-        options,
+        settings,
         external_url,
         listeners,
         web,
@@ -158,8 +157,8 @@ fn start(
     })
 }
 
-fn read_config(log: &Log, options: &Options) -> Result<config::Config, Event> {
-    let text = match &options.config_file {
+fn read_config(log: &Log, settings: &Settings) -> Result<config::Config, Event> {
+    let text = match settings.config_file() {
         None => config::default_text().as_bytes().to_vec(),
         Some(file) => {
             log.write(&Event::ConfigurationLoading { file: file.clone() });
@@ -167,7 +166,7 @@ fn read_config(log: &Log, options: &Options) -> Result<config::Config, Event> {
                 .map_err(|err| Event::ConfigurationFailed { file: file.clone(), err })?
         }
     };
-    let text = match options.extensions_file() {
+    let text = match settings.extensions_file() {
         None => text,
         Some(file) => {
             let failed = |err| Event::ConfigurationFailed { file: file.to_owned(), err };
@@ -175,38 +174,38 @@ fn read_config(log: &Log, options: &Options) -> Result<config::Config, Event> {
         }
     };
     let failed = |err| Event::ConfigurationFailed {
-        file: options.config_file.clone().unwrap_or_default(),
+        file: settings.config_file().clone().unwrap_or_default(),
         err,
     };
-    let config = load_config(&text, options).map_err(|e| failed(e.to_string()))?;
+    let config = load_config(&text, settings).map_err(|e| failed(e.to_string()))?;
     let files =
         trust::check_and_read_files(&config.needs(), |event| log.write(event)).map_err(failed)?;
     config.complete(&files).map_err(|e| failed(e.to_string()))
 }
 
-fn bind(options: &Options) -> Result<Vec<(TcpListener, String)>, Event> {
+fn bind(settings: &Settings) -> Result<Vec<(TcpListener, String)>, Event> {
     let named = |address: &str, listener: io::Result<TcpListener>| {
         let listener = listener.map_err(|e| startup_failed(address, &e))?;
         let bound = listener.local_addr().map_err(|e| startup_failed(address, &e))?;
         Ok((listener, bound.to_string()))
     };
-    if options.web_systemd_socket {
+    if *settings.web_systemd_socket() {
         let address = "--web.systemd-socket";
         let failed = |err| Event::ListenFailed { address: address.into(), err };
         let inherited = socket_activation::listeners().map_err(failed)?.into_iter();
         return inherited.map(|listener| named(address, Ok(listener))).collect();
     }
-    let addresses = options.web_listen_addresses.iter();
+    let addresses = settings.web_listen_addresses().iter();
     addresses.map(|address| named(address, listen::bind(address))).collect()
 }
 
 fn external_url(
-    options: &Options,
+    settings: &Settings,
     listeners: &[(TcpListener, String)],
 ) -> Result<ExternalUrl, Event> {
     let first = listeners.first().and_then(|(listener, _)| listener.local_addr().ok());
     let port = first.map_or(0, |address| address.port());
-    cli::resolve_external_url(options, &process::hostname(), port)
+    ExternalUrl::resolve(settings, &process::hostname(), port)
         .map_err(|err| Event::ListenFailed { address: "--web.external-url".into(), err })
 }
 
@@ -217,7 +216,7 @@ fn external_url(
 pub fn serve_at(
     listeners: Vec<(TcpListener, String)>,
     web: Option<&WebConfig>,
-    options: &Options,
+    settings: &Settings,
     external_url: &ExternalUrl,
     log: Log,
     mut open: impl FnMut(TcpListener, &str) -> Result<(), Event>,
@@ -229,7 +228,7 @@ pub fn serve_at(
         log.write(&WebConfig::listening(web, address));
     }
     service_manager::notify(&log, service_manager::READY);
-    if options.config_file.is_none() {
+    if settings.config_file().is_none() {
         log.welcome(&cli::welcome(&first, external_url));
         if let Some(path) = CONFIG_PATHS.iter().find(|path| Path::new(path).is_file()) {
             log.welcome(&cli::unused_config_message(path));

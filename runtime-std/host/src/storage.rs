@@ -15,9 +15,9 @@ use std::{
 };
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
+    engine::{Engine, Input},
     event::{Event, Part},
-    node::{Input, Node},
     persist::{self, Append, Recovery, Saved, Step},
 };
 
@@ -36,11 +36,11 @@ pub struct Lock {
 }
 
 /// Creates and locks the data directory, and recovers the state of the last run.
-pub fn open(log: &Log, options: &Options) -> Result<(Saved, Lock), Event> {
-    let directory = options.storage_path.trim_end_matches('/');
+pub fn open(log: &Log, settings: &Settings) -> Result<(Saved, Lock), Event> {
+    let directory = settings.storage_path().trim_end_matches('/');
     fs::create_dir_all(directory).map_err(|e| failed(format!("create {directory}: {e}")))?;
     let lock = lock(Path::new(directory)).map_err(failed)?;
-    let Recovery { mut saved, events, steps } = recovery::recover(options).map_err(failed)?;
+    let Recovery { mut saved, events, steps } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     for step in steps {
         apply_step(Path::new(directory), &step).map_err(failed)?;
@@ -53,8 +53,8 @@ pub fn open(log: &Log, options: &Options) -> Result<(Saved, Lock), Event> {
 }
 
 /// Gives a new node the rotated refresh tokens of the last run, and enables saving later ones.
-pub fn restore_tokens(node: &mut Node, options: &Options) {
-    match fs::read(Path::new(&options.storage_path).join(persist::TOKENS_FILE)) {
+pub fn restore_tokens(node: &mut Engine, settings: &Settings) {
+    match fs::read(Path::new(settings.storage_path()).join(persist::TOKENS_FILE)) {
         Ok(bytes) => node.persist_refresh_tokens(Ok(Some(&bytes))),
         Err(e) if e.kind() == io::ErrorKind::NotFound => node.persist_refresh_tokens(Ok(None)),
         Err(e) => node.persist_refresh_tokens(Err(e.to_string())),
@@ -62,12 +62,12 @@ pub fn restore_tokens(node: &mut Node, options: &Options) {
 }
 
 /// Exports the state in Alertmanager's format if the flags request it, and returns whether they do.
-pub fn export(log: &Log, options: &Options) -> Result<bool, Event> {
-    let Some(to) = &options.storage_export else { return Ok(false) };
-    let Recovery { saved, events, .. } = recovery::recover(options).map_err(failed)?;
+pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
+    let Some(to) = settings.storage_export() else { return Ok(false) };
+    let Recovery { saved, events, .. } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
     fs::create_dir_all(to).map_err(|e| failed(format!("create {to}: {e}")))?;
-    for (part, name, entries, bytes) in persist::export(&saved, options.data_retention) {
+    for (part, name, entries, bytes) in persist::export(&saved, *settings.data_retention()) {
         files::save(to, name, &bytes).map_err(failed)?;
         log.write(&Event::Exported { part, file: format!("{to}/{name}"), entries });
     }
@@ -243,8 +243,8 @@ impl Journal {
             Some(open) if !is_new && open.0 == append.file => open,
             _ => {
                 let path = self.directory.join(&append.file);
-                let mut options = OpenOptions::new();
-                let file = options.write(true).create(is_new).truncate(is_new).open(path)?;
+                let mut settings = OpenOptions::new();
+                let file = settings.write(true).create(is_new).truncate(is_new).open(path)?;
                 if is_new {
                     File::open(&self.directory)?.sync_all()?;
                 }

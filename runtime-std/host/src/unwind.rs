@@ -5,7 +5,7 @@ use std::{
     panic::{self, AssertUnwindSafe},
 };
 
-use campana_core::node::{Work, WorkResult};
+use campana_core::engine::{Work, WorkResult};
 
 /// Runs work to completion; a panic becomes `WorkResult::Panicked`.
 pub fn run_work(work: Work) -> WorkResult {

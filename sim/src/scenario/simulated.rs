@@ -405,7 +405,11 @@ impl Target for Simulated {
             let (host, left) = (self.host(), to.saturating_sub(self.world.age()));
             let Some(coverage) = &mut self.coverage else { return self.world.run_for(left) };
             if let Some(node) = self.world.node(host) {
-                coverage.observe(&node.view(), self.world.wall(host), self.checks_notifications);
+                coverage.observe(
+                    &node.snapshot().view(),
+                    self.world.wall(host),
+                    self.checks_notifications,
+                );
             }
             self.world.run_for(left.min(OBSERVATION));
             if left.is_zero() {
@@ -487,7 +491,7 @@ impl Target for Simulated {
         for _ in 0..WAITS_MAX {
             let mut waits = Vec::new();
             for node in self.hosts.iter().filter_map(|host| self.world.node(*host)) {
-                let mut view = (*node.view()).clone();
+                let mut view = (*node.snapshot().view()).clone();
                 // A view has the time of the node's last turn.
                 let passed = self.wall().since(view.at.wall);
                 view.at.wall = view.at.wall + passed;

@@ -2,9 +2,8 @@
 
 use campana_core::{
     alert::AlertBatch,
-    api::Call,
+    engine::{Engine, Input, Request},
     id::CallId,
-    node::{Input, Node},
 };
 
 use super::World;
@@ -14,7 +13,7 @@ impl World {
     /// Posts decoded alerts, without waiting for the response.
     pub(crate) fn post(&mut self, id: HostId, batch: AlertBatch) {
         self.host_mut(id).calls += 1;
-        self.put(id, Input::Call(CallId(self.host(id).calls), Call::PostAlerts(batch)));
+        self.put(id, Input::request(CallId(self.host(id).calls), Request::PostAlerts(batch)));
     }
 
     /// Returns the bytes that a host has written to its journal, checkpoints and history.
@@ -34,7 +33,7 @@ impl World {
     }
 
     /// Ends the simulation, and returns the running nodes.
-    pub fn into_nodes(self) -> Vec<Node> {
+    pub fn into_nodes(self) -> Vec<Engine> {
         self.hosts.into_iter().filter_map(|host| host.node).collect()
     }
 }

@@ -4,8 +4,8 @@ use std::{net::SocketAddr, time::Duration};
 
 use campana_core::{
     cluster::{StreamCommand, StreamEvent},
+    engine::Input,
     id::{ResolveId, StreamId},
-    node::Input,
     time::Instant,
 };
 

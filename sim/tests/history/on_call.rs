@@ -1,13 +1,13 @@
 //! The same checks for runs with acknowledgements, escalations, heartbeats and windows.
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     history::{HistoryFilter, RecordedHistory, bundle, on_call::ESCALATION_REASON},
     limits::REPLAY_TOLERANCE,
     simulation::{
         compare::{Difference, verify},
         excerpt::excerpt,
-        past::{read_config, repeat},
+        past::{load_routing, repeat},
         what_if::{Candidate, Job, Period, Report},
     },
     time::Timestamp,
@@ -139,7 +139,7 @@ fn the_api_and_the_page_show_steps_and_the_acknowledgements_of_peers() {
 
 fn what_if(history: &RecordedHistory, until: Timestamp, (old, new): (&str, &str)) -> Report {
     assert!(CONFIG.contains(old), "{old}");
-    let config = read_config(CONFIG.replace(old, new).as_bytes(), &Options::default());
+    let config = load_routing(CONFIG.replace(old, new).as_bytes(), &Settings::default());
     let candidate = Candidate { config: config.expect("valid"), lacks_templates: false };
     let period = Period { since: Timestamp::EPOCH, until };
     let mut job = Job::new(history, candidate, period).expect("it has history");

@@ -8,15 +8,14 @@ use std::{
 
 use campana_core::{
     alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    cli::Settings,
+    engine::{Capability, Input, Output, Request, Start, load_config},
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
-    node::{Input, Output, Start, load_config},
     persist::Saved,
     rng::Seed,
     silence::Draft,
-    simulation::{Run, World, successful_result},
+    simulation::run::{Run, World, successful_result},
     time::{Instant, Now, Stamp, Timestamp},
 };
 
@@ -167,19 +166,18 @@ impl Host {
 
     /// Starts a node with a configuration and the saved state of a previous run.
     pub fn again(config: &str, saved: Saved) -> Self {
-        let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
-        let start = Start {
-            config: Arc::new(load_config(config.as_bytes(), &options).expect("valid")),
-            options: Arc::new(options),
-            external_url: Arc::from("http://am"),
-            hostname: Arc::from("am"),
-            saved,
-            gossip: None,
-            seed: Seed::from_number(1),
-        };
+        let settings =
+            Settings::default().with_config_file("c.yml").with(Capability::OrderedWrites);
+        let start = Start::new(
+            Arc::new(settings.clone()),
+            Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
+            Seed::from_number(1),
+        )
+        .with_address(Arc::from("http://am"), Arc::from("am"))
+        .with_saved(saved);
         let now = Now { instant: Instant::from_nanos(0), wall: START };
         let mut run = Run::begin(now, start, Receivers::default());
-        run.node.let_writes_overtake_syncs();
+
         Self(run)
     }
 
@@ -196,13 +194,13 @@ impl Host {
     pub fn silence(&mut self, count: usize) {
         for n in 0..count {
             let draft = Box::new(foreign_silence(n, self.0.now.wall));
-            self.handle(Input::Call(CallId(1), Call::PutSilence(draft)));
+            self.handle(Input::request(CallId(1), Request::PutSilence(draft)));
         }
     }
 
     /// Posts a batch and discards the response.
     pub fn post(&mut self, batch: AlertBatch) {
-        self.handle(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self.handle(Input::request(CallId(1), Request::PostAlerts(batch)));
     }
 
     /// Passes an input to the node and discards its outputs, except that journal appends are

@@ -5,16 +5,16 @@ use std::{collections::VecDeque, hint::black_box, net::Ipv4Addr, sync::Arc, time
 use campana_core::{
     access::Peer,
     alert::{AlertBatch, Entry},
-    api::{Action, Admit, Call, Head, QueryContext, Site},
-    cli::{Options, resolve_external_url},
+    api::{Admit, Head, Next, QueryContext, Site},
+    cli::{ExternalUrl, Settings},
     config::join_extensions,
+    engine::{Input, Output, Request, Work, load_config},
     hash::xxh64,
     id::CallId,
     label::Labels,
     limits::FLUSHES_PER_CALL_MAX,
     metrics::{Process, Traffic},
     nflog::{self, Reason},
-    node::{Input, Output, Work, load_config},
     notify::{Notification, NotificationAlert, data::Data, render::Render},
     persist::{CHECKPOINT_FILE, DataFile, Saved, recover},
     silence,
@@ -80,7 +80,7 @@ pub const OPERATIONS: [Operation; 28] = [
 ];
 
 fn post(batch: AlertBatch) -> Input {
-    Input::Call(CallId(1), Call::PostAlerts(batch))
+    Input::request(CallId(1), Request::PostAlerts(batch))
 }
 
 /// Posting an existing alert without changes.
@@ -170,7 +170,7 @@ fn dedup() -> Box<dyn FnMut()> {
 fn silence_check(count: usize) -> Box<dyn FnMut()> {
     let mut host = Host::new(CONFIG);
     host.silence(count);
-    let table = host.0.node.view().silences.clone();
+    let table = host.0.node.snapshot().view().silences.clone();
     let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
     let mut scratch = silence::Scratch::default();
     let now = host.0.now.wall;
@@ -206,7 +206,7 @@ fn inhibition_check() -> Box<dyn FnMut()> {
         batch.push_labels(&Labels::from_pairs(pairs), &Labels::empty(), "", (None, None));
     }
     host.post(batch);
-    let view = host.0.node.view();
+    let view = host.0.node.snapshot().view();
     let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
     let mut scratch = view::Scratch::default();
     let now = host.0.now.wall;
@@ -220,7 +220,7 @@ fn inhibition_check() -> Box<dyn FnMut()> {
 
 /// Routing an alert through 500 sibling routes.
 fn route() -> Box<dyn FnMut()> {
-    let config = load_config(load::many_routes(500).as_bytes(), &Options::default());
+    let config = load_config(load::many_routes(500).as_bytes(), &Settings::default());
     let tree = config.expect("valid").tree;
     let alerts: Vec<Labels> = (0..POST).map(|n| load::labels(n, n)).collect();
     let mut routes = Vec::new();
@@ -244,7 +244,7 @@ fn notification() -> Notification {
         group_key: "{}:{alertname=\"HighRequestLatency00000\"}".into(),
         group_labels: Labels::from_pairs([("alertname", "HighRequestLatency00000")]),
         route_labels: Labels::empty(),
-        alerts: host.0.node.view().alerts.iter().map(notified).collect(),
+        alerts: host.0.node.snapshot().view().alerts.iter().map(notified).collect(),
         external_url: "http://alertmanager.example:9093".into(),
         tick: START,
         flush: 1,
@@ -280,9 +280,9 @@ fn mail() -> Box<dyn FnMut()> {
 }
 
 fn site() -> Site {
-    let options = Options::default();
-    let url = resolve_external_url(&options, "localhost", 9093).expect("the default is valid");
-    Site::new(&options, &url, 1)
+    let settings = Settings::default();
+    let url = ExternalUrl::resolve(&settings, "localhost", 9093).expect("the default is valid");
+    Site::with_settings(&settings, &url, 1)
 }
 
 /// Admitting and decoding a POST from a proxy. The two rows differ by the cost of access control.
@@ -294,7 +294,7 @@ fn serve_post(has_rules: bool) -> Box<dyn FnMut()> {
         rules += &format!("    - {{groups: [g{n}], may: [silence], scope: {{team: [t{n}]}}}}\n");
     }
     let text = join_extensions(CONFIG.as_bytes(), "extensions.yml", rules.as_bytes());
-    let config = load_config(&text, &Options::default()).expect("the rules are valid");
+    let config = load_config(&text, &Settings::default()).expect("the rules are valid");
     let peer = Peer::new(Some(Ipv4Addr::LOCALHOST.into()), None);
     let site = site();
     let body = load::body((0..POST).map(|i| (i, i)));
@@ -314,14 +314,14 @@ fn serve_post(has_rules: bool) -> Box<dyn FnMut()> {
                 let actor = Arc::new(rules.identify_by_proxy(&peer, &headers).expect("a user"));
                 (
                     site.admit_as(&head, &actor).expect("allowed"),
-                    site.handle_as(&head, body, &actor),
+                    site.route(&head, body, Some(&actor)),
                 )
             }
-            None => (site.admit(&head), site.handle(&head, body)),
+            None => (site.admit(&head), site.route(&head, body, None)),
         };
         assert!(matches!(admit, Admit::Read { .. }));
         assert!(
-            matches!(handled.action, Action::Call(Call::PostAlerts(batch)) if batch.len() == POST)
+            matches!(handled.action, Next::Request(_, Request::PostAlerts(batch)) if batch.len() == POST)
         );
     })
 }
@@ -334,9 +334,9 @@ fn decode_post() -> Box<dyn FnMut()> {
     Box::new(move || {
         let headers = [("Content-Type", "application/json"), ("Content-Length", length.as_str())];
         let head = Head { method: "POST", target: "/api/v2/alerts", headers: &headers };
-        let handled = site.handle(&head, black_box(body.as_bytes()));
+        let handled = site.route(&head, black_box(body.as_bytes()), None);
         assert!(
-            matches!(handled.action, Action::Call(Call::PostAlerts(batch)) if batch.len() == POST)
+            matches!(handled.action, Next::Request(_, Request::PostAlerts(batch)) if batch.len() == POST)
         );
     })
 }
@@ -352,7 +352,7 @@ fn restart() -> Box<dyn FnMut()> {
     Box::new(move || {
         let recovery = recover(found.take().expect("done once"), false).expect("not damaged");
         let host = Host::again(CONFIG, recovery.saved);
-        assert_eq!(host.0.node.view().alerts.len(), 1000);
+        assert_eq!(host.0.node.snapshot().view().alerts.len(), 1000);
         std::mem::forget(host);
     })
 }
@@ -391,12 +391,12 @@ fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
 fn get(target: &'static str) -> Box<dyn FnMut()> {
     let host = Host::with_alerts(CONFIG, 100, 10);
     let site = site();
-    let view = host.0.node.view();
+    let view = host.0.node.snapshot().view();
     let now = host.0.now.wall;
     let traffic = Traffic::new(1);
     Box::new(move || {
         let head = Head { method: "GET", target, headers: &[] };
-        let Action::Query(query) = site.handle(&head, b"").action else { panic!("a query") };
+        let Next::Query(query) = site.route(&head, b"", None).action else { panic!("a query") };
         let side = QueryContext {
             traffic: &traffic,
             process: Process::default(),

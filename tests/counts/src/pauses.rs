@@ -10,18 +10,19 @@ mod worker;
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use campana_core::{
-    api::Call,
-    cli::Options,
+    cli::Settings,
     cluster::Settings,
-    drive::{self, Execute},
+    engine::{
+        Capability, Engine, Execute, Input, Output, Request, Response, Start, Work, WorkResult,
+        load_config,
+    },
     id::{CallId, WorkId},
     label::{Matcher, Matchers, Op},
     nflog,
-    node::{Input, Node, Output, Start, Work, WorkResult, load_config},
     persist::Saved,
     rng::Seed,
     silence::{Draft, Id},
-    simulation::successful_result,
+    simulation::run::successful_result,
     time::{Instant, Now},
 };
 
@@ -142,7 +143,7 @@ const POST: usize = 64;
 /// A node with a large state, and its simulated environment.
 #[derive(Debug)]
 pub struct LargeNode {
-    node: Node,
+    node: Engine,
     now: Now,
     size: Size,
     /// The configuration that a reload reads.
@@ -187,23 +188,23 @@ impl LargeNode {
             index: 0,
         };
         let nflog = (0..size.records).map(|n| (key(n), entry(n))).collect();
-        let options = Options {
-            config_file: Some("c.yml".into()),
-            data_retention: RETENTION,
-            ..Options::default()
-        };
-        let start = Start {
-            config: Arc::new(load_config(CONFIG.as_bytes(), &options).expect("valid")),
-            options: Arc::new(options),
-            external_url: Arc::from("http://am"),
-            hostname: Arc::from("am"),
-            saved: Saved { nflog, history: Some(Vec::new()), ..Saved::default() },
-            gossip,
-            seed: Seed::from_number(1),
-        };
+        let settings = Settings::from_flags(&[
+            "--config.file=c.yml",
+            &format!("--data.retention={}s", RETENTION.as_secs()),
+        ])
+        .expect("valid")
+        .with(Capability::OrderedWrites);
+        let start = Start::new(
+            Arc::new(settings.clone()),
+            Arc::new(load_config(CONFIG.as_bytes(), &settings).expect("valid")),
+            Seed::from_number(1),
+        )
+        .with_address(Arc::from("http://am"), Arc::from("am"))
+        .with_saved(Saved { nflog, history: Some(Vec::new()), ..Saved::default() })
+        .with_gossip(gossip);
         let now = Now { instant: Instant::from_nanos(0), wall: START };
-        let mut node = Node::new(now, start);
-        node.let_writes_overtake_syncs();
+        let node = Engine::new(now, start);
+
         let mut large = Self {
             node,
             now,
@@ -220,7 +221,7 @@ impl LargeNode {
         for n in 0..size.silences {
             let ends_at = START + RETENTION / 2;
             let draft = Box::new(Draft { ends_at, ..load::foreign_silence(n, START) });
-            large.inputs.push_back(Input::Call(CallId(1), Call::PutSilence(draft)));
+            large.inputs.push_back(Input::request(CallId(1), Request::PutSilence(draft)));
             large.settle(unmeasured);
         }
         for first in (0..size.alerts).step_by(POST) {
@@ -235,7 +236,7 @@ impl LargeNode {
         let end = if resolved { self.now.wall } else { START + Duration::from_secs(400 * 86_400) };
         let groups = self.size.groups;
         let batch = load::batch_until(numbers.into_iter().map(|n| (n % groups, n / groups)), end);
-        self.inputs.push_back(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self.inputs.push_back(Input::request(CallId(1), Request::PostAlerts(batch)));
     }
 
     /// Runs the event loop at the current time until it is idle.
@@ -264,7 +265,7 @@ impl LargeNode {
         let Self { node, now, inputs, .. } = self;
         let mut outputs = Outputs(Vec::new());
         meter(&mut || {
-            drive::turn(node, *now, || inputs.pop_front(), &mut outputs);
+            node.turn(*now, || inputs.pop_front(), &mut outputs);
         });
         for output in outputs.0 {
             let response = match output {
@@ -273,8 +274,9 @@ impl LargeNode {
                     None
                 }
                 Output::Read(id, _) => Some(Input::Read(id, Ok(self.config.into()))),
-                Output::Reply(_, campana_core::api::Reply::SilencePut(result)) => {
-                    self.silence = Some(result.expect("a valid silence"));
+                Output::Response(_, Err(error)) => panic!("{error}"),
+                Output::Response(_, Ok(Response::SilenceStored(id))) => {
+                    self.silence = Some(id);
                     None
                 }
                 Output::Datagram { .. } | Output::Resolve(..) | Output::Stream(..) => {
@@ -305,7 +307,7 @@ impl LargeNode {
     /// Takes a snapshot for a reader, and posts alerts while it is held.
     fn snapshot(&mut self, meter: Meter<'_>) {
         let mut view = None;
-        meter(&mut || view = Some(self.node.view()));
+        meter(&mut || view = Some(self.node.snapshot().view()));
         let spread = self.size.alerts / POST;
         self.post((0..POST).map(|n| n * spread), false);
         self.settle(meter);
@@ -314,7 +316,7 @@ impl LargeNode {
 
     fn reload(&mut self, config: &'static str, dry_run: bool, meter: Meter<'_>) {
         self.config = config;
-        self.inputs.push_back(Input::Call(CallId(1), Call::Reload { dry_run }));
+        self.inputs.push_back(Input::request(CallId(1), Request::Reload { dry_run }));
         self.settle(meter);
         // Include the flushes that the reload makes due.
         self.pass(Duration::from_secs(1), meter);
@@ -328,14 +330,14 @@ impl LargeNode {
             matcher_sets: vec![Matchers::new(vec![all])],
             ..load::foreign_silence(0, self.now.wall)
         });
-        self.inputs.push_back(Input::Call(CallId(1), Call::PutSilence(draft)));
+        self.inputs.push_back(Input::request(CallId(1), Request::PutSilence(draft)));
         self.settle(meter);
         self.pass(ROUND, meter);
     }
 
     fn expire(&mut self, meter: Meter<'_>) {
         let id = self.silence.clone().expect("one was made before");
-        self.inputs.push_back(Input::Call(CallId(1), Call::ExpireSilence(id)));
+        self.inputs.push_back(Input::request(CallId(1), Request::ExpireSilence(id)));
         self.settle(meter);
     }
 

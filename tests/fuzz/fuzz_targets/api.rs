@@ -3,14 +3,14 @@
 
 use campana_core::{
     api::{Head, Site},
-    cli::{ExternalUrl, Options},
+    cli::{ExternalUrl, Settings},
 };
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|request: (&str, &[u8])| {
     let (target, body) = request;
     let external = ExternalUrl { text: "http://am".into(), route_prefix: "/".into() };
-    let site = Site::new(&Options::default(), &external, 1);
+    let site = Site::with_settings(&Settings::default(), &external, 1);
     let headers = [("Content-Type", "application/json")];
     for method in ["GET", "POST"] {
         let head = Head { method, target, headers: &headers };

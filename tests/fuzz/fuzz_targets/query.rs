@@ -7,22 +7,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{
-    alert::AlertBatch,
-    api::{Action, Call, Guard, Head, QueryContext, Site},
-    cli::{ExternalUrl, Options},
-    config::{Origin, web},
-    id::CallId,
-    label::{Labels, Matcher, Matchers, Op},
-    metrics::{Process, Traffic},
-    node::{Input, Start, load_config},
-    persist::Saved,
-    rng::Seed,
-    silence::Draft,
-    simulation::{RecordingReceivers, Run, forecast},
-    time::{Instant, Now, Timestamp},
-    view::View,
-};
+use campana_core::{alert::AlertBatch, api::{Next, Guard, Head, QueryContext, Site}, engine::{Request, Input, Start, load_config}, cli::{ExternalUrl, Settings}, config::{Origin, web}, id::CallId, label::{Labels, Matcher, Matchers, Op}, metrics::{Process, Traffic}, persist::Saved, rng::Seed, silence::Draft, simulation::{RecordingReceivers, run::Run, forecast}, time::{Instant, Now, Timestamp}, view::View};
 use libfuzzer_sys::fuzz_target;
 
 const NOW: Timestamp = Timestamp::from_parts(1_704_067_200, 0);
@@ -54,7 +39,7 @@ fuzz_target!(|request: (u8, &str, &str)| {
         format!("{path}{query}"),
     ];
     let external = ExternalUrl { text: "http://am".into(), route_prefix: "/".into() };
-    let site = Site::new(&Options::default(), &external, 1);
+    let site = Site::with_settings(&Settings::default(), &external, 1);
     let origin = Origin { file: "web.yml", directory: "" };
     let users =
         "basic_auth_users: {a: $2y$05$abcdefghijklmnopqrstuuwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ2}";
@@ -64,7 +49,7 @@ fuzz_target!(|request: (u8, &str, &str)| {
         let head = Head { method: "GET", target, headers: &headers };
         let _ = Guard::new(users.clone(), [0; 32]).check(Instant::from_nanos(0), &head);
         let _ = site.admit(&head);
-        if let Action::Query(query) = site.handle(&head, b"").action {
+        if let Next::Query(query) = site.route(&head, b"", None).action {
             let traffic = Traffic::new(1);
             let process = Process::default();
             let side = QueryContext {
@@ -88,24 +73,16 @@ fn view() -> Arc<View> {
     let config = "route: {receiver: a, group_by: [job], routes: [{matchers: [job=x], receiver: b}]}
 receivers: [{name: a, webhook_configs: [{url: 'http://h/'}]}, {name: b}]
 inhibit_rules: [{source_matchers: [sev=crit], target_matchers: [sev=warn], equal: [job]}]";
-    let options = Arc::new(Options { config_file: Some("c.yml".into()), ..Options::default() });
+    let settings = Arc::new(Settings::default().with_config_file("c.yml"));
     let now = Now { instant: Instant::from_nanos(0), wall: NOW };
-    let start = Start {
-        config: Arc::new(load_config(config.as_bytes(), &options).expect("valid")),
-        options,
-        external_url: "http://am".into(),
-        hostname: "am".into(),
-        saved: Saved::default(),
-        gossip: None,
-        seed: Seed::from_number(1),
-    };
+    let start = Start::new(settings.clone(), Arc::new(load_config(config.as_bytes(), &settings).expect("valid")), Seed::from_number(1)).with_address("http://am".into(), "am".into());
     let mut run = Run::begin(now, start, RecordingReceivers::default());
     let mut batch = AlertBatch::new();
     for (name, sev, job) in [("A", "crit", "x"), ("B", "warn", "x"), ("C", "warn", "ÿ <\"&'>")] {
         let labels = Labels::from_pairs([("alertname", name), ("sev", sev), ("job", job)]);
         batch.push_labels(&labels, &labels, "http://prom/graph?a=b", (None, None));
     }
-    run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+    run.input(Input::request(CallId(1), Request::PostAlerts(batch)));
     let draft = Draft {
         id: None,
         matcher_sets: vec![Matchers::new(vec![
@@ -117,6 +94,6 @@ inhibit_rules: [{source_matchers: [sev=crit], target_matchers: [sev=warn], equal
         comment: "c".into(),
         annotations: Default::default(),
     };
-    run.input(Input::Call(CallId(2), Call::PutSilence(Box::new(draft))));
-    run.node.view()
+    run.input(Input::request(CallId(2), Request::PutSilence(Box::new(draft))));
+    run.engine.snapshot().view()
 }

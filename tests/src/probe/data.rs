@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use campana_core::{
     alert::{self, Alert},
-    api::{Action, Call, Head, Site},
-    cli::{ExternalUrl, Options},
+    api::{Head, Next, Site},
+    cli::{ExternalUrl, Settings},
     client::HttpConfig,
+    engine::Request,
     label::{Labels, Mode},
     nflog::Reason,
     notify::{Integration, Job, Kind, Notification, NotificationAlert, data::Data, render},
@@ -145,16 +146,21 @@ fn problem(alert: &Alert, mode: Mode) -> Option<String> {
         "labels": pairs(&alert.labels),
         "annotations": pairs(&alert.annotations),
     }]);
-    let mut options = Options::default();
-    options.features.classic_mode = mode == Mode::Classic;
-    options.features.utf8_strict_mode = mode == Mode::Utf8;
+    let flags: &[&str] = match mode {
+        Mode::Classic => &["--enable-feature=classic-mode"],
+        Mode::Utf8 => &["--enable-feature=utf8-strict-mode"],
+        Mode::Fallback => &[],
+    };
+    let settings = Settings::from_flags(flags).expect("valid flags");
     let external = ExternalUrl { text: EXTERNAL_URL.into(), route_prefix: "/".into() };
-    let site = Site::new(&options, &external, 1);
+    let site = Site::with_settings(&settings, &external, 1);
     let headers = [("Content-Type", "application/json")];
     let head = Head { method: "POST", target: "/api/v2/alerts", headers: &headers };
-    match site.handle(&head, body.to_string().as_bytes()).action {
-        Action::Call(Call::PostAlerts(batch)) => batch.iter().next()?.invalid.map(String::from),
-        Action::Respond(response) => Some(String::from_utf8_lossy(&response.body).into_owned()),
+    match site.route(&head, body.to_string().as_bytes(), None).action {
+        Next::Request(_, Request::PostAlerts(batch)) => {
+            batch.iter().next()?.invalid.map(String::from)
+        }
+        Next::Respond(response) => Some(String::from_utf8_lossy(&response.body).into_owned()),
         _ => Some("internal error: alerts are posted elsewhere".into()),
     }
 }

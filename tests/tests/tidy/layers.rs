@@ -40,7 +40,7 @@ const LAYERS: [&[&str]; 11] = [
     &["notify", "metrics", "route", "group", "delivery"],
     &["config"],
     &["view"],
-    &["call", "cli", "node", "drive"],
+    &["request", "cli", "engine"],
     &["ui", "api"],
     &["simulation", "work", "compat", "limits"],
 ];
@@ -164,19 +164,57 @@ fn heads(rest: &str, at: usize, used: &mut Vec<(String, usize)>) {
 }
 
 #[test]
-fn only_the_wiring_sees_the_node() {
-    const WIRING: [&str; 3] = ["node.rs", "node/flow.rs", "node/lifecycle.rs"];
+fn only_the_wiring_sees_the_engine() {
+    const WIRING: [&str; 3] = ["engine.rs", "engine/flow.rs", "engine/lifecycle.rs"];
     let mut problems = Vec::new();
     for source in &sources() {
         let path = source.path.strip_prefix("core/src/");
         let Some(path) = path.filter(|path| !WIRING.contains(path)) else { continue };
         let code = &source.product;
-        // Inside of `node`, no component may name the type. Other modules may use it.
-        let is_forbidden = |at: &usize| module(path) == "node" || code[..*at].ends_with("impl ");
-        let places = words(code, "Node").filter(is_forbidden);
+        // Inside of `engine`, no component may name the type. Other modules may use it.
+        let is_forbidden = |at: &usize| module(path) == "engine" || code[..*at].ends_with("impl ");
+        let places = words(code, "Engine").filter(is_forbidden);
         problems.extend(places.map(|at| format!("{}:{}", source.path, line_of(code, at))));
     }
-    report("components never see the node, and `impl Node` is in three files", &problems);
+    report("components never see the engine, and `impl Engine` is in three files", &problems);
+}
+
+#[test]
+fn only_compat_uses_the_released_api() {
+    // Other things have some of these names, so a path counts only with its parent.
+    const RELEASED: [(&str, &[&str]); 3] = [
+        ("api", &["Action", "Call", "Handled", "Reply", "Request"]),
+        ("cli", &["Invocation", "Options", "parse", "parse_with_extensions"]),
+        ("simulation", &["Run", "Simulation", "World", "simulate", "successful_result"]),
+    ];
+    const AT_ROOT: [&str; 9] =
+        ["node", "drive", "Call", "Reply", "Options", "Node", "Input", "Output", "Start"];
+    let mut problems = Vec::new();
+    for source in &sources() {
+        let own = source.path.strip_prefix("core/src/").map(module);
+        // The tests of core also cover the adapter.
+        if own == Some("compat") || source.path.starts_with("core/tests/") {
+            continue;
+        }
+        let code = &source.product;
+        let mut check = |parent: &str, names: &[&str]| {
+            let mut used = Vec::new();
+            for at in words(code, parent).map(|at| at + parent.len()) {
+                code[at..].strip_prefix("::").inspect(|rest| heads(rest, at + 2, &mut used));
+            }
+            for (name, at) in used.iter().filter(|it| names.contains(&&*it.0)) {
+                problems.push(format!("{}:{}: {name}", source.path, line_of(code, *at)));
+            }
+        };
+        check(if own.is_some() { "crate" } else { "campana_core" }, &AT_ROOT);
+        for (parent, names) in RELEASED {
+            check(parent, names);
+            if own == Some(parent) {
+                check("super", names);
+            }
+        }
+    }
+    report("only `compat` uses the released API; use `engine`", &problems);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 
 /// The time zone of the host. The runtime determines it; the default is UTC.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LocalZone(Option<(Arc<str>, TimeZone)>);
 
 impl LocalZone {

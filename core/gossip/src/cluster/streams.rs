@@ -189,7 +189,12 @@ impl Streams {
         while self.reading.is_none() {
             let id = self.unread.pop_front()?;
             if let Some(unread) = self.exchanges.get_mut(&id).and_then(|it| it.inbound.lend(id)) {
-                return Some((*self.reading.insert(WorkId(ids.next())), unread));
+                return Some((
+                    *self
+                        .reading
+                        .insert(WorkId::of(campana_base::id::WorkOwner::Cluster, ids.next())),
+                    unread,
+                ));
             }
         }
         None

@@ -175,12 +175,12 @@ mod tests {
     use alloc::string::ToString as _;
 
     use super::*;
-    use crate::{cli::Options, config::join_extensions, node::load_config};
+    use crate::{cli::Settings, config::join_extensions, engine::load_config};
 
     fn load(section: &str) -> Result<Arc<Rules>, String> {
         let main = b"{route: {receiver: r}, receivers: [{name: r}]}";
         let text = join_extensions(main, "x.yml", format!("\naccess: {section}").as_bytes());
-        let config = load_config(&text, &Options::default()).map_err(|error| error.to_string())?;
+        let config = load_config(&text, &Settings::default()).map_err(|error| error.to_string())?;
         Ok(config.access_rules().expect("there is a section").clone())
     }
 

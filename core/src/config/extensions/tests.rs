@@ -8,9 +8,9 @@ use alloc::{
 
 use super::{SERVER_EXTENSIONS, join_extensions, keep_extensions};
 use crate::{
-    cli::Options,
+    cli::Settings,
     config::{Config, ConfigError, shareable},
-    node::load_config,
+    engine::load_config,
 };
 
 const MAIN: &str = "\
@@ -42,7 +42,7 @@ maintenance_windows: [{name: w, matchers: [a=b], during: [night], comment: ask a
 ";
 
 fn load_text(text: &[u8]) -> Result<Config, ConfigError> {
-    load_config(text, &Options { config_file: Some("main.yml".into()), ..Options::default() })
+    load_config(text, &Settings { config_file: Some("main.yml".into()), ..Settings::default() })
 }
 
 fn load(main: impl AsRef<[u8]>, extensions: impl AsRef<[u8]>) -> Result<Config, ConfigError> {

@@ -11,18 +11,20 @@ use std::{
 };
 
 use campana_core::{
-    api::{Call, IntegrationTestResult, ReceiverTest, Reply},
-    cli::Options,
+    api::{IntegrationTestResult, ReceiverTest},
+    cli::Settings,
     client::{HttpResponse, SendError},
     config::Config,
-    drive::{self, Execute},
+    engine::{
+        Capability, Engine, Execute, Input, Output, Request, RequestResult, Response, Start, Work,
+        WorkResult,
+    },
     event::{Format, Level},
     id::{CallId, SendId},
     label::Labels,
-    node::{Input, Node, Output, Start, Work, WorkResult},
     persist::Saved,
     rng::Seed,
-    simulation::{simulation_options, successful_result},
+    simulation::{run::successful_result, simulation_settings},
 };
 use campana_host::{
     client::{Client, Mailer},
@@ -41,27 +43,29 @@ pub(super) fn test(
     receiver: &str,
     labels: Labels,
 ) -> Result<Vec<IntegrationTestResult>, Failure> {
-    let options = Options { environment: process::environment(), ..Options::default() };
+    let settings = Settings::default()
+        .with_environment(process::environment())
+        .with(Capability::AccessControl);
     let clock = Clock::start();
-    let start = Start {
-        options: Arc::new(simulation_options(&options)),
-        config: config.clone(),
-        external_url: format!("http://{}:9093", process::hostname()).into(),
-        hostname: process::hostname().into(),
-        gossip: None,
-        saved: Saved::default(),
-        seed: Seed(clock::seed().map_err(|e| format!("/dev/urandom: {e}"))?),
-    };
-    let mut node = Node::new(clock.now(), start);
-    node.trust_calls();
+    let start = Start::new(
+        Arc::new(simulation_settings(&settings)),
+        config.clone(),
+        Seed(clock::seed().map_err(|e| format!("/dev/urandom: {e}"))?),
+    )
+    .with_address(
+        format!("http://{}:9093", process::hostname()).into(),
+        process::hostname().into(),
+    );
+    let mut node = Engine::new(clock.now(), start);
+
     let (sender, inputs) = channel();
     let request = ReceiverTest { receiver: receiver.to_owned(), labels };
-    push(&sender, Input::Call(CallId(1), Call::Drill(Box::new(request))));
+    push(&sender, Input::request(CallId(1), Request::TestReceiver(Box::new(request))));
     let log = Log { level: Level::Error, format: Format::Logfmt };
     let mut executor = Executor {
         clock,
-        client: Arc::new(Client::new(options.egress.clone(), log)),
-        mailer: Arc::new(Mailer::new(options.egress, log)),
+        client: Arc::new(Client::new(settings.egress().clone(), log)),
+        mailer: Arc::new(Mailer::new(settings.egress().clone(), log)),
         inputs: sender,
         reply: None,
     };
@@ -70,16 +74,16 @@ pub(super) fn test(
 
 /// Runs the node until it replies.
 fn run_until_reply(
-    node: &mut Node,
+    node: &mut Engine,
     inputs: &Receiver<Input>,
     executor: &mut Executor,
 ) -> Result<Vec<IntegrationTestResult>, Failure> {
     let mut next = None;
     loop {
         let take = || next.take().or_else(|| inputs.try_recv().ok());
-        let deadline = drive::turn(node, executor.clock.now(), take, executor);
+        let deadline = node.turn(executor.clock.now(), take, executor);
         match executor.reply.take() {
-            Some(Reply::Drilled(Ok(results))) => return Ok(results),
+            Some(Ok(Response::ReceiverTested(results))) => return Ok(results),
             Some(reply) => return Err(format!("cannot start the receiver test: {reply:?}")),
             None => {}
         }
@@ -94,7 +98,7 @@ struct Executor {
     client: Arc<Client>,
     mailer: Arc<Mailer>,
     inputs: Sender<Input>,
-    reply: Option<Reply>,
+    reply: Option<RequestResult>,
 }
 
 impl Executor {
@@ -122,7 +126,7 @@ impl Execute for Executor {
                 self.send(id, move || mailer.deliver(session, clock.until(at)));
             }
             Output::Read(id, path) => push(&self.inputs, Input::Read(id, files::read(&path))),
-            Output::Reply(_, reply) => self.reply = Some(reply),
+            Output::Response(_, reply) => self.reply = Some(reply),
             Output::Work(id, work) => push(&self.inputs, Input::Worked(id, run_work(work))),
             output => {
                 if let Some(input) = successful_result(output) {

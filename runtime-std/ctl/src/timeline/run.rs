@@ -4,18 +4,18 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use campana_core::{
     alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    cli::Settings,
     config::Config,
+    engine::{Input, Output, Request, Start},
     event::Event,
     id::{CallId, RouteId},
     label::Labels,
-    node::{Input, Output, Start},
     persist::Saved,
     rng::Seed,
     simulation::{
-        ForecastNotification, RecordingReceivers, Run, World, simulation_options,
-        with_logging_integrations,
+        ForecastNotification, RecordingReceivers,
+        run::{Run, World},
+        simulation_settings, with_logging_integrations,
     },
     time::{Instant, Now, Stamp, Timestamp},
 };
@@ -66,15 +66,12 @@ const BOOT: Duration = Duration::from_secs(1);
 /// Simulates the alert on a new node.
 pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation {
     let config = Arc::new(with_logging_integrations(config));
-    let start = Start {
-        options: Arc::new(simulation_options(&Options::default())),
-        config: config.clone(),
-        external_url: "http://localhost:9093".into(),
-        hostname: "localhost".into(),
-        saved: Saved::default(),
-        gossip: None,
-        seed: Seed::from_number(1),
-    };
+    let start = Start::new(
+        Arc::new(simulation_settings(&Settings::default())),
+        config.clone(),
+        Seed::from_number(1),
+    )
+    .with_address("http://localhost:9093".into(), "localhost".into());
     let boot = Now { instant: Instant::from_nanos(0), wall: plan.start - BOOT };
     let begin = boot.instant + BOOT;
     let observer = Observer {
@@ -94,7 +91,7 @@ pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation
         let before = run.world.flushes.len();
         if post == Some(next) {
             let (batch, is_last) = posted(plan, run.now.wall);
-            run.input(Input::Call(CallId(next.as_nanos()), Call::PostAlerts(batch)));
+            run.input(Input::request(CallId(next.as_nanos()), Request::PostAlerts(batch)));
             let over = plan.resolve_after.map(|after| begin + after);
             let due = next + plan.resend;
             post = (!is_last).then(|| over.filter(|over| due > *over).unwrap_or(due));
@@ -177,7 +174,7 @@ impl World for Observer {
 
 /// Records which groups flush next.
 fn find_due(run: &mut Run<Observer>) {
-    let view = run.node.view();
+    let view = run.engine.snapshot().view();
     let due = view.groups.iter().filter(|(_, group)| group.next_flush <= run.now.instant);
     run.world.due = due.map(|(_, group)| (group.key.clone(), group.route)).collect();
 }
@@ -193,7 +190,7 @@ fn explain(run: &mut Run<Observer>, from: usize) {
 
 /// Returns why a flush sent nothing.
 fn why(run: &Run<Observer>, flush: &Flush) -> String {
-    let view = run.node.view();
+    let view = run.engine.snapshot().view();
     let group = view
         .groups
         .iter()

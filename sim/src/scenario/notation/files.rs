@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     config::join_extensions,
-    node::load_config,
+    engine::load_config,
     yaml::{Cursor, Node, Out, Value},
 };
 
@@ -97,9 +97,9 @@ impl Reader<'_, '_> {
             text = String::from_utf8_lossy(&joined).into_owned();
             name = format!("{name} and {}", more.name);
         }
-        let options = Options { config_file: Some(path), ..Options::default() };
+        let settings = Settings::default().with_config_file(&path);
         let note = |error: &dyn ToString| value.note(error.to_string());
-        let mut config = load_config(text.as_bytes(), &options).map_err(|it| note(&it)).ok()?;
+        let mut config = load_config(text.as_bytes(), &settings).map_err(|it| note(&it)).ok()?;
         if let Some(patterns) =
             self.templates.as_ref().filter(|_| !config.template_globs.is_empty())
         {

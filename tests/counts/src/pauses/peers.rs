@@ -9,8 +9,8 @@ use std::{
 
 use campana_core::{
     cluster::{StreamCommand, StreamEvent},
+    engine::{Input, Output},
     id::StreamId,
-    node::{Input, Output},
     time::Instant,
 };
 

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use campana_core::node::{Work, WorkResult};
+use campana_core::engine::{Work, WorkResult};
 
 const PACE: Duration = Duration::from_millis(1);
 

@@ -1,0 +1,1159 @@
+//! The engine: a deterministic state machine that takes inputs and the current time, and returns
+//! outputs and its next deadline.
+//!
+//! Components never hold references to each other. The node owns them all and lends each one its
+//! dependencies for the duration of a call; a component calls upwards by returning a value. This
+//! file dispatches inputs and timers, `flow` has the path of an alert, and `lifecycle` the start,
+//! reloads, forks and replays.
+
+mod access;
+mod boot;
+mod context;
+mod digest;
+mod dispatcher;
+mod effects;
+mod exchange;
+pub(crate) mod flow;
+pub(crate) mod history;
+mod io;
+mod lifecycle;
+mod naming;
+pub(crate) mod notification_log;
+pub(crate) mod notifier;
+mod observation;
+pub(crate) mod observers;
+mod on_call;
+mod parts;
+mod phase;
+mod pipeline;
+pub(crate) mod recorder;
+mod reloader;
+pub(crate) mod replication;
+mod resume;
+pub(crate) mod scheduler;
+mod snapshot;
+pub(crate) mod state;
+pub(crate) mod storage;
+mod submission;
+#[cfg(test)]
+mod tests;
+pub(crate) mod tracing;
+pub(crate) mod turn;
+
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+
+use self::{
+    access::Auditor,
+    dispatcher::Dispatcher,
+    effects::Effects,
+    history::History,
+    notification_log::NotificationLog,
+    notifier::Notifier,
+    observation::{Observation, ObserverContext},
+    observers::Observers,
+    on_call::OnCall,
+    parts::Parts,
+    phase::{Phase, Scope, TimerStage},
+    recorder::EVENT_DRAIN,
+    reloader::Reloader,
+    replication::{LEAVE_WAIT, Replication},
+    scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
+    state::State,
+    storage::{Ack, Storage},
+    turn::{INPUTS_PER_TURN_MAX, LIGHT_WORK_PER_TURN_MAX},
+};
+use crate::{
+    access::{Actor, Rules},
+    alert,
+    cluster::Cluster,
+    event::{self, Event},
+    history::detail::Detail,
+    id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId, WorkOwner},
+    nflog::{self, Log},
+    on_call::{OnCallStore, record},
+    persist::{Image, Round, Volume},
+    time::{Deadline, Now, Reason, Timestamp, earliest_of},
+    view::{self, ClusterView, View},
+};
+
+pub(crate) use self::resume::state as group_state;
+pub use self::{
+    boot::{Start, gossip_settings, gossip_start, load_config},
+    exchange::{EncodedState, FullState, Records},
+    history::{Packed, Packing},
+    io::{Garbage, Input, Output, Part, PartResult, ReloadDryRun, WhatIf, Work, WorkResult},
+    pipeline::{Decision, Stage},
+    reloader::{Regroup, Regrouped},
+    resume::Checkpoint,
+    snapshot::Snapshot,
+    tracing::Served,
+    turn::Execute,
+};
+#[doc(inline)]
+pub use crate::{
+    cli::{Capability, Settings},
+    request::{Request, RequestError, RequestResult, Response},
+};
+
+/// The alert manager of one host, as a deterministic state machine. See the crate's documentation
+/// for the contract.
+#[derive(Debug)]
+pub struct Engine {
+    state: State,
+    nflog: NotificationLog,
+    records: OnCallStore,
+    dispatcher: Dispatcher,
+    on_call: OnCall,
+    notifier: Notifier,
+    replication: Replication,
+    storage: Storage,
+    observers: Observers,
+    auditor: Auditor,
+    reloader: Reloader,
+    scheduler: Scheduler,
+    effects: Effects,
+    settings: Arc<Settings>,
+    started_at: Timestamp,
+    /// The latest `now`, to detect a monotonic clock that goes backwards.
+    now: Now,
+}
+
+/// The progress of a request that was accepted.
+enum Handled {
+    /// The response is sent at once.
+    Done(Response),
+    /// The result waits for the journal. The text describes the change, in case the disk fails.
+    Journaled(RequestResult, &'static str),
+    /// A component responds later.
+    Started,
+}
+
+// The public interface.
+impl Engine {
+    /// Runs one iteration of the event loop: handles the available inputs, executes the node's outputs,
+    /// and returns the next deadline.
+    ///
+    /// At most 16 inputs are handled. A passed deadline is then handled in every
+    /// turn, so that a flood of inputs cannot starve timers. Inputs come first so that timers see all
+    /// available information: a flush must not send an alert whose silence or inhibiting alert has
+    /// already arrived, and a request must not time out if its response has arrived. Call the function
+    /// again at the returned deadline or on the next input, whichever is first; `None` means that only
+    /// an input can make the node act.
+    ///
+    /// [Light](Work::is_light) jobs run inline, because a round trip to another thread costs more than
+    /// the job. Beyond 64 per turn they go to a worker anyway, so that a burst
+    /// cannot delay inputs.
+    pub fn turn(
+        &mut self,
+        now: Now,
+        mut next_input: impl FnMut() -> Option<Input>,
+        executor: &mut impl Execute,
+    ) -> Option<Deadline> {
+        for _ in 0..INPUTS_PER_TURN_MAX {
+            let Some(input) = next_input() else { break };
+            self.handle(now, input);
+        }
+        if self.deadline().is_some_and(|deadline| deadline.at <= now.instant) {
+            self.handle(now, Input::Timeout);
+        }
+        let mut run = 0;
+        while let Some(output) = self.poll() {
+            match output {
+                Output::Work(id, work) if run < LIGHT_WORK_PER_TURN_MAX && work.is_light() => {
+                    run += 1;
+                    let done = executor.run(work);
+                    self.handle(now, Input::Worked(id, done));
+                }
+                output => executor.execute(output),
+            }
+        }
+        self.deadline()
+    }
+
+    /// Handles one input.
+    ///
+    /// Never fails: errors in an input are reported through outputs. Any number of calls may come
+    /// before [`poll`](Self::poll) drains the outputs.
+    ///
+    /// # Panics
+    /// If the monotonic clock goes backwards, which violates the runtime's part of the contract.
+    pub fn handle(&mut self, now: Now, input: Input) {
+        assert!(now.instant >= self.now.instant, "the monotonic clock went back");
+        if self.observers.history().is_some()
+            && let Some(pause) = History::pause_since(now, self.now.instant, || self.deadline())
+        {
+            self.report(now, &Observation::Noted(&pause));
+        }
+        self.replication.cluster_mut().into_iter().for_each(|it| it.detect_pause(now.instant));
+        let before = core::mem::replace(&mut self.now, now).wall;
+        match self.state.wake_up(now.wall).filter(|_| self.phase() != Phase::Stopping) {
+            Some(true) => {
+                let has_changed = self.resume_alerts(now, before, before);
+                self.report(now, &Observation::Extended(has_changed));
+            }
+            Some(false) if self.state.take_expired(now.wall) => self.note_running(now),
+            Some(false) => {
+                self.storage.note_routine_timer(now.instant, self.state.downtime().mark(now.wall))
+            }
+            None => {}
+        }
+        if let Some(input) = self.reloader.postpone(input) {
+            self.take(now, input);
+        }
+        if self.phase() != Phase::Stopping {
+            self.unmute(now);
+            self.check_sync(now);
+            self.drain(now, Scope::Changes);
+        }
+        self.write_observations(now, self.scheduler.is_draining());
+        if self.observers.has_spans() {
+            self.export_spans(now);
+        }
+        self.try_stop();
+    }
+
+    /// Takes the next output; call until it returns `None`.
+    #[must_use = "outputs must be carried out"]
+    pub fn poll(&mut self) -> Option<Output> {
+        // A notification's intent goes to the journal before the notification goes to the receiver.
+        if self.storage.take_intents()
+            && let Some(output) = self.poll_journal()
+        {
+            return Some(output);
+        }
+        self.effects.pop().or_else(|| self.poll_journal())
+    }
+
+    /// Returns when the node next needs an [`Input::Timeout`], and why.
+    pub fn deadline(&self) -> Option<Deadline> {
+        let phase = self.phase();
+        if phase == Phase::Regrouping {
+            return self.deadline_while_regrouping();
+        }
+        if let Some(backlog) = self.scheduler.backlog_deadline(self.now.instant) {
+            return Some(backlog);
+        }
+        let always = earliest_of([
+            self.replication.deadline(),
+            self.notifier.deadline(),
+            self.storage.deadline(),
+            self.observers.deadline(),
+        ]);
+        if self.scheduler.is_stopped() {
+            return None;
+        }
+        if phase == Phase::Stopping {
+            return earliest_of([self.scheduler.shutdown_deadline(self.now.instant), always]);
+        }
+        let group = self.state.groups().next_at();
+        let group = group.map(|at| Deadline { at, reason: Reason::Group });
+        earliest_of([
+            group,
+            self.nflog.deadline(),
+            self.on_call.deadline(self.now),
+            self.dispatcher.deadline(self.now),
+            self.state.downtime().deadline(self.now),
+            self.storage.next_round(),
+            always,
+        ])
+    }
+
+    /// Returns a snapshot of the state for readers. It is cheap, and cheapest if no earlier view is
+    /// alive.
+    pub fn snapshot(&self) -> Snapshot {
+        Snapshot(self.view())
+    }
+
+    pub(crate) fn view(&self) -> Arc<View> {
+        let mut decision_log = self.observers.decisions().clone();
+        decision_log.outlook.pending = self.nflog.share_pending();
+        decision_log.outlook.warm_up_ends = self.state.downtime().inhibits_until(self.now);
+        decision_log.outlook.records = self.records.clone();
+        decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
+        decision_log.outlook.flushes_on_unmute = self.settings.dispatch_flush_on_unmute;
+        decision_log.outlook.is_recording =
+            self.observers.history().is_some_and(History::is_recording);
+        Arc::new(View {
+            config: self.state.config().clone(),
+            alerts: self.state.alerts().snapshot(),
+            routed: self.reloader.routed(),
+            groups: self.state.groups().snapshot(),
+            silences: self.state.silences().table(),
+            inhibitor: self.state.inhibitor().index(),
+            metrics: self.observers.metrics_for_readers(),
+            cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
+            nflog: self.nflog().clone(),
+            trail: decision_log,
+            health: self.observers.health().table(),
+            what_if: self.observers.what_if(),
+            disk: view::disk::Disk {
+                error: self.storage.error().cloned(),
+                saved_at: self.storage.saved_at(),
+                history: self.observers.history().map(History::size),
+            },
+            at: self.now,
+            started_at: self.started_at,
+        })
+    }
+
+    /// Returns the notification log, for example to compare nodes.
+    pub fn nflog(&self) -> &Log {
+        self.nflog.entries()
+    }
+
+    /// Returns the on-call records as they are gossiped, for example to compare nodes.
+    #[doc(hidden)]
+    pub fn on_call_records(&self) -> Vec<(nflog::Key, nflog::Entry)> {
+        self.records.snapshot().encode().collect()
+    }
+
+    /// Returns the access rules of the active configuration.
+    #[doc(hidden)]
+    pub fn access_rules(&self) -> Option<&Arc<Rules>> {
+        self.state.config().access_rules()
+    }
+
+    /// Describes the work in progress, to diagnose a simulation that does not become idle.
+    pub fn pending(&self) -> String {
+        format!(
+            "{} groups ({} flushing), {} deliveries, saving: {}, reload: {:?}, stopping: {}",
+            self.state.groups().len(),
+            self.state.groups().in_flight(),
+            self.notifier.deliveries().len(),
+            self.storage.is_saving(),
+            self.reloader,
+            self.phase() == Phase::Stopping,
+        )
+    }
+
+    /// Makes use of a capability of the runtime.
+    pub(crate) fn enable(&mut self, capability: Capability) {
+        match capability {
+            Capability::AccessControl => self.auditor.trust_calls(),
+            Capability::OrderedWrites => self.storage.allow_overtaking(),
+        }
+    }
+
+    /// Reports a new measurement of the data directory's volume, so that the node keeps room for
+    /// its next checkpoint. Poll afterwards.
+    #[doc(hidden)]
+    pub fn set_volume(&mut self, volume: Volume) {
+        let (alerts, is_saving) =
+            (self.state.alerts().len(), self.storage.is_saving() && self.storage.error().is_none());
+        let space = self.storage.space_mut();
+        space.on_measured(volume);
+        self.observers.metrics_mut().journal.set_space(
+            volume,
+            space.journal_limit(alerts),
+            space.reserve(alerts),
+        );
+        // A checkpoint in progress uses the reserve.
+        if let Some(history) = self.observers.history_mut().filter(|_| !is_saving) {
+            history.fit(self.now, volume, space.shortage(alerts), &mut self.effects);
+        }
+    }
+
+    /// Returns the first journal file that the checkpoint in progress does not cover, if only the
+    /// earlier ones can still make room for it: the journal has failed, and no history is left.
+    #[doc(hidden)]
+    pub fn replaceable_journal(&self) -> Option<u64> {
+        self.storage
+            .failed_journal()
+            .filter(|_| self.observers.history().is_none_or(|it| it.size().bytes == 0))
+    }
+
+    /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
+    /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of
+    /// reading it.
+    ///
+    /// From then on the node writes that file with [`Output::Save`], and the runtime must make it
+    /// readable only by its owner. Without this call the tokens are kept in memory only.
+    pub fn persist_refresh_tokens(&mut self, stored: Result<Option<&[u8]>, String>) {
+        self.storage.restore_tokens(stored, self.notifier.deliveries_mut(), &mut self.effects);
+    }
+
+    /// Sets the maximum number of items that an incremental task visits per call, and scales the
+    /// size limits of the journal and of inline peer messages to match. Simulations use it so that
+    /// a few alerts exercise the same code as many.
+    pub fn set_batch_size(&mut self, batch_size: usize) {
+        self.scheduler.set_batch_size(batch_size);
+        self.replication.scale_inline_limit(batch_size, TASK_BATCH_SIZE);
+        self.storage.space_mut().scale(batch_size, TASK_BATCH_SIZE);
+    }
+}
+
+// Inputs and timers.
+impl Engine {
+    /// Returns the deadline while a regrouping pauses flushes and notifications.
+    fn deadline_while_regrouping(&self) -> Option<Deadline> {
+        if !self.reloader.awaits_regrouping() {
+            return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
+        }
+        earliest_of([
+            self.replication.deadline(),
+            self.notifier.lease_deadline(),
+            self.storage.deadline(),
+            self.storage.next_round(),
+            self.observers.deadline(),
+            self.dispatcher.silence_deadline(self.now),
+            self.state.downtime().deadline(self.now),
+        ])
+    }
+
+    #[inline]
+    fn phase(&self) -> Phase {
+        // A shutdown ends a regrouping first.
+        if self.reloader.is_regrouping() {
+            Phase::Regrouping
+        } else if self.scheduler.is_shutting_down() {
+            Phase::Stopping
+        } else {
+            Phase::Running
+        }
+    }
+
+    /// Passes an input to its component, and what follows from it to the others.
+    fn take(&mut self, now: Now, input: Input) {
+        let delivers = input.is_for_deliveries() || matches!(input, Input::Shutdown);
+        match input {
+            Input::Appended(id, result) => self.on_appended(now, id, result),
+            Input::Audit(_) | Input::Hangup | Input::Served(_)
+                if self.phase() == Phase::Stopping => {}
+            Input::Audit(record) => self.report(now, &Observation::Audited(&record)),
+            Input::Request(id, actor, request) => self.on_request(now, id, actor.as_ref(), request),
+            Input::Datagram { from, bytes } => {
+                self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
+            }
+            Input::Hangup => self.reloader.request(None, false, &self.settings, &mut self.effects),
+            Input::Globbed(id, files) => {
+                let loading = self.reloader.on_templates(id, files, &mut self.effects);
+                self.on_loading(now, loading, ("templates", id.0));
+            }
+            Input::Recorded(id, result) if History::owns(id) => {
+                if let Some(history) = self.observers.history_mut() {
+                    history.on_written(now, result, &mut self.effects);
+                }
+            }
+            Input::Recorded(id, result) => match self.observers.recorder_mut() {
+                Some(recorder) => recorder.on_recorded(id, result, &mut self.effects),
+                None => self.ignore("record", id.0),
+            },
+            Input::Read(id, content) => self.on_read(now, id, content),
+            Input::Resolved(id, result) => {
+                self.with_cluster(now, |cluster, at| cluster.on_resolved(at, id, result));
+            }
+            Input::Saved(id, result) => self.on_saved(now, id, result),
+            Input::Sent(id, result) => {
+                let is_awaited = match id.requester() {
+                    Requester::Tracer => {
+                        let is_shutting_down = self.phase() == Phase::Stopping;
+                        self.observers.on_spans_exported(
+                            now,
+                            id,
+                            &result,
+                            is_shutting_down,
+                            &mut self.effects,
+                        )
+                    }
+                    Requester::Recorder => self
+                        .observers
+                        .recorder_mut()
+                        .is_some_and(|it| it.on_sent(now, id, &result, &mut self.effects)),
+                    Requester::Deliveries | Requester::Reload | Requester::WhatIf => {
+                        self.observers.trace_response(now, id, &result);
+                        self.notifier.deliveries_mut().on_sent(self.effects.ids(), id, result)
+                    }
+                };
+                if !is_awaited {
+                    self.ignore("exchange", id.0);
+                }
+            }
+
+            Input::Served(served) => self.observers.trace_served(now, &served),
+            Input::Shutdown => self.on_shutdown(now),
+            Input::Stream(id, event) => {
+                self.with_cluster(now, |cluster, at| cluster.on_stream(at, id, event));
+            }
+            Input::Timeout => self.on_timeout(now),
+            Input::Worked(id, done) => self.on_worked(now, id, done),
+        }
+        self.drain(now, if delivers { Scope::Deliveries } else { Scope::Changes });
+    }
+
+    /// Handles a request. That of a user is limited to the user's scopes, and audited.
+    fn on_request(
+        &mut self,
+        now: Now,
+        id: CallId,
+        actor: Option<&Arc<Actor>>,
+        mut request: Request,
+    ) {
+        let admitted = self.admit(now, actor, &mut request);
+        let handled = admitted.and_then(|()| self.dispatch(now, id, request));
+        // The response must follow the journal records of its change.
+        self.drain(now, Scope::Changes);
+        match handled {
+            Ok(Handled::Journaled(result, applied)) => {
+                self.acknowledge_when_durable(Ack::Response(id, result, applied));
+            }
+            Ok(Handled::Done(response)) => {
+                self.effects.push(Output::Response(id, Ok(response)));
+            }
+            Ok(Handled::Started) => {}
+            Err(error) => self.effects.push(Output::Response(id, Err(error))),
+        }
+        if actor.is_some() {
+            self.auditor.end().iter().for_each(|it| self.report(now, &Observation::Audited(it)));
+        }
+    }
+
+    fn admit(
+        &mut self,
+        now: Now,
+        actor: Option<&Arc<Actor>>,
+        request: &mut Request,
+    ) -> Result<(), RequestError> {
+        if self.phase() == Phase::Stopping {
+            return Err(RequestError::Stopping);
+        }
+        if !self.auditor.trusts_calls() && self.access_rules().is_some() {
+            return Err(RequestError::Unchecked);
+        }
+        let Some(actor) = actor else { return Ok(()) };
+        let checked = self.auditor.begin(now.instant, actor, request, &self.state, &self.records);
+        checked.map_err(|reason| RequestError::Forbidden(reason.to_string()))
+    }
+
+    fn dispatch(
+        &mut self,
+        now: Now,
+        id: CallId,
+        request: Request,
+    ) -> Result<Handled, RequestError> {
+        Ok(match request {
+            Request::Acknowledge(draft) => self.acknowledge(now, &draft)?,
+            Request::Beat { name, labels } => self.beat(now, &name, &labels)?,
+            Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
+            Request::ExpireSilence(id) => self.expire_silence(now, &id),
+            Request::PostAlerts(batch) => self.post_alerts(now, &batch),
+            Request::PutSilence(draft) => self.put_silence(now, *draft),
+            Request::PutSilences(drafts) => self.put_silences(now, drafts),
+            Request::Reload { dry_run } => {
+                self.reloader.request(Some(id), dry_run, &self.settings, &mut self.effects);
+                Handled::Started
+            }
+            Request::TestReceiver(test) => {
+                let started = self.notifier.begin_test(now, id, &test, self.state.config());
+                started.map(|()| Handled::Started).map_err(RequestError::ReceiverTest)?
+            }
+            Request::WhatIf(request) => {
+                let (config, settings) = (self.state.config(), &self.settings);
+                self.observers.on_what_if(now, id, request, config, settings, &mut self.effects);
+                Handled::Started
+            }
+        })
+    }
+
+    /// Runs the timers of the current phase. Each stage sees the effects of those before it.
+    fn on_timeout(&mut self, now: Now) {
+        self.scheduler.set_backlog(false);
+        let count = self.scheduler.batch_size().timers();
+        // Deliveries at their deadline end before the next flush of their group.
+        let mut are_deliveries_due = false;
+        for stage in self.phase().timer_stages() {
+            match stage {
+                TimerStage::Gossip => self.with_cluster(now, Cluster::on_timeout),
+                TimerStage::Deliveries => {
+                    self.follow_acknowledgements(now);
+                    are_deliveries_due = self.notifier.on_timeout(now.instant, count);
+                }
+                TimerStage::Upkeep => {
+                    self.announce_leases(now);
+                    self.export_spans(now);
+                    if self.storage.has_just_failed(now.instant) {
+                        self.on_journal_failed(now);
+                    }
+                }
+                TimerStage::Grace => self.on_grace(now),
+                TimerStage::Regrouping => {
+                    self.unmute(now);
+                    self.maintain(now);
+                    self.regroup_some(now);
+                }
+                TimerStage::Tasks => {
+                    self.unmute(now);
+                    self.run_tasks(now);
+                }
+                TimerStage::Rounds => {
+                    self.maintain(now);
+                    self.check_heartbeats(now);
+                }
+                TimerStage::Flushes | TimerStage::Escalations if are_deliveries_due => {
+                    self.scheduler.set_backlog(true);
+                    continue;
+                }
+                TimerStage::Flushes => self.flush_due(now),
+                TimerStage::Escalations => {
+                    let next_flush = self.state.groups().next_at();
+                    self.scheduler.set_backlog(next_flush.is_some_and(|at| at <= now.instant));
+                    if !self.on_call.has_due_steps(now.instant) {
+                        continue;
+                    }
+                    self.escalate_due(now);
+                }
+                TimerStage::Admission => {
+                    let Parts { mut cx, notifier, .. } = self.parts(now);
+                    notifier.flush_digests(&mut cx);
+                    notifier.admit(count);
+                }
+            }
+            self.drain(now, stage.scope());
+        }
+    }
+
+    fn on_read(&mut self, now: Now, id: ReadId, content: Result<Vec<u8>, String>) {
+        let is_awaited = match id.requester() {
+            Requester::Reload => {
+                let loading =
+                    self.reloader.on_config_read(id, content, &self.settings, &mut self.effects);
+                self.on_loading(now, loading, ("file", id.0));
+                true
+            }
+            Requester::Recorder => self
+                .observers
+                .recorder_mut()
+                .is_some_and(|it| it.on_read(now, id, &content, &mut self.effects)),
+            Requester::WhatIf => {
+                self.observers.on_history_read(id, content, &mut self.effects);
+                true
+            }
+            Requester::Deliveries | Requester::Tracer => {
+                self.notifier.deliveries_mut().on_read(self.effects.ids(), id, content)
+            }
+        };
+        if !is_awaited {
+            self.ignore("file", id.0);
+        }
+    }
+
+    fn on_worked(&mut self, now: Now, id: WorkId, done: WorkResult) {
+        match done {
+            WorkResult::Step(mut step) => {
+                let replaced = step.attempt.take_replaced();
+                if let Some(replaced) = &replaced {
+                    self.report(now, &Observation::TemplatesFailed(replaced));
+                }
+                if let Some(warnings) = step.attempt.take_warnings() {
+                    self.report(now, &Observation::ServiceWarned(&warnings));
+                }
+                let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
+                self.notifier.record_step(id, &step.attempt, failures);
+                if !self.notifier.deliveries_mut().on_worked(
+                    now.instant,
+                    self.effects.ids(),
+                    id,
+                    *step,
+                ) {
+                    self.ignore("step", id.number());
+                }
+                self.storage.save_tokens(self.notifier.deliveries_mut(), &mut self.effects);
+            }
+            WorkResult::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
+            WorkResult::Config(result) => {
+                let loading = self.reloader.on_parsed(id, *result, &mut self.effects);
+                self.on_loading(now, loading, ("configuration", id.number()));
+            }
+            WorkResult::DryRun(report) => {
+                if !self.reloader.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
+                    self.ignore("dry run", id.number());
+                }
+            }
+            WorkResult::Regrouped(next) => {
+                if !self.reloader.on_regrouped(id, next) {
+                    self.ignore("groups", id.number());
+                }
+            }
+            WorkResult::Freed => {}
+            WorkResult::HistoryPacked(packed) => {
+                if let Some(history) = self.observers.history_mut() {
+                    history.on_packed(now, *packed);
+                }
+            }
+            WorkResult::Records(records, source) => {
+                self.begin_task(now, Task::Merge { records, source, work: id });
+            }
+            WorkResult::State(state) => {
+                self.with_cluster(now, |cluster, at| cluster.give_state(at, state.0));
+            }
+            WorkResult::StreamRead(read) => {
+                self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
+            }
+            WorkResult::Panicked(text) => self.on_panicked(now, id, text),
+            WorkResult::Part(result) => self.observers.on_part(now, id, result, &mut self.effects),
+        }
+    }
+
+    /// Treats a job that panicked as a failed job; the engine keeps running.
+    fn on_panicked(&mut self, now: Now, id: WorkId, err: String) {
+        self.effects.log(Event::WorkPanicked { err: err.clone() });
+        match id.owner() {
+            WorkOwner::Deliveries => {
+                _ = self.notifier.deliveries_mut().on_work_lost(now.instant, id)
+            }
+            WorkOwner::Cluster => self.with_cluster(now, |cluster, at| {
+                cluster.on_read_lost(id);
+                cluster.end_merge(at, id);
+            }),
+            WorkOwner::Storage if self.storage.is_encoding(id) => self.on_encode_lost(now),
+            WorkOwner::Reload if self.reloader.is_parsing(id) => self.end_reload(Err(err)),
+            WorkOwner::Regrouping if self.reloader.is_regrouping_job(id) => {
+                self.abort_regrouping(now);
+                self.end_reload(Err(err));
+            }
+            WorkOwner::DryRun => {
+                _ = self.reloader.reply_to_dry_run(id, &Err(err), &mut self.effects)
+            }
+            WorkOwner::Observers => {
+                _ = self.observers.on_work_lost(now, id, &err, &mut self.effects)
+            }
+            WorkOwner::Storage | WorkOwner::Reload | WorkOwner::Regrouping | WorkOwner::Nobody => {}
+        }
+    }
+}
+
+// Observers.
+impl Engine {
+    /// Lends the observers a read-only view of all other components.
+    #[inline(always)]
+    fn observing(&mut self, now: Now) -> (ObserverContext<'_>, &mut Observers, &mut Effects) {
+        let cx = ObserverContext {
+            now,
+            settings: &self.settings,
+            config: self.state.config(),
+            alerts: self.state.alerts(),
+            groups: self.state.groups(),
+            silences: self.state.silences(),
+            inhibitor: self.state.inhibitor(),
+            deliveries: self.notifier.deliveries(),
+            cluster: self.replication.cluster(),
+            log: &self.nflog,
+            records: &self.records,
+            notifier: &self.notifier,
+            downtime: self.state.downtime(),
+            storage: &self.storage,
+            started_at: self.started_at,
+        };
+        (cx, &mut self.observers, &mut self.effects)
+    }
+
+    /// Reports an observation to all observers.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn report(&mut self, now: Now, observation: &Observation<'_>) {
+        let (cx, observers, fx) = self.observing(now);
+        if let Some(event) = observers.observe(&cx, observation, fx) {
+            self.acknowledge_when_durable(Ack::Log(event));
+        }
+    }
+
+    /// Reports a result that nothing waited for.
+    fn ignore(&mut self, what: &str, id: u64) {
+        self.report(self.now, &Observation::Ignored { what, id });
+    }
+
+    #[inline]
+    fn write_observations(&mut self, now: Now, is_draining: bool) {
+        let (cx, observers, fx) = self.observing(now);
+        observers.write(&cx, is_draining, fx);
+    }
+
+    fn export_spans(&mut self, now: Now) {
+        let is_draining = self.scheduler.is_draining();
+        self.observers.export_spans(now, is_draining, &mut self.effects);
+    }
+}
+
+// The journal and checkpoints.
+impl Engine {
+    fn acknowledge_when_durable(&mut self, ack: Ack) {
+        self.storage.acknowledge_when_durable(self.now.instant, ack, &mut self.effects);
+    }
+
+    /// Journals when a group flushes next.
+    fn note_group(&mut self, now: Now, id: GroupId) {
+        if let Some(group) = self.state.groups().get(id) {
+            self.storage.note_group(now, group, &self.state.config().tree);
+        }
+    }
+
+    /// As [`note_group`](Self::note_group), after a flush. Without the record, a restart only
+    /// flushes the group again.
+    fn note_flushed(&mut self, now: Now, id: GroupId) {
+        if let Some(group) = self.state.groups().get(id) {
+            let timer = resume::state(now, group, &self.state.config().tree);
+            self.storage.note_routine_timer(now.instant, timer);
+        }
+    }
+
+    /// Records in the journal that the process is running.
+    fn note_running(&mut self, now: Now) {
+        self.storage.note_timer(now.instant, self.state.downtime().mark(now.wall));
+    }
+
+    /// Returns the next output that waited for the journal, or the next append.
+    fn poll_journal(&mut self) -> Option<Output> {
+        if let Some((id, step)) = self.storage.next_step(self.now.instant) {
+            return Some(Output::Work(id, Work::Step(step)));
+        }
+        if self.storage.error().is_some() && !self.observers.metrics().journal.has_failed() {
+            self.on_journal_failed(self.now);
+            return self.effects.pop();
+        }
+        let Some(append) = self.storage.next_append(self.now.instant, self.state.alerts()) else {
+            self.storage.release_acks(self.now.instant, &mut self.effects);
+            return self.effects.pop();
+        };
+        self.report(self.now, &Observation::Appended(&append));
+        Some(Output::Append(append))
+    }
+
+    fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
+        match self.storage.on_appended(now.instant, id, result) {
+            None => self.ignore("append", id.0),
+            Some(true) => {
+                self.storage.release_acks(now.instant, &mut self.effects);
+                if self.storage.is_journal_full(self.state.alerts().len())
+                    && self.phase() == Phase::Running
+                {
+                    self.checkpoint();
+                }
+            }
+            Some(false) => self.on_journal_failed(now),
+        }
+    }
+
+    /// Reports a disk failure to all waiters. Notifications continue.
+    fn on_journal_failed(&mut self, now: Now) {
+        let Some(err) = self.storage.error().cloned() else { return };
+        self.free_disk_space(now);
+        if self.observers.record_journal_failure() {
+            self.report(now, &Observation::JournalFailed(&err));
+        }
+        self.storage.fail(now.instant, &err, &mut self.effects);
+    }
+
+    fn free_disk_space(&mut self, now: Now) {
+        if let Some(history) = self.observers.history_mut() {
+            history.free_disk_space(now, &mut self.effects);
+        }
+    }
+
+    /// Starts a checkpoint. Returns `false` if one is already in progress.
+    fn checkpoint(&mut self) -> bool {
+        self.mark_refired(self.now);
+        let Some(journal) = self.storage.begin_checkpoint() else { return false };
+        self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
+
+        let state = self.state_to_save(self.now, journal);
+        self.storage.encode_checkpoint(state, &mut self.effects);
+        true
+    }
+
+    /// Returns the state for a checkpoint that is continued by the journal file number `journal`.
+    fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
+        let image = Image {
+            journal,
+            groups: [self.state.downtime().mark(now.wall)].into(),
+            alerts: self.state.alerts().snapshot(),
+            silences: self.state.silences().table(),
+            nflog: self.nflog().clone(),
+            intents: Default::default(),
+            health: self.observers.health().table(),
+        };
+        Checkpoint {
+            image,
+            pending: self.nflog.share_pending(),
+            retention: self.settings.data_retention,
+            records: self.records.snapshot(),
+            groups: self.state.groups().snapshot(),
+            config: self.state.config().clone(),
+            now,
+        }
+    }
+
+    fn on_checkpoint(&mut self, work: WorkId, bytes: Vec<u8>) {
+        if !self.storage.is_encoding(work) {
+            return self.ignore("checkpoint", work.number());
+        }
+        self.report(self.now, &Observation::CheckpointEncoded(bytes.len()));
+        self.storage.space_mut().on_encoded(bytes.len(), self.state.alerts().len());
+        self.storage.write_checkpoint(bytes, &mut self.effects);
+    }
+
+    fn on_saved(&mut self, now: Now, id: SaveId, result: Result<(), String>) {
+        if self.storage.on_tokens_saved(
+            id,
+            &result,
+            self.notifier.deliveries_mut(),
+            &mut self.effects,
+        ) {
+            return;
+        }
+        if !self.storage.on_saved(now.instant, id, result.is_ok()) {
+            return self.ignore("checkpoint", id.0);
+        }
+        self.on_checkpoint_ended(now, result.is_ok());
+        if result.is_err() {
+            self.free_disk_space(now);
+        }
+        self.report(now, &Observation::CheckpointSaved(&result));
+        self.scheduler.on_saved();
+    }
+
+    /// Treats a failure to encode a checkpoint as a failure to write it.
+    fn on_encode_lost(&mut self, now: Now) {
+        self.storage.on_encode_lost(now.instant);
+        self.on_checkpoint_ended(now, false);
+        self.scheduler.on_saved();
+    }
+
+    /// Removes the journal files that a checkpoint covers, and reports a recovery of the journal.
+    fn on_checkpoint_ended(&mut self, now: Now, ok: bool) {
+        let (old, has_recovered) = self.storage.end_checkpoint(now, ok);
+        self.effects.extend(old.into_iter().map(Output::Remove));
+        if has_recovered {
+            self.report(now, &Observation::JournalRecovered);
+        }
+    }
+}
+
+// Incremental tasks.
+impl Engine {
+    /// Starts a task. Its first batch runs at once, unless other tasks are queued or a regrouping
+    /// has paused them all.
+    fn begin_task(&mut self, now: Now, task: Task) {
+        if self.scheduler.has_tasks() || self.phase() == Phase::Regrouping {
+            self.scheduler.push(task);
+        } else if let Some(rest) = self.run_batch(now, task) {
+            self.scheduler.push(rest);
+        }
+    }
+
+    /// Runs one batch of the oldest task.
+    fn run_tasks(&mut self, now: Now) {
+        if let Some(task) = self.scheduler.pop()
+            && let Some(rest) = self.run_batch(now, task)
+        {
+            self.scheduler.put_back(rest);
+        }
+    }
+
+    /// Runs one batch of a task, and returns the task if it is not finished.
+    fn run_batch(&mut self, now: Now, task: Task) -> Option<Task> {
+        let batch = self.scheduler.batch_size();
+        match task {
+            Task::Merge { records, source, work } => {
+                match self.merge_some(now, *records, source, batch.expensive_items()) {
+                    Some(rest) => Some(Task::Merge { records: Box::new(rest), source, work }),
+                    None => {
+                        self.with_cluster(now, |cluster, at| cluster.end_merge(at, work));
+                        None
+                    }
+                }
+            }
+            Task::Reconfigure { changed, next, then_rejoins } => {
+                let indexes = batch.next(next, self.state.groups().end());
+                let next = indexes.end;
+                for id in indexes.map(GroupId) {
+                    if Dispatcher::reconfigure(&mut self.state.lend(now), id, &changed) {
+                        self.note_group(now, id);
+                    }
+                }
+                if next < self.state.groups().end() {
+                    return Some(Task::Reconfigure { changed, next, then_rejoins });
+                }
+                self.run_batch(
+                    now,
+                    then_rejoins
+                        .then_some(Task::RejoinResolved { next: 0, ends_cluster_wait: false })?,
+                )
+            }
+            Task::RejoinResolved { next, ends_cluster_wait } => {
+                let indexes = batch.next(next, self.state.alerts().end());
+                let next = indexes.end;
+                self.rejoin_resolved(now, indexes);
+                if next < self.state.alerts().end() {
+                    return Some(Task::RejoinResolved { next, ends_cluster_wait });
+                }
+                if ends_cluster_wait {
+                    self.notifier.settle(now.instant);
+                    self.report(now, &Observation::Noted(&Detail::Settled));
+                }
+                None
+            }
+            Task::SweepAlerts { next } => self.sweep_alerts(now, next),
+            Task::SweepSilences { next, removed } => self.sweep_silences(now, next, removed),
+            Task::SweepRecords { after, removed } => {
+                self.sweep_records(now, after.as_ref(), removed)
+            }
+            Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
+            Task::Unmute { ended, next } => {
+                let (indexes, budget) =
+                    (batch.next(next, self.state.alerts().end()), batch.comparisons());
+                let next =
+                    Dispatcher::flush_unmuted(&mut self.state.lend(now), &ended, indexes, budget);
+                (next < self.state.alerts().end()).then_some(Task::Unmute { ended, next })
+            }
+        }
+    }
+
+    /// Starts the maintenance rounds that are due.
+    fn maintain(&mut self, now: Now) {
+        while let Some(round) = self.storage.pop_due(now.instant) {
+            match round {
+                Round::SweepAlerts => self.begin_task(now, Task::SweepAlerts { next: 0 }),
+                Round::Maintain => {
+                    self.effects.log(Event::MaintenanceRunning { part: event::Part::Silences });
+                    self.begin_task(now, Task::SweepSilences { next: 0, removed: 0 });
+                }
+            }
+        }
+    }
+
+    /// Removes one batch of resolved alerts, and returns the remaining task.
+    fn sweep_alerts(&mut self, now: Now, next: u32) -> Option<Task> {
+        let indexes = self.scheduler.batch_size().next(next, self.state.alerts().end());
+        let next = indexes.end;
+
+        let is_used = |entry: &alert::Entry| self.notifier.is_in_digest(entry.nflog_hash);
+        self.state.sweep_alerts(now.wall, indexes, is_used);
+        (next < self.state.alerts().end()).then_some(Task::SweepAlerts { next })
+    }
+
+    /// Removes one batch of silences that are past their retention, and returns the remaining task.
+    /// The on-call records are swept next.
+    fn sweep_silences(&mut self, now: Now, next: u32, removed: usize) -> Option<Task> {
+        let slots = self.scheduler.batch_size().next_expensive(next, self.state.silences().slots());
+        let next = slots.end;
+        let removed = removed + self.state.sweep_silences(now.wall, slots);
+        if next < self.state.silences().slots() {
+            return Some(Task::SweepSilences { next, removed });
+        }
+        self.report(now, &Observation::SilencesSwept);
+        self.sweep_records(now, None, removed)
+    }
+
+    /// Removes one batch of expired on-call records, and returns the remaining task.
+    fn sweep_records(
+        &mut self,
+        now: Now,
+        after: Option<&record::Id>,
+        removed: usize,
+    ) -> Option<Task> {
+        let before = self.records.len();
+        let after = self.records.sweep(now.wall, after, self.scheduler.batch_size().items());
+        let removed = removed + before - self.records.len();
+        if after.is_some() {
+            return Some(Task::SweepRecords { after, removed });
+        }
+        self.sweep_log(now, None, removed)
+    }
+
+    /// Removes one batch of expired log entries, and returns the remaining task. A checkpoint
+    /// starts after the last batch.
+    fn sweep_log(&mut self, now: Now, after: Option<nflog::Key>, removed: usize) -> Option<Task> {
+        let before = self.nflog().len();
+        let after = self.nflog.sweep(
+            now.wall,
+            after.as_ref(),
+            self.scheduler.batch_size().items(),
+            |key| self.state.groups().has_key(key),
+            |name| self.state.config().receiver(name).is_some(),
+        );
+        let removed = removed + before - self.nflog().len();
+        if after.is_some() {
+            return Some(Task::SweepLog { after, removed });
+        }
+        self.sweep_components(now);
+        self.report(now, &Observation::LogSwept { removed });
+        self.checkpoint();
+        None
+    }
+}
+
+// Shutdown.
+impl Engine {
+    fn on_shutdown(&mut self, now: Now) {
+        if !self.scheduler.begin_shutdown(now.instant) {
+            return;
+        }
+        self.abort_regrouping(now);
+        self.follow_acknowledgements(now);
+        self.state.stop(now.wall);
+        self.on_call.stop(now, &mut self.records);
+        // A replay ends at the next record.
+        self.drain(now, Scope::Changes);
+        self.report(now, &Observation::Noted(&Detail::Stopping));
+        self.notifier.stop();
+        for call in self.reloader.give_up() {
+            self.effects.push(Output::Response(call, Err(RequestError::Stopping)));
+        }
+    }
+
+    /// Cancels the remaining deliveries when the grace period has ended.
+    fn on_grace(&mut self, now: Now) {
+        if self.scheduler.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
+            let sends = self.notifier.deliveries().len() as u64;
+            self.effects.log(Event::ShutdownCut { sends, requests: 0 });
+            self.notifier.deliveries_mut().cancel_all(now.instant);
+        }
+    }
+
+    /// Advances the shutdown, if one was requested.
+    fn try_stop(&mut self) {
+        if self.phase() != Phase::Stopping {
+            return;
+        }
+        let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
+        match self.scheduler.next_shutdown_step(is_quiet) {
+            // A checkpoint that is already in progress must finish first.
+            Some(ShutdownStep::Save) if self.checkpoint() => self.scheduler.on_saving(),
+            Some(ShutdownStep::Drain) => self.finish_exports(),
+            Some(ShutdownStep::Save) | None => {}
+        }
+    }
+
+    /// Waits a limited time for events and spans to be exported.
+    fn finish_exports(&mut self) {
+        let now = self.now;
+        let waited = self.scheduler.drained_for(now.instant);
+        if waited.is_none() {
+            self.report(now, &Observation::Stopping);
+            self.write_observations(now, true);
+            self.export_spans(now);
+        }
+        let waited = waited.unwrap_or_default();
+        self.observers.limit_drain(waited, &mut self.effects);
+        if !self.observers.is_idle() || (self.storage.is_saving_tokens() && waited < EVENT_DRAIN) {
+            return;
+        }
+        self.scheduler.on_drained();
+        if self.replication.is_enabled() {
+            self.with_cluster(now, |cluster, at| cluster.leave(at, LEAVE_WAIT));
+            self.drain(now, Scope::Changes);
+        } else {
+            self.on_departed();
+        }
+    }
+
+    /// Emits the final output, after the state is saved and the node has left the cluster.
+    fn on_departed(&mut self) {
+        self.scheduler.on_departed();
+        self.effects.push(Output::Stopped);
+    }
+}

@@ -1,0 +1,158 @@
+//! Startup: creates a node from settings, configuration and saved state.
+
+use alloc::{
+    string::{String, ToString as _},
+    sync::Arc,
+};
+use core::net::{IpAddr, SocketAddr};
+
+use crate::{
+    cli::{self, Settings},
+    cluster,
+    config::{self, Config, ConfigError},
+    event::Event,
+    label::Mode,
+    persist::Saved,
+    rng::Seed,
+};
+
+/// The inputs for creating a node.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Start {
+    /// The command-line flags.
+    pub settings: Arc<Settings>,
+    /// The external URL of this server, without a trailing slash.
+    pub external_url: Arc<str>,
+    /// The host name, for the `Message-ID` of emails.
+    pub hostname: Arc<str>,
+    /// The configuration.
+    pub config: Arc<Config>,
+    /// The cluster settings; `None` disables clustering.
+    pub gossip: Option<cluster::Settings>,
+    /// The state that the last run stored.
+    pub saved: Saved,
+    /// The seed of all random number generators.
+    pub seed: Seed,
+}
+
+impl Start {
+    /// Prepares a start without stored state and without a cluster.
+    pub fn new(settings: Arc<Settings>, config: Arc<Config>, seed: Seed) -> Self {
+        let (external_url, hostname, saved) = Default::default();
+        Self { settings, external_url, hostname, config, gossip: None, saved, seed }
+    }
+
+    /// Sets the external URL and the host name.
+    #[must_use]
+    pub fn with_address(self, external_url: Arc<str>, hostname: Arc<str>) -> Self {
+        Self { external_url, hostname, ..self }
+    }
+
+    /// Sets the state that the last run stored.
+    #[must_use]
+    pub fn with_saved(self, saved: Saved) -> Self {
+        Self { saved, ..self }
+    }
+
+    /// Sets the cluster settings.
+    #[must_use]
+    pub fn with_gossip(self, gossip: Option<cluster::Settings>) -> Self {
+        Self { gossip, ..self }
+    }
+}
+
+/// Parses and resolves a configuration file according to `settings`. The result's warnings include
+/// the lint warnings.
+///
+/// # Errors
+/// All errors in the file.
+pub fn load_config(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
+    let file = settings.config_file.as_deref();
+    let origin = config::Origin {
+        file: file.unwrap_or(config::EMBEDDED),
+        directory: file
+            .and_then(|file| file.rsplit_once('/'))
+            .map_or("", |(directory, _)| directory),
+    };
+    let rules =
+        config::LoadOptions { mode: label_mode(settings), retention: settings.data_retention };
+    let mut config = config::load(text, &origin, &rules)?.in_zone(&settings.local_zone);
+    config.warnings.extend(config::lint_warnings(&config, text));
+    if !settings.features.event_recorder {
+        config.event_recorder = None;
+    } else if config.event_recorder.iter().any(|it| !it.kafka_outputs.is_empty()) {
+        let text = "event_recorder: kafka_outputs are not available in this version; use \
+            webhook_outputs with an endpoint that forwards events to Kafka";
+        return Err(config::refuse(&origin, text));
+    }
+    Ok(config)
+}
+
+/// Returns the cluster settings for a node that advertises the address `advertise`.
+///
+/// # Errors
+/// A peer without a port, or a label that is too long.
+pub fn gossip_settings(
+    settings: &Settings,
+    advertise: SocketAddr,
+) -> Result<cluster::Settings, String> {
+    let given = &settings.cluster;
+    let gossip = cluster::Settings {
+        name: given.peer_name.clone().unwrap_or_default(),
+        advertise,
+        peers: given.peers.iter().filter(|peer| !cli::has_invalid_port(peer)).cloned().collect(),
+        gossip_interval: given.gossip_interval,
+        push_pull_interval: given.pushpull_interval,
+        tcp_timeout: given.tcp_timeout,
+        probe_timeout: given.probe_timeout,
+        probe_interval: given.probe_interval,
+        settle_timeout: given.settle_timeout,
+        reconnect_interval: given.reconnect_interval,
+        reconnect_timeout: given.reconnect_timeout,
+        resolve_timeout: given.peers_resolve_timeout,
+        label: given.label.clone().unwrap_or_default(),
+        tls: given.tls_config.is_some(),
+        lifeguard: true,
+    };
+    gossip.check()?;
+    Ok(gossip)
+}
+
+/// Like [`gossip_settings`], but derives the advertise address from the flags. `bound` is the
+/// address that the sockets are bound to, and `own` lists the host's addresses in order of
+/// preference. The caller should log the event, if there is one.
+///
+/// # Errors
+/// A message that names the invalid flag.
+pub fn gossip_start(
+    settings: &Settings,
+    bound: SocketAddr,
+    own: impl IntoIterator<Item = IpAddr>,
+) -> Result<(cluster::Settings, Option<Event>), String> {
+    let given = &settings.cluster;
+    let (private, public) = cluster::own_addresses(own);
+    let found = cluster::advertised(
+        given.advertise_address.as_deref(),
+        bound,
+        private,
+        public,
+        given.allow_insecure_public_advertise_address_discovery,
+        &given.peers,
+    )
+    .map_err(|err| alloc::format!("--cluster.advertise-address: {err}"))?;
+    let gossip = gossip_settings(settings, found.address)?;
+    let address = found.address.to_string();
+    Ok((gossip, found.is_unroutable.then_some(Event::AdvertiseUnroutable { address })))
+}
+
+/// Returns the parsing mode for label names and matchers that the settings select.
+pub(super) fn label_mode(settings: &Settings) -> Mode {
+    if settings.features.classic_mode {
+        Mode::Classic
+    } else if settings.features.utf8_strict_mode {
+        Mode::Utf8
+    } else {
+        Mode::Fallback
+    }
+}

@@ -1,0 +1,1004 @@
+//! The path of an alert through the components: from its post to its groups, from a flush to the
+//! receivers, and from there to the notification log, the journal and the peers. Silences and the
+//! records of peers join this path.
+
+use alloc::{
+    boxed::Box,
+    collections::BTreeMap,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+use core::ops::Range;
+
+use super::{
+    Engine, Handled, Output, Records, Work, access,
+    context::Context,
+    dispatcher::{self, Dispatcher},
+    exchange::FullState,
+    notification_log::{self, group_keys, is_outside},
+    notifier::{self, Report},
+    observation::Observation,
+    on_call::{BeatSource, Selection, acknowledge, evidence},
+    parts::Parts,
+    phase::{Phase, Scope},
+    pipeline::Flush,
+    recorder::Recorder,
+    replication::Notice,
+    scheduler::Task,
+    state::NewStart,
+    submission::{NO_FLUSH, Submission},
+};
+use crate::{
+    alert::{
+        self, AlertBatch, Change, Rejected,
+        firing::{self, Evidence, Transition, Update},
+    },
+    cluster::{Cluster, Source},
+    config::Receiver,
+    delivery::{DeliveryPurpose, Effect, End, Finished},
+    event::{Event, SilenceChange},
+    group::FlushResult,
+    id::{AlertId, FlushId, GroupId},
+    label::Labels,
+    metrics::Suppressed,
+    nflog::{self, Notified},
+    notify::Integration,
+    on_call::{
+        AcknowledgementDraft, AcknowledgementError, BeatError,
+        record::{self, Record},
+        store::Changed,
+    },
+    request::{RequestError, Response},
+    silence::{self, Draft, Id, SetError, Silence},
+    time::{Instant, Now, Timestamp},
+};
+
+/// Maximum groups flushed per call. Remaining groups make the deadline "now", so that inputs are
+/// handled between the batches of a burst.
+pub const FLUSHES_PER_CALL_MAX: usize = 8;
+
+/// The result of storing a batch of alerts.
+struct Stored {
+    /// The errors of the invalid alerts.
+    errors: Vec<String>,
+    /// The number of alerts that were posted as firing.
+    firing: u64,
+    /// Whether a response must wait for the journal.
+    waits: bool,
+}
+
+// Posts.
+impl Engine {
+    /// Stores the valid alerts of a batch and replies with the errors of the others.
+    pub(super) fn post_alerts(&mut self, now: Now, batch: &AlertBatch) -> Handled {
+        let Stored { errors, firing, waits } = self.store_alerts(now, batch);
+        if self.state.config().extensions().heartbeats.has_matchers() {
+            let posts = self.on_call.on_posted(&self.state.lend(now), &mut self.records, batch);
+            self.publish_heartbeats(now, &posts);
+        }
+        let ended = batch.len() as u64 - firing;
+        self.report(now, &Observation::Posted { firing, ended, errors: &errors });
+        let response = Response::AlertsPosted(errors);
+        if waits {
+            Handled::Journaled(Ok(response), "the alerts were accepted")
+        } else {
+            Handled::Done(response)
+        }
+    }
+
+    /// Stores the valid alerts of a batch, and adds them to their groups.
+    fn store_alerts(&mut self, now: Now, batch: &AlertBatch) -> Stored {
+        let mut errors = Vec::new();
+        let resolve_timeout = self.state.config().resolve_timeout;
+        let is_recorded = self.observers.recorder().is_some_and(Recorder::is_open);
+        let mut firing = 0;
+        let mut waits = false;
+        let known = self.state.find_posted(batch);
+        let (mut repeated, mut refired) = (Vec::new(), Vec::new());
+        for (posted, &known) in batch.iter().zip(&known) {
+            let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
+            if ends_at.is_none_or(|end| end.at > now.wall) {
+                firing += 1;
+            }
+            let times = alert::times(posted.starts_at, posted.ends_at, resolve_timeout, now.wall);
+            let times = match (times, posted.invalid) {
+                (Ok(times), None) => times,
+                (Err(error), _) | (_, Some(error)) => {
+                    errors.push(error.to_string());
+                    continue;
+                }
+            };
+            let fires = times.1.at > now.wall;
+            let update = match self.state.upsert(now.wall, known, &posted, times) {
+                Ok(update) => update,
+                Err(Rejected::NameLimit { max }) => {
+                    self.reject(now, &posted, max);
+                    continue;
+                }
+            };
+            let Update { id, transition, change, before, .. } = update;
+            let start = firing::posted_start(&posted).map(|it| it.at);
+            self.storage.note_post(now, &update);
+            waits |= transition == Transition::New || self.storage.holds_up(id);
+            if fires && transition != Transition::Renewed {
+                repeated.drain(..).for_each(|id| self.rejoin(now, id));
+            }
+            let has_revoked = fires
+                && !self.records.is_empty()
+                && evidence::on_posted(&mut self.parts(now).cx, &update, start);
+            if change == Change::Life
+                || has_revoked
+                || before.at < self.state.downtime().resumed_at()
+            {
+                self.report(
+                    now,
+                    &Observation::Updated { update: &update, posted: &posted, has_revoked },
+                );
+            }
+            match transition {
+                Transition::New => self.add_new(now, id, is_recorded),
+                _ if self.phase() == Phase::Regrouping => {
+                    self.reloader.complete_later(id, &mut self.state)
+                }
+                Transition::Renewed if !before.is_restored => self.complete(now, id),
+                Transition::Renewed | Transition::Refired(_) => {
+                    self.add_returned(now, &update, times.0.at)
+                }
+                Transition::Resolved(_) => {
+                    self.complete(now, id);
+                    // Alertmanager creates a group for a repeated resolution and flushes it at
+                    // once. That affects only a new alert later in the same post.
+                    repeated.extend(
+                        self.state.alerts().get(id).filter(|it| it.groups == 0).map(|_| id),
+                    );
+                }
+            }
+            if matches!(transition, Transition::Refired(_)) && self.replication.has_peers() {
+                refired.extend(start.map(|at| (id, at)));
+            }
+            if is_recorded {
+                self.report(now, &Observation::Grouped(id));
+            }
+        }
+        self.state.recycle(known);
+        self.check_refired(now, &refired);
+        Stored { errors, firing, waits }
+    }
+
+    /// Adds an alert that was not known to its groups.
+    fn add_new(&mut self, now: Now, id: AlertId, is_recorded: bool) {
+        if is_recorded {
+            self.report(now, &Observation::Created(id));
+        }
+        self.state.index_alert(id);
+        if !self.reloader.place_later(id) {
+            self.place(now, id);
+            if !self.notifier.withheld().is_empty() {
+                self.notifier.withheld().on_new(&mut self.state.lend(now), id);
+            }
+        }
+    }
+
+    /// Adjusts the groups of an alert that fires again, or is posted for the first time since it
+    /// was restored.
+    fn add_returned(&mut self, now: Now, update: &Update, starts_at: Timestamp) {
+        let (id, refires) = (update.id, update.transition != Transition::Renewed);
+        self.complete(now, id);
+        self.state.align_groups(now, id, starts_at, refires);
+        let state = &mut self.state.lend(now);
+        if refires {
+            self.on_call.on_refired(state, id);
+            self.notifier.withheld().on_new(state, id);
+        } else if !self.notifier.withheld().is_empty() {
+            self.notifier.withheld().on_confirmed(state, id);
+        }
+    }
+
+    /// Adds an alert to each of its groups that does not contain it yet.
+    pub(super) fn place(&mut self, now: Now, id: AlertId) {
+        self.state.place(now, id, &mut self.effects, |group, tree| {
+            self.storage.note_group(now, group, tree)
+        });
+    }
+
+    /// Brings the resolved alerts at these indexes back into their groups if a receiver may
+    /// consider them firing.
+    pub(super) fn rejoin_resolved(&mut self, now: Now, indexes: Range<u32>) {
+        for id in indexes.map(AlertId) {
+            let Some(entry) = self.state.alerts().get(id) else { continue };
+            if is_outside(now.wall, entry)
+                && self.nflog.is_open_anywhere(self.state.config(), entry)
+            {
+                self.place(now, id);
+            }
+        }
+    }
+
+    /// Returns a posted alert to the groups that it left, if that is necessary.
+    #[inline(always)]
+    pub(super) fn complete(&mut self, now: Now, id: AlertId) {
+        // Alertmanager keeps a resolved alert in its groups for as long as it is posted, and
+        // notifies again after every entry that lacks it.
+        let is_mixed = || self.replication.cluster().is_some_and(Cluster::is_mixed);
+        if self.state.is_incomplete(id)
+            && (is_mixed() || self.state.must_rejoin(now, id, &self.nflog))
+        {
+            self.rejoin(now, id);
+        }
+    }
+
+    pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {
+        self.state.begin_rejoin(id);
+        self.report(now, &Observation::Rejoined(id));
+        self.place(now, id);
+    }
+
+    /// Forces a notification for alerts that fire again while the log lists them as firing, if an
+    /// unreachable peer may have sent their resolution.
+    fn check_refired(&mut self, now: Now, refired: &[(AlertId, Timestamp)]) {
+        let Some(cluster) = self.replication.cluster() else { return };
+        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
+        let alerts =
+            refired.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
+        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, has_gap);
+        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
+    }
+
+    /// Writes all alerts that were collected because they fire again into their log entries.
+    pub(super) fn mark_refired(&mut self, now: Now) {
+        self.nflog.mark_refired(now.wall, |_| true);
+        self.drain(now, Scope::Changes);
+    }
+
+    /// Continues what waited for the state of the peers.
+    #[inline]
+    pub(super) fn check_sync(&mut self, now: Now) {
+        let is_synced = self.is_synced();
+        self.on_call.set_synced(now.instant, is_synced, self.state.config());
+        if is_synced
+            && self.phase() != Phase::Regrouping
+            && let Some(mut starts) = self.state.take_new_starts()
+        {
+            if let Some(cluster) = self.replication.cluster().filter(|it| it.has_company()) {
+                starts.retain(|_, it| cluster.uptime(now.instant) < now.wall.since(it.end.at));
+            }
+            self.begin_new_firings(now, starts);
+        }
+    }
+
+    /// Returns whether this member has the state of its peers, or has stopped waiting for it.
+    #[inline]
+    fn is_synced(&self) -> bool {
+        self.notifier.is_settled() && !self.replication.cluster().is_some_and(Cluster::is_behind)
+    }
+
+    /// Begins new firings of alerts that started again after a time in which no member ran.
+    #[cold]
+    pub(super) fn begin_new_firings(&mut self, now: Now, mut starts: BTreeMap<AlertId, NewStart>) {
+        starts.retain(|id, new| self.state.apply_new_start(now.wall, *id, new));
+        for (&id, new) in &starts {
+            let hash = self.state.alerts().get(id).expect("just seen").nflog_hash;
+            evidence::apply(&mut self.records, now.wall, hash, Evidence::Ended(new.end));
+            self.storage.note_alert(now.instant, id, Change::Life);
+            self.report(now, &Observation::Restarted(id, new.end));
+            self.state.flush_new_firing(now, id);
+        }
+        let alerts = starts
+            .iter()
+            .filter_map(|(id, it)| Some((self.state.alerts().get(*id)?, it.starts_at.at)));
+        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_| true);
+        records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
+    }
+
+    fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {
+        let labels = Labels::from_packed(posted.labels);
+        let alertname = labels.get("alertname").unwrap_or_default();
+        self.report(now, &Observation::Limited { alertname, max });
+    }
+}
+
+// Flushes and deliveries.
+impl Engine {
+    #[inline]
+    pub(super) fn parts(&mut self, now: Now) -> Parts<'_> {
+        let is_synced = self.is_synced();
+        let state = self.state.lend(now);
+        let (log, health, cluster) =
+            (&mut self.nflog, self.observers.health(), self.replication.cluster());
+        let cx = Context { state, log, records: &mut self.records, health, cluster, is_synced };
+        Parts {
+            cx,
+            dispatcher: &mut self.dispatcher,
+            on_call: &mut self.on_call,
+            notifier: &mut self.notifier,
+            ids: self.effects.ids(),
+        }
+    }
+
+    /// Removes the state that refers to deliveries, silences and peers that are gone.
+    pub(super) fn sweep_components(&mut self, now: Now) {
+        self.dispatcher.sweep(&self.state);
+        let Parts { cx, notifier, .. } = self.parts(now);
+        notifier.sweep(&cx);
+        if let Some(cluster) = self.replication.cluster() {
+            let is_member = |name: &str| cluster.members().any(|it| *it.name == *name);
+            self.observers.metrics_mut().gossip.retain_peers(is_member);
+        }
+    }
+
+    /// Flushes a batch of the groups that are due; the rest is a backlog.
+    pub(super) fn flush_due(&mut self, now: Now) {
+        if self.nflog.deadline().is_some_and(|it| it.at <= now.instant) {
+            self.mark_refired(now);
+        }
+        for _ in 0..FLUSHES_PER_CALL_MAX {
+            let Some((id, tick)) = self.state.pop_due(now.instant) else {
+                break;
+            };
+            self.flush(now, id, tick);
+        }
+    }
+
+    fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
+        let config = self.state.config().clone();
+        let Parts { mut cx, dispatcher, on_call, notifier, .. } = self.parts(now);
+        // Handling a tick late does not change its nominal time.
+        let tick = now.wall - now.instant.since(tick);
+        cx.mark_refired(id);
+        if cx.has_peers() {
+            dispatcher::close_forgotten(&cx.state, cx.log, id);
+        }
+        let state = &mut cx.state;
+        notifier.withheld().on_flush(state, id);
+        let flush = dispatcher::select(state, cx.log, &config, id, tick);
+        let mut in_progress = Dispatcher::flush_record(state, cx.log, id, &flush);
+        // An alert that expired during the downtime stops inhibiting when the warm-up ends.
+        if now.instant < state.downtime.awaits_posts_until()
+            && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
+        {
+            state.groups.schedule_flush(id, state.downtime.awaits_posts_until());
+        }
+        let receiver = &flush.route.receiver;
+        let integrations = config.receiver(receiver).map_or(&[][..], |it| &it.integrations);
+        let mut events = Vec::new();
+        let is_empty = flush.alerts.is_empty() || integrations.is_empty();
+        let submission =
+            (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
+        let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
+        let group = cx.state.groups.get(id).expect("it was due");
+        // A flush that is still in progress stays in charge of removing resolved alerts.
+        let (group_key, alerts, is_busy) =
+            (group.key.clone(), group.members.len(), group.flight.is_some());
+        if !in_progress.resolved.is_empty() {
+            self.report(now, &Observation::Resolved(&in_progress.resolved));
+            self.note_running(now);
+        }
+        self.report(now, &Observation::Muted { flush: &flush });
+        let left = flush.alerts.len();
+        self.report(now, &Observation::Flushed { group_key: &group_key, receiver, alerts, left });
+        events.into_iter().for_each(|event| self.effects.log(event));
+
+        let mut steps = if steps.is_empty() {
+            Vec::new()
+        } else {
+            self.step_submissions(now, (id, &flush), steps)
+        };
+        if submission.is_none() {
+            self.withdraw(now, id, config.receiver(receiver));
+            in_progress.pending = 0;
+        }
+        in_progress.pending +=
+            steps.iter().map(|(_, it)| it.integrations.len() as u32).sum::<u32>();
+        let first = submission.as_ref().or_else(|| steps.first().map(|(it, _)| it));
+        let flush_id = match first {
+            _ if is_busy => NO_FLUSH,
+            Some(Submission { notification, .. }) => {
+                let flush_id = self.state.lend(now).groups.begin_flush(in_progress);
+                self.report(
+                    now,
+                    &Observation::FlushStarted { flush_id, flush: &flush, notification },
+                );
+                flush_id
+            }
+            None => {
+                let state = self.state.lend(now);
+                let flush_result = state.groups.settle(now.instant, in_progress, state.alerts);
+                return self.on_flush_ended(now, None, &flush_result);
+            }
+        };
+        if let Some(mut submission) = submission {
+            submission.flush_id = flush_id;
+            self.submit(now, &submission, integrations);
+        }
+        for (submission, receiver) in &mut steps {
+            submission.flush_id = flush_id;
+            self.submit(now, submission, &receiver.integrations);
+        }
+    }
+
+    #[inline(always)]
+    fn submit(&mut self, now: Now, submission: &Submission, integrations: &[Arc<Integration>]) {
+        for integration in integrations {
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            if !notifier.submit(&mut cx, submission, integration) {
+                self.end_delivery(now, submission.flush_id, None);
+            }
+        }
+    }
+
+    /// Records that a group has nothing to send to a receiver.
+    fn withdraw(&mut self, now: Now, id: GroupId, receiver: Option<&Receiver>) {
+        let Parts { mut cx, notifier, .. } = self.parts(now);
+        let (Some(receiver), Some(group)) = (receiver, cx.state.groups.get(id)) else { return };
+        if notifier.has_pending() || cx.log.all_pending().next().is_some() {
+            let group_key = group.key.clone();
+            for integration in &receiver.integrations {
+                notifier.withdraw(
+                    &mut cx,
+                    Some(id),
+                    integration.log_key(&group_key, &receiver.name),
+                );
+            }
+        }
+    }
+
+    /// Passes on what the components have queued for each other, until nothing is left. It runs
+    /// after every input and timer stage; call it only where a step depends on the one before it.
+    #[inline]
+    pub(super) fn drain(&mut self, now: Now, scope: Scope) {
+        if scope == Scope::Deliveries || self.has_changes() || self.replication.is_enabled() {
+            self.drain_loop(now, scope);
+        }
+    }
+
+    #[inline]
+    fn has_changes(&self) -> bool {
+        self.nflog.has_changes() || self.records.unpublished() > 0
+    }
+
+    /// The notifier's report comes last, so that an intent is journaled before its notification.
+    fn drain_loop(&mut self, now: Now, scope: Scope) {
+        let delivers = scope == Scope::Deliveries && self.phase() != Phase::Regrouping;
+        loop {
+            let report = if delivers {
+                let Parts { mut cx, notifier, ids, .. } = self.parts(now);
+                notifier.poll(&mut cx, ids)
+            } else {
+                None
+            };
+            while self.has_changes() || self.replication.is_enabled() {
+                if let Some(notice) =
+                    self.replication.poll(self.observers.metrics_mut(), &mut self.effects)
+                {
+                    self.on_notice(now, notice);
+                } else if let Some((key, change)) = self.nflog.poll() {
+                    self.publish_entry(now, key, change);
+                } else if let Some(changed) = self.records.poll() {
+                    self.publish_record(now, &changed);
+                } else {
+                    break;
+                }
+            }
+            let Some(report) = report else { return };
+            self.on_report(now, report);
+        }
+    }
+
+    #[inline(always)]
+    fn on_report(&mut self, now: Now, report: Report) {
+        match report {
+            Report::Effect(effect) => self.carry_out(now, effect),
+            Report::LookedUp(is_known) => self.report(now, &Observation::LookedUp { is_known }),
+            Report::Decided(id, decision) => self.report(now, &Observation::Decided(id, decision)),
+            Report::Delayed(id, wait) => self.report(now, &Observation::Delayed(id, wait)),
+            Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
+            Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
+            Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
+            Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
+            Report::Tested(id, results) => {
+                self.effects.push(Output::Response(id, Ok(Response::ReceiverTested(results))))
+            }
+        }
+    }
+
+    /// Hands a change of the log to the journal, the on-call records and the peers.
+    fn publish_entry(&mut self, now: Now, key: nflog::Key, change: notification_log::Change) {
+        if let Some((delivery, write)) =
+            self.storage.note_log(now.instant, &self.nflog, &key, change)
+        {
+            self.notifier.deliveries_mut().set_intent_write(delivery, write);
+        }
+        let is_shared = change == notification_log::Change::Shared && self.replication.is_enabled();
+        let is_evidence =
+            !self.records.is_empty() && !matches!(change, notification_log::Change::Pending(_));
+        let Some(entry) = (is_shared || is_evidence).then(|| self.nflog.get(&key)).flatten() else {
+            return;
+        };
+        if is_evidence {
+            evidence::on_entry(&mut self.records, now.wall, self.state.config(), (&key, entry));
+        }
+        if is_shared {
+            self.broadcast_entry(now, &key, &entry.encode());
+        }
+    }
+
+    fn publish_record(&mut self, now: Now, changed: &Changed) {
+        let Some(record) = self.records.get(&changed.id) else { return };
+        let (key, entry) = (changed.id.encode(), record.encode());
+        self.on_call.on_changed(now, self.state.config(), changed, &record.content);
+        self.storage.note_record(now.instant, &key, &entry);
+        self.report(now, &Observation::RecordChanged(changed, (&key, &entry)));
+        if changed.is_shared {
+            self.broadcast_entry(now, &key, &entry);
+        }
+    }
+
+    fn broadcast_entry(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
+        self.replication.broadcast_entry(now.instant, key, entry, self.observers.metrics_mut());
+    }
+
+    /// Announces a batch of the leases that are due.
+    pub(super) fn announce_leases(&mut self, now: Now) {
+        for _ in 0..self.scheduler.batch_size().timers() {
+            let Parts { cx, notifier, .. } = self.parts(now);
+            let Some(lease) = notifier.next_announcement(&cx) else { break };
+            lease.inspect(|lease| self.replication.broadcast_lease(now.instant, lease));
+        }
+    }
+
+    fn carry_out(&mut self, now: Now, effect: Effect) {
+        match effect {
+            Effect::Attempted(attempted) => {
+                self.report(now, &Observation::Attempted(&attempted));
+            }
+            Effect::Cancel(id) => {
+                self.report(now, &Observation::Canceled(id));
+                self.effects.push(Output::Cancel(id));
+            }
+            Effect::Decide(_) => unreachable!("the notifier decides about every delivery"),
+            Effect::Finished(finished) => self.on_finished(now, &finished),
+            Effect::Mail(id, session, deadline) => {
+                self.effects.push(Output::Mail(id, session, deadline))
+            }
+            Effect::Print(event) => self.effects.log(event),
+            Effect::Read(id, path) => self.effects.push(Output::Read(id, path)),
+            Effect::Send(id, mut exchange, deadline) => {
+                self.observers.trace_request(now, id, &mut exchange, self.notifier.deliveries());
+                self.effects.push(Output::Send(id, exchange, deadline));
+            }
+            Effect::Work(id, work) => {
+                let write = self.notifier.deliveries_mut().take_intent_write(id);
+                self.storage.run_step(now.instant, write, id, work, &mut self.effects);
+            }
+        }
+    }
+
+    fn on_finished(&mut self, now: Now, finished: &Finished) {
+        let (plan, notification) = (&finished.plan, &finished.plan.notification);
+
+        if matches!(finished.end, End::Delivered(_))
+            && finished.attempts > 0
+            && plan.errand != DeliveryPurpose::StandIn
+            && self.state.groups().flush_in_progress(plan.flight).is_none()
+        {
+            // A reload may have removed the group that would resolve these alerts.
+            for copy in notification.alerts.iter().filter(|it| !it.resolved) {
+                let id = self.state.alerts().find(copy.fingerprint, copy.alert.labels.as_bytes());
+                id.into_iter().for_each(|id| self.place(now, id));
+            }
+        }
+        self.report(now, &Observation::Finished(finished));
+
+        self.end_delivery(now, plan.flight, finished.failure());
+    }
+
+    /// Records that one integration is done with a flush, which ends after the last one.
+    fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
+        let state = self.state.lend(now);
+        if let Some(mut flush_result) =
+            state.groups.delivered(now.instant, flush_id, error, state.alerts)
+        {
+            let flush = &flush_result.flight;
+            if !flush.resolved.is_empty() && (flush.held || !flush.errors.is_empty()) {
+                let Parts { mut cx, notifier, .. } = self.parts(now);
+                notifier.expire_resolved(&mut cx, &mut flush_result);
+            }
+            self.on_flush_ended(now, Some(flush_id), &flush_result);
+        }
+    }
+
+    fn on_flush_ended(&mut self, now: Now, flush_id: Option<FlushId>, flush_result: &FlushResult) {
+        self.report(now, &Observation::FlushEnded(flush_id, flush_result));
+        self.state.release(&flush_result.left);
+        let Some(group) = &flush_result.gone else {
+            return self.note_flushed(now, flush_result.flight.group);
+        };
+        let config = self.state.config();
+        self.nflog
+            .close(now.wall, group_keys(config, config.tree.route(group.route), group.key.clone()));
+    }
+}
+
+// Acknowledgements and escalations.
+impl Engine {
+    pub(super) fn acknowledge(
+        &mut self,
+        now: Now,
+        draft: &AcknowledgementDraft,
+    ) -> Result<Handled, RequestError> {
+        let created = acknowledge::create(now.wall, draft, &mut self.state, &mut self.records);
+        let new = created.map_err(|error| match error {
+            AcknowledgementError::NoAlerts => RequestError::NothingToAcknowledge,
+            error => RequestError::Invalid(error.to_string()),
+        })?;
+        self.auditor.on_acknowledgement_changed(access::ACKNOWLEDGE, &new);
+        Ok(Handled::Journaled(Ok(Response::Acknowledged(new.id)), "the alerts were acknowledged"))
+    }
+
+    pub(super) fn expire_acknowledgement(&mut self, now: Now, id: &str) -> Handled {
+        let result = acknowledge::expire(now.wall, id, &mut self.records);
+        if let Ok(Some(ended)) = &result {
+            self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);
+        }
+        let result =
+            result.map(|_| Response::AcknowledgementExpired).or(Err(RequestError::NotFound));
+        Handled::Journaled(result, "the acknowledgement was expired")
+    }
+
+    /// Merges a recorded acknowledgement, as if a peer had sent it.
+    pub(crate) fn replay_acknowledgement(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
+        self.merge_entry(now, record.0.clone(), record.1.clone(), Source::Stream);
+        self.drain(now, Scope::Changes);
+    }
+
+    /// Withdraws the steps of alerts that were just acknowledged, and records the acknowledgements
+    /// that have run out.
+    pub(super) fn follow_acknowledgements(&mut self, now: Now) {
+        if let Some(hashes) = self.on_call.take_acknowledged() {
+            self.nflog.mark_refired(now.wall, |_| true);
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            notifier.withdraw_steps(&mut cx, hashes);
+        }
+        while let Some(expired) = self.on_call.pop_expired(now.wall, &self.records) {
+            self.report(now, &Observation::AcknowledgementEnded(&expired));
+        }
+    }
+
+    /// Submits a batch of the escalation steps that fall due between flushes.
+    pub(super) fn escalate_due(&mut self, now: Now) {
+        let config = self.state.config().clone();
+        for _ in 0..FLUSHES_PER_CALL_MAX {
+            let Parts { mut cx, on_call, .. } = self.parts(now);
+            let Some(id) = on_call.pop_due(&cx.state) else { break };
+            // The flush sends the steps. If it found them in flight, it would flush once more.
+            if cx.state.groups.is_due(now.instant, id) {
+                continue;
+            }
+            cx.mark_refired(id);
+            let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
+            let steps = on_call.overdue_steps(&mut cx, &config, (id, &flush));
+            // An alert that has expired gets no step, which a replay must know even after a crash.
+            let resolved = dispatcher::resolved_members(&cx.state, id, now.wall);
+            self.report(now, &Observation::Resolved(&resolved));
+            for (submission, receiver) in self.step_submissions(now, (id, &flush), steps) {
+                self.submit(now, &submission, &receiver.integrations);
+            }
+        }
+    }
+
+    /// Builds the notifications of the receivers of steps, and withdraws those without alerts.
+    fn step_submissions<'c>(
+        &mut self,
+        now: Now,
+        flush: (GroupId, &Flush<'_>),
+        steps: Vec<Selection<'c>>,
+    ) -> Vec<(Submission, &'c Receiver)> {
+        let mut submissions = Vec::new();
+        for (receiver, alerts) in steps {
+            if alerts.is_empty() || receiver.integrations.is_empty() {
+                self.withdraw(now, flush.0, Some(receiver));
+                continue;
+            }
+            let Parts { cx, dispatcher, .. } = self.parts(now);
+            submissions.push((
+                dispatcher.step_notification(&cx.state, flush, receiver, &alerts),
+                receiver,
+            ));
+        }
+        submissions
+    }
+}
+
+// Heartbeats.
+impl Engine {
+    pub(super) fn beat(
+        &mut self,
+        now: Now,
+        name: &str,
+        labels: &Labels,
+    ) -> Result<Handled, RequestError> {
+        let selected = self.state.config().extensions().heartbeats.select(name, labels);
+        let beats = selected.map_err(|error| match error {
+            BeatError::Unknown => RequestError::UnknownHeartbeat,
+            error => RequestError::Invalid(error.to_string()),
+        })?;
+        let (state, records) = (self.state.lend(now), &mut self.records);
+        let posts = self.on_call.on_beats(&state, records, &beats, BeatSource::Request);
+        self.publish_heartbeats(now, &posts);
+        Ok(Handled::Journaled(Ok(Response::BeatAccepted), "the beat was accepted"))
+    }
+
+    /// Raises, renews and resolves the alerts of a batch of the heartbeats whose timers are due.
+    pub(super) fn check_heartbeats(&mut self, now: Now) {
+        let (is_settled, count) = (self.is_synced(), self.scheduler.batch_size().timers());
+        let (state, records) = (self.state.lend(now), &mut self.records);
+        if let Some(posts) = self.on_call.check_heartbeats(&state, records, is_settled, count) {
+            self.publish_heartbeats(now, &posts);
+        }
+    }
+
+    fn record_beat_gaps(&mut self, now: Now) {
+        self.on_call
+            .take_beat_gaps()
+            .into_iter()
+            .for_each(|gap| self.report(now, &Observation::Noted(&gap)));
+    }
+
+    /// Journals and gossips the records of heartbeats, and then posts their alerts.
+    fn publish_heartbeats(&mut self, now: Now, posts: &AlertBatch) {
+        self.record_beat_gaps(now);
+        if !posts.is_empty() {
+            self.drain(now, Scope::Changes);
+            self.store_alerts(now, posts);
+        }
+    }
+}
+
+// Silences.
+impl Engine {
+    pub(super) fn put_silence(&mut self, now: Now, draft: Draft) -> Handled {
+        let result = self.set_silence(now, draft).map_err(RequestError::Silence);
+        Handled::Journaled(result.map(Response::SilenceStored), "the silence was applied")
+    }
+
+    /// Imports silences. An unknown id belongs to another server, so its silence is created with a
+    /// new id.
+    pub(super) fn put_silences(&mut self, now: Now, drafts: Vec<Result<Draft, String>>) -> Handled {
+        let results = drafts.into_iter().map(|draft| {
+            let mut draft = draft?;
+            draft.id = draft.id.filter(|id| self.state.silences().table().get(id).is_some());
+            self.set_silence(now, draft).map_err(|error| error.to_string())
+        });
+        Handled::Journaled(
+            Ok(Response::SilencesImported(results.collect())),
+            "the silences were applied",
+        )
+    }
+
+    fn set_silence(&mut self, now: Now, draft: Draft) -> Result<Id, SetError> {
+        let set = self.state.set_silence(now.wall, draft)?;
+        let change = match &set.change {
+            silence::Change::Created => SilenceChange::Create,
+            silence::Change::Replaced { old } => {
+                self.publish_silence(now, old, SilenceChange::Expire);
+                SilenceChange::Create
+            }
+            silence::Change::Updated => SilenceChange::Update,
+        };
+        self.publish_silence(now, &set.id, change);
+        Ok(set.id)
+    }
+
+    pub(super) fn expire_silence(&mut self, now: Now, id: &Id) -> Handled {
+        let result = self.state.expire_silence(now.wall, id);
+        if result == Ok(true) {
+            self.publish_silence(now, id, SilenceChange::Expire);
+        }
+        let result = result.map(|_| Response::SilenceExpired).or(Err(RequestError::NotFound));
+        Handled::Journaled(result, "the silence was expired")
+    }
+
+    /// Journals, gossips and reports a silence that was changed on this node.
+    fn publish_silence(&mut self, now: Now, id: &Id, change: SilenceChange) {
+        self.track_silence(id);
+        self.storage.note_silence(now.instant, self.state.silences(), id);
+        self.replication.broadcast_silence(
+            now.instant,
+            self.state.silences(),
+            id,
+            self.observers.metrics_mut(),
+        );
+        self.report(now, &Observation::SilenceChanged(id, change));
+        self.auditor.on_silence_changed(&self.state, &id.0, change);
+    }
+
+    /// Records when a silence that was written expires.
+    pub(super) fn track_silence(&mut self, id: &Id) {
+        self.state
+            .silences()
+            .table()
+            .get(&id.0)
+            .inspect(|silence| self.dispatcher.track_silence(silence));
+    }
+
+    /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
+    /// now ended. If very many expire at once, the deadline is "now" until all are done.
+    pub(super) fn unmute(&mut self, now: Now) {
+        let (count, is_regrouping) =
+            (self.scheduler.batch_size().items(), self.phase() == Phase::Regrouping);
+        let ended = self.dispatcher.take_expired(now.wall, &self.state, count, is_regrouping);
+        if !ended.is_empty() {
+            // After a kill, their alerts must not count as muted at the stop.
+            self.note_running(now);
+        }
+        if !ended.is_empty()
+            && !self.state.config().extensions().escalations.is_empty()
+            && !is_regrouping
+        {
+            self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
+        }
+        if let Some(ended) = self.dispatcher.flushing_silences(now.instant, ended) {
+            self.begin_task(now, Task::Unmute { ended, next: 0 });
+        }
+    }
+
+    /// Logs a restored or gossiped silence that mutes nothing here, because it applies only to
+    /// specific receivers.
+    pub(super) fn warn_if_ignored(&mut self, id: &Id) {
+        let table = self.state.silences().table();
+        if table.get(&id.0).is_some_and(|silence| silence.is_for_some_receivers()) {
+            let err = "the silence applies only to specific receivers".into();
+            self.effects.log(Event::SilenceUnheeded { id: id.0.clone(), err });
+        }
+    }
+}
+
+// The cluster.
+impl Engine {
+    /// Calls the cluster, if there is one.
+    pub(super) fn with_cluster(&mut self, now: Now, call: impl FnOnce(&mut Cluster, Instant)) {
+        if let Some(cluster) = self.replication.cluster_mut() {
+            call(cluster, now.instant);
+        }
+    }
+
+    /// Passes what has happened in the cluster to the components that it concerns.
+    fn on_notice(&mut self, now: Now, notice: Notice) {
+        match notice {
+            Notice::Records(records, source) => {
+                _ = self.merge_some(now, records, source, usize::MAX)
+            }
+            Notice::StateWanted(wanted) => {
+                self.effects.work(Work::EncodeState(Box::new(FullState {
+                    wanted,
+                    now: now.wall,
+                    retention: self.settings.data_retention,
+                    silences: self.state.silences().table(),
+                    nflog: self.nflog().clone(),
+                    records: self.records.snapshot(),
+                })));
+            }
+            Notice::MemberLeft => self.notifier.reconsider(now.instant),
+            // Alerts that peers notified in the meantime may already have resolved here.
+            Notice::Settled => {
+                self.begin_task(now, Task::RejoinResolved { next: 0, ends_cluster_wait: true })
+            }
+            Notice::Departed => self.on_departed(),
+            Notice::Log(event) => self.report(now, &Observation::Cluster(&event)),
+        }
+    }
+
+    /// Merges one batch of a peer's records and relays the new ones. Returns the remaining records.
+    pub(super) fn merge_some(
+        &mut self,
+        now: Now,
+        mut records: Records,
+        source: Source,
+        batch_size: usize,
+    ) -> Option<Records> {
+        for _ in 0..batch_size {
+            let is_new = if let Some((key, entry)) = records.nflog.pop_front() {
+                self.merge_entry(now, key, entry, source)
+            } else if let Some(silence) = records.silences.pop_front() {
+                self.merge_silence(now, silence, source)
+            } else {
+                self.end_records(now, records);
+                return None;
+            };
+            // An entry is evidence for the on-call records that follow it.
+            if is_new || self.has_changes() {
+                self.drain(now, Scope::Changes);
+            }
+        }
+        Some(records)
+    }
+
+    /// Returns whether the entry was stored.
+    fn merge_entry(
+        &mut self,
+        now: Now,
+        key: nflog::Key,
+        entry: nflog::Entry,
+        source: Source,
+    ) -> bool {
+        if let Some(id) = record::Id::decode(&key) {
+            return self.merge_record(now, &id, (&key, &entry), source);
+        }
+        let entry = Notified::decode(entry);
+        if self.nflog.get(&key) == Some(&entry) {
+            // A full exchange brings many known entries for each new one.
+            return false;
+        }
+
+        let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
+
+        let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
+        if has_won {
+            self.report(now, &Observation::EntryMerged(&key, replaced_at));
+            self.notifier.on_peer_entry(now.instant, &key);
+            let entry = self.nflog.get(&key).expect("it has won");
+            if !self.records.is_empty() {
+                evidence::on_peer_entry(&mut self.records, now.wall, entry);
+            }
+            self.replication.relay_entry(now.instant, &key, source, || entry.encode());
+        }
+        if let Some(earlier) = overlooked {
+            self.nflog.reconcile(
+                now.wall,
+                &key,
+                &earlier,
+                notifier::flush_time_max(self.state.config()),
+            );
+        }
+        has_won
+    }
+
+    /// Merges a peer's record of on-call state.
+    fn merge_record(
+        &mut self,
+        now: Now,
+        id: &record::Id,
+        (key, entry): (&nflog::Key, &nflog::Entry),
+        source: Source,
+    ) -> bool {
+        let record = Record::decode(id, entry);
+        // The sender of a stream reaches every member, so the same record need not be sent again.
+        let is_known = self.records.get(id) == Some(&record);
+        if is_known && source != Source::Stream {
+            return false;
+        }
+        let is_stored =
+            is_known || self.on_call.merge(&self.state.lend(now), &mut self.records, id, record);
+        self.record_beat_gaps(now);
+        if is_stored {
+            self.replication.relay_entry(now.instant, key, source, || entry.clone());
+        }
+        is_stored
+    }
+
+    fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
+        let id = silence.id.clone();
+        let is_new = self.state.merge_silence(now.wall, silence);
+        if is_new {
+            if let Some(silence) = self.state.silences().table().get(&id.0) {
+                self.dispatcher.track_peer_silence(now.instant, silence);
+            }
+            self.storage.note_silence(now.instant, self.state.silences(), &id);
+            self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
+            self.report(now, &Observation::SilenceMerged(&id));
+            self.warn_if_ignored(&id);
+        }
+        is_new
+    }
+
+    /// Handles the leases and the decoding error, which follow the individually merged records.
+    fn end_records(&mut self, now: Now, records: Records) {
+        for lease in records.leases {
+            self.notifier.on_peer_lease(now.instant, lease, &self.nflog);
+        }
+        if let Some(err) = records.error {
+            self.with_cluster(now, |cluster, _| cluster.refuse_records(err));
+        }
+    }
+}

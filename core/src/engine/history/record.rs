@@ -1,0 +1,435 @@
+//! The methods through which the node records events in history.
+
+use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{
+    History,
+    packing::{Note, NoteKind, Report},
+    peer::{self, PeerEntry},
+};
+use crate::{
+    alert::{
+        Change, PostedRef,
+        firing::{self, Cause, Transition, Update},
+    },
+    cluster::Cluster,
+    decision_log::IntegrationId,
+    delivery::{Attempted, DeliveryPurpose, End, Finished},
+    engine::{
+        naming::{integration_id_of, integration_name},
+        notifier::Abandoned,
+        observation::{Observation, ObserverContext},
+    },
+    event::Event,
+    group::FlushResult,
+    history::{
+        detail::{Coverage, CoverageChange, Detail, Outcome, Post, Target},
+        on_call::ESCALATION_REASON,
+    },
+    id::{AlertId, DeliveryId},
+    metrics::FailureReason,
+    nflog,
+    notify::{Integration, NotificationAlert},
+    on_call::{
+        Acknowledgement,
+        record::{Content, Id},
+        store::Changed,
+    },
+    silence,
+    time::{Deadline, Instant, Now, Stamp, Timestamp},
+};
+
+/// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
+/// larger snapshot is omitted: it would take more space than the events.
+pub const HISTORY_STATE_MAX: usize = 20_000;
+
+/// A notification that is delivered this long after it became due is recorded with its delay.
+const DELAY_MIN: Duration = Duration::from_secs(30);
+
+/// A turn that is later than this is recorded as a pause of the process.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+
+fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
+fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Duration) -> Detail {
+    let integration = integration_name(integration).to_string();
+    let target = Target { receiver: receiver.into(), integration, group_key: group_key.into() };
+    Detail::Retrying(target, micros(ago))
+}
+
+/// Returns how long the next flush, which follows the current input, is overdue. The result is zero
+/// only if none is due: a heartbeat can raise its alert at the very instant of a flush.
+fn lateness(cx: &ObserverContext<'_>) -> Duration {
+    let due = cx.groups.next_at().filter(|at| *at <= cx.now.instant);
+    due.map_or(Duration::ZERO, |at| cx.now.instant.since(at).max(Duration::from_micros(1)))
+}
+
+impl History {
+    /// Records an observation, if history keeps its kind.
+    #[inline(always)]
+    pub(in crate::engine) fn observe(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) {
+        match observation {
+            Observation::Abandoned(abandoned) => self.record_abandoned(cx, abandoned),
+            Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
+            Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
+            Observation::Finished(finished) => self.record_notification(cx, finished),
+            Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
+            Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
+            Observation::Extended(has_changed) => self.record_extension(cx, *has_changed),
+            Observation::Rejoined(id) => self.record_repeated_resolution(cx, *id),
+            Observation::Restarted(id, end) => self.record_new_start(cx, *id, *end),
+            Observation::Resolved(ended) => self.record_resolutions(cx, ended),
+            Observation::RecordChanged(changed, record) => {
+                self.record_on_call(cx, changed, *record)
+            }
+            Observation::AcknowledgementEnded(it) => self.record_timeout(cx, it),
+            Observation::EntryMerged(key, replaced_at) => self.record_peer(cx, key, *replaced_at),
+            Observation::SilenceMerged(id) => self.record_silence(cx, id),
+            Observation::ReceiversChanged(names) => self.record_reload(cx, names),
+            Observation::Updated { update, posted, has_revoked } => {
+                self.record_update(cx, update, posted, *has_revoked)
+            }
+            Observation::Switched => self.record_config(cx),
+            Observation::Cluster(event) => self.record_member(cx, event),
+            Observation::Audited(it) => self.note_detail(cx.now, Detail::Audit((*it).clone())),
+            Observation::Noted(detail) => self.note_detail(cx.now, (*detail).clone()),
+            Observation::Stopping => self.record_shutdown(cx),
+            _ => {}
+        }
+    }
+
+    /// Returns the record of a pause if the `deadline` of a node that last ran at `before` has long
+    /// passed.
+    #[inline]
+    pub(in crate::engine) fn pause_since(
+        now: Now,
+        before: Instant,
+        deadline: impl FnOnce() -> Option<Deadline>,
+    ) -> Option<Detail> {
+        if now.instant <= before + PAUSE_MIN {
+            return None;
+        }
+        let overdue = now.instant.since(deadline()?.at.max(before));
+        (overdue > PAUSE_MIN).then(|| Detail::Paused(micros(overdue)))
+    }
+
+    /// Records that an alert was posted as firing or resolved.
+    fn record_alert(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let late = lateness(cx);
+
+        let Some(entry) = cx.alerts.get(id) else { return };
+        let (alert, hash) = (&entry.alert, entry.nflog_hash);
+        let kind = if alert.is_resolved(cx.now.wall) {
+            NoteKind::Resolves { alert: alert.clone(), hash }
+        } else {
+            NoteKind::Fires { alert: alert.clone(), hash }
+        };
+        self.note_late(cx.now, late, kind);
+    }
+
+    /// Records a post that did more than renew an alert. `has_revoked` says that it revoked the end
+    /// of a firing.
+    fn record_update(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        update: &Update,
+        posted: &PostedRef<'_>,
+        has_revoked: bool,
+    ) {
+        let Update { id, transition, change, before, .. } = *update;
+        let Some(entry) = cx.alerts.get(id) else { return };
+        let (hash, starts_at) = (entry.nflog_hash, entry.alert.starts_at.at);
+        match transition {
+            // The alert may be older than this process, and it makes its group wait.
+            Transition::New if entry.alert.is_resolved(cx.now.wall) => {
+                return self.record_repeated_resolution(cx, id);
+            }
+            // Possibly no flush has seen the expiry.
+            Transition::Refired(end) | Transition::Resolved(Some(end))
+                if end.cause == Cause::Expired =>
+            {
+                self.note(cx.now, NoteKind::Ends { hash, at: end.at, is_explicit: false });
+            }
+            _ => {}
+        }
+        if change == Change::Life {
+            self.record_alert(cx, id);
+        }
+        let is_first = before.at < cx.downtime.resumed_at();
+        if transition == Transition::Renewed
+            && (is_first || has_revoked || starts_at != before.starts_at)
+        {
+            let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
+            let times = (given(posted.starts_at), given(posted.ends_at));
+            self.note_detail(cx.now, Detail::Posted(Post { hash, times, starts_at }));
+        }
+    }
+
+    /// Records that an alert began a new firing after a time in which no member ran.
+    fn record_new_start(&mut self, cx: &ObserverContext<'_>, id: AlertId, end: firing::End) {
+        let Some(entry) = cx.alerts.get(id) else { return };
+        self.note_detail(cx.now, Detail::NewStart);
+        self.note(
+            cx.now,
+            NoteKind::Ends { hash: entry.nflog_hash, at: end.at, is_explicit: false },
+        );
+        self.record_alert(cx, id);
+    }
+
+    /// Records the extended end times of alerts after a pause.
+    fn record_extension(&mut self, cx: &ObserverContext<'_>, has_changed: bool) {
+        if cx.alerts.len() <= HISTORY_STATE_MAX {
+            self.note(cx.now, NoteKind::Extended(cx.alerts.snapshot(), has_changed));
+        }
+    }
+
+    /// Records the receivers whose integrations a reload changed.
+    fn record_reload(&mut self, cx: &ObserverContext<'_>, changed: &BTreeSet<Arc<str>>) {
+        self.note_detail(cx.now, Detail::Reloaded(changed.iter().cloned().collect()));
+    }
+
+    /// Records a first attempt that failed. The notification itself is recorded when it ends, which
+    /// a crash may prevent.
+    fn record_attempt(&mut self, cx: &ObserverContext<'_>, it: &Attempted) {
+        self.last_attempt = it.took;
+        if it.attempt == 1 && it.retried.is_some() {
+            let detail = retrying(&it.receiver, &it.integration, &it.group_key, it.took);
+            self.note_detail(cx.now, detail);
+        }
+    }
+
+    /// Records that a notification waits for its receiver.
+    fn record_throttled(&mut self, cx: &ObserverContext<'_>, id: DeliveryId) {
+        if let Some(plan) = cx.deliveries.plan(id) {
+            let (key, ago) = (&plan.log_key, Duration::ZERO);
+            self.note_detail(
+                cx.now,
+                retrying(&key.receiver, &plan.integration, &key.group_key, ago),
+            );
+        }
+    }
+
+    /// Records that an alert was posted as resolved again, in a case where that has an effect.
+    fn record_repeated_resolution(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let late = lateness(cx);
+
+        let Some(entry) = cx.alerts.get(id) else { return };
+        if entry.alert.is_resolved(cx.now.wall) {
+            let kind = NoteKind::EndsAgain { alert: entry.alert.clone(), hash: entry.nflog_hash };
+            self.note_late(cx.now, late, kind);
+        }
+    }
+
+    /// Records the alerts that were posted as resolved again during their group's flush. They stay
+    /// in the group and are notified again.
+    fn record_retained(&mut self, cx: &ObserverContext<'_>, flush_result: &FlushResult) {
+        if !flush_result.flight.errors.is_empty() || flush_result.flight.held {
+            return;
+        }
+        for (id, posted_at) in &flush_result.flight.resolved {
+            let Some(entry) = cx.alerts.get(*id) else { continue };
+            let alert = &entry.alert;
+            if alert.updated_at != *posted_at && alert.is_resolved(cx.now.wall) {
+                let kind = NoteKind::EndsAgain { alert: alert.clone(), hash: entry.nflog_hash };
+                let note = Note { at: alert.updated_at, late: Duration::ZERO, kind };
+                self.push(cx.now.instant, note);
+            }
+        }
+    }
+
+    /// Records the resolved alerts that a flush found.
+    fn record_resolutions(&mut self, cx: &ObserverContext<'_>, ended: &[(AlertId, Timestamp)]) {
+        for (id, _) in ended {
+            let Some(entry) = cx.alerts.get(*id) else { continue };
+            let alert = &entry.alert;
+            let is_explicit = firing::is_posted_resolved(alert);
+            let kind = NoteKind::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_explicit };
+            self.note(cx.now, kind);
+        }
+    }
+
+    /// Records a delivered or failed notification.
+    fn record_notification(&mut self, cx: &ObserverContext<'_>, finished: &Finished) {
+        let has_peers = cx.cluster.is_some_and(Cluster::has_company);
+
+        let (reason, error) = match &finished.end {
+            End::Delivered(_)
+                if finished.attempts > 0 && cx.notifier.has_escalated(&finished.plan.log_key) =>
+            {
+                (ESCALATION_REASON, "")
+            }
+            End::Delivered(reason) if finished.attempts > 0 => (reason.as_str(), ""),
+            // A superseded notification counts if it was attempted: the receiver was down then.
+            End::Failed { cause, error, .. }
+                if *cause != FailureReason::ContextCanceled || finished.attempts > 0 =>
+            {
+                ("", &**error)
+            }
+            End::Delivered(_) | End::Failed { .. } | End::Skipped(_) => return,
+        };
+        let plan = &finished.plan;
+        if plan.errand == DeliveryPurpose::Test {
+            return;
+        }
+        let integration =
+            IntegrationId { name: plan.integration.name, index: plan.integration.index };
+        let waited = cx.now.instant.since(plan.since);
+        let is_plain = error.is_empty() && finished.attempts == 1 && waited < DELAY_MIN;
+        let outcome = (!is_plain).then(|| Outcome {
+            waited_us: micros(waited),
+            last_attempt_us: micros(self.last_attempt),
+            is_final: matches!(finished.end, End::Failed { is_final: true, .. }),
+        });
+        let entry = has_peers.then(|| cx.log.get(&plan.log_key)).flatten();
+        let report = Report {
+            receiver: plan.notification.receiver.clone(),
+            integration: integration.to_string(),
+            group_key: plan.notification.group_key.clone(),
+            reason,
+            error: error.into(),
+            attempts: finished.attempts,
+            took: finished.took,
+            alerts: plan.notification.alerts.clone(),
+            sends_resolved: plan.integration.send_resolved,
+            is_fallback: plan.errand == DeliveryPurpose::StandIn,
+            outcome,
+            identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
+        };
+        self.note(cx.now, NoteKind::Notification(report.into()));
+    }
+
+    /// Records abandoned alerts as a failed notification.
+    fn record_abandoned(&mut self, cx: &ObserverContext<'_>, abandoned: &Abandoned) {
+        let report = Report {
+            receiver: abandoned.key.receiver.clone(),
+            integration: integration_id_of(&abandoned.key).to_string(),
+            group_key: abandoned.key.group_key.clone(),
+            reason: "",
+            error: abandoned.error(),
+            attempts: 0,
+            took: Duration::ZERO,
+            alerts: abandoned
+                .alerts
+                .iter()
+                .map(|it| NotificationAlert { resolved: false, ..it.clone() })
+                .collect(),
+            sends_resolved: false,
+            is_fallback: false,
+            outcome: None,
+            identity: None,
+        };
+        self.note(cx.now, NoteKind::Notification(report.into()));
+    }
+
+    /// Records the notification that a peer's log entry proves, if any. The entry replaces one from
+    /// `replaced_at`.
+    fn record_peer(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        key: &nflog::Key,
+        replaced_at: Option<Timestamp>,
+    ) {
+        // An older entry may be this member's own, from a disk that it has lost, or one that has
+        // expired here and that a peer has renewed.
+        let known_until = replaced_at.unwrap_or(cx.log.swept_until()).max(cx.started_at);
+        if let Some(entry) =
+            cx.log.get(key).and_then(|it| PeerEntry::new(cx.config, key, it, known_until))
+        {
+            self.note(cx.now, NoteKind::Peer(entry.into()));
+        }
+    }
+
+    /// Records the current version of a silence.
+    fn record_silence(&mut self, cx: &ObserverContext<'_>, id: &silence::Id) {
+        let late = lateness(cx);
+
+        if let Some(silence) = cx.silences.table().get(&id.0) {
+            self.note_late(cx.now, late, NoteKind::Silence(silence.clone()));
+        }
+    }
+
+    /// Records an on-call record that was just written, if it is about an acknowledgement.
+    fn record_on_call(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        changed: &Changed,
+        (key, entry): (&nflog::Key, &nflog::Entry),
+    ) {
+        let detail = || Detail::Acknowledgement(key.clone(), entry.clone());
+        let (hash, id) = match &changed.id {
+            Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
+            Id::AcknowledgedFiring(hash, id) => (*hash, id),
+            Id::Count(..) | Id::Heartbeat(..) => return,
+        };
+        // A replay finds by itself that an acknowledged alert has resolved here.
+        if !changed.is_shared {
+            self.note_detail(cx.now, detail());
+        }
+        let all = cx.records.acknowledgements();
+        let Some(acknowledgement) = all.get(id) else { return };
+        let had_ended = matches!(changed.old, Some(Content::AcknowledgedFiring(it)) if it.holds());
+        // A member with a new disk also gets the ends of the last few days.
+        let is_news = |it: &firing::End| {
+            it.holds() != had_ended
+                && (changed.is_shared
+                    || it.seen_at >= cx.started_at
+                    || cx.now.wall < acknowledgement.ends_at)
+        };
+        if let Some(end) = all.end(acknowledgement, hash).filter(is_news) {
+            let change = if end.holds() {
+                CoverageChange::Ended(end.cause)
+            } else {
+                CoverageChange::Resumed
+            };
+            self.note_coverage(cx, acknowledgement, [hash].into(), change);
+        }
+    }
+
+    /// Records that the duration of an acknowledgement has run out, if it still covered an alert.
+    fn record_timeout(&mut self, cx: &ObserverContext<'_>, it: &Acknowledgement) {
+        let is_open =
+            |hash: &u64| cx.records.acknowledgements().end(it, *hash).is_none_or(|it| !it.holds());
+        let alerts: Vec<u64> = it.alerts.iter().copied().filter(is_open).collect();
+        if !alerts.is_empty() {
+            self.note_coverage(cx, it, alerts, CoverageChange::TimedOut);
+        }
+    }
+
+    fn note_coverage(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        of: &Acknowledgement,
+        alerts: Vec<u64>,
+        change: CoverageChange,
+    ) {
+        let (id, created_by) = (of.id.clone(), of.created_by.clone());
+        self.note_detail(cx.now, Detail::Coverage(Coverage { id, created_by, alerts, change }));
+    }
+
+    /// Records the active configuration.
+    fn record_config(&mut self, cx: &ObserverContext<'_>) {
+        self.note(cx.now, NoteKind::Config(cx.config.clone()));
+    }
+
+    /// Records that a cluster member joined or left.
+    fn record_member(&mut self, cx: &ObserverContext<'_>, event: &Event) {
+        let (peer, has_joined) = match event {
+            Event::PeerJoined { peer, .. } => (peer, true),
+            Event::PeerLeft { peer, .. } => (peer, false),
+            _ => return,
+        };
+        self.note(cx.now, NoteKind::Member { name: peer.clone(), has_joined });
+    }
+
+    /// Records that the process stops.
+    fn record_shutdown(&mut self, cx: &ObserverContext<'_>) {
+        self.note(cx.now, NoteKind::Stops(cx.alerts.snapshot()));
+    }
+}

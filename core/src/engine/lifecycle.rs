@@ -1,0 +1,622 @@
+//! The start of a node, its reloads, and the forks and replays that simulations run.
+//!
+//! History has the effects of posts, not each post, and the waits for peers and receivers, not
+//! their causes. A replay therefore changes a node in ways that no input can.
+
+use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{
+    Engine, Input, Regroup, Start,
+    dispatcher::{self, Dispatcher},
+    effects::Effects,
+    history,
+    naming::integration_name,
+    notification_log::NotificationLog,
+    notifier::{Abandoned, Notifier},
+    observation::Observation,
+    observers::Observers,
+    on_call::OnCall,
+    parts::Parts,
+    phase::Scope,
+    reloader::{Loading, Progress, Reloader},
+    replication::Replication,
+    scheduler::{Scheduler, Task},
+    state::{NewStart, State},
+    storage::Storage,
+};
+use crate::{
+    alert::{
+        Alert, AlertBatch,
+        firing::{Cause, End},
+    },
+    cli::Settings,
+    config::{Config, Receiver},
+    delivery::Deliveries,
+    event::{Event, Part},
+    group::{self, FlushInProgress, Groups},
+    history::{
+        detail::{self, AlertState, Timer},
+        script::{Failure, LONG, Restart},
+    },
+    id::{AlertId, CallId, GroupId},
+    metrics,
+    nflog::{Log, Notified},
+    notify::Integration,
+    on_call::OnCallStore,
+    persist::{self, GroupMark, GroupState, LastRun, Saved},
+    request::Request,
+    rng::{Rng, Seed, Stream},
+    silence::{self, Silence},
+    time::{Now, Stamp, Timestamp},
+    view::View,
+};
+
+// Start.
+impl Engine {
+    /// Creates a node. Drain [`poll`](Self::poll) before the first input.
+    pub fn new(now: Now, start: Start) -> Self {
+        let Start { settings, external_url, hostname, config, gossip, saved, seed } = start;
+
+        let user_agent = format!("Alertmanager/{}", metrics::Build::this().compatible);
+        let rng = |stream| Rng::new(seed, stream);
+        let backoff = rng(Stream::Delivery);
+        let nonces = rng(Stream::Nonce);
+        let recorder = settings.features.event_recorder;
+        let recorder = super::recorder::start(recorder, &hostname, &user_agent, rng(Stream::Event));
+        let mut deliveries = Deliveries::new(backoff, nonces, Arc::from(user_agent), hostname);
+        deliveries.set_environment(settings.environment.clone());
+        deliveries.configure(config.template_set(), true);
+        let mut node = Self {
+            state: State::new(now, &settings, config.clone(), seed),
+            nflog: NotificationLog::new(Log::new(settings.data_retention), settings.data_retention),
+            dispatcher: Dispatcher::new(external_url.clone(), settings.dispatch_flush_on_unmute),
+            records: OnCallStore::default(),
+            on_call: OnCall::default(),
+            notifier: Notifier::new(now, &settings, deliveries, external_url),
+            replication: Replication::new(now, gossip, seed),
+            storage: Storage::new(now.instant, &settings, &saved),
+            observers: Observers::new(now, &settings, &saved, recorder, seed),
+            auditor: Default::default(),
+            reloader: Reloader::default(),
+            scheduler: Scheduler::default(),
+            effects: Effects::new(settings.log_level),
+            settings,
+            started_at: now.wall,
+            now,
+        };
+
+        node.report(now, &Observation::Configured(&config));
+
+        node.notifier.configure_fallbacks(now.instant, &config);
+        node.observers.configure(now, &config, &node.settings, &mut node.effects);
+        node.report(now, &Observation::Started);
+        let abandoned = node.restore(now, saved);
+        node.on_call.start(&node.state.lend(now), &mut node.records);
+        node.drain(now, Scope::Changes);
+        if node.replication.is_enabled() {
+            // No notification is sent until the cluster has settled.
+            node.notifier.await_cluster();
+            node.check_sync(now);
+            node.replication.join(now.instant, node.observers.metrics_mut());
+            node.drain(now, Scope::Changes);
+        }
+        node.write_observations(now, false);
+        // History records nothing until its first file is started.
+        abandoned.iter().for_each(|it| node.report(now, &Observation::Abandoned(it)));
+        node.settings.capabilities.clone().into_iter().for_each(|it| node.enable(it));
+        node
+    }
+
+    /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
+    fn restore(&mut self, now: Now, mut saved: Saved) -> Vec<Abandoned> {
+        self.observers.restore_health(saved.health);
+        let counts = [
+            (Part::Silences, saved.silences.len()),
+            (Part::Nflog, saved.nflog.len()),
+            (Part::Alerts, saved.alerts.len()),
+        ];
+        // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
+        let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
+        self.state.restore_silences(now.wall, saved.silences);
+        self.dispatcher.start(now.wall, &self.state);
+        let ignored: Vec<silence::Id> = self
+            .state
+            .silences()
+            .table()
+            .iter()
+            .filter(|silence| silence.is_for_some_receivers())
+            .map(|silence| silence.id.clone())
+            .collect();
+        ignored.iter().for_each(|id| self.warn_if_ignored(id));
+        let logged_at = saved.nflog.iter().map(|(_, it)| it.timestamp).max().unwrap_or_default();
+        self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
+        self.nflog.restore(saved.nflog, self.replication.has_peers());
+        let logged_at = self.nflog().all().map(|(_, it)| it.timestamp).fold(logged_at, Ord::max);
+        self.nflog.mark_refired(now.wall, |_| true);
+        let (restored, stopped_at) =
+            self.state.restore_alerts(now.wall, saved.alerts, &saved.groups, logged_at);
+        self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
+
+        // The groups are journaled later, once their next flush times are known.
+        let is_over = |id: &AlertId| {
+            self.state.alerts().get(*id).is_some_and(|entry| entry.alert.is_resolved(now.wall))
+        };
+        let (ended, firing): (Vec<AlertId>, Vec<AlertId>) = restored.into_iter().partition(is_over);
+        self.state.reserve_groups(saved.groups.len().min(firing.len()));
+        for id in firing {
+            self.state.place(now, id, &mut self.effects, |_, _| {});
+        }
+        // Alerts that are unknown here may be known to peers.
+        let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
+        self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
+        self.drain(now, Scope::Changes);
+        let abandoned = self.move_owed(now, true);
+        for timer in self.state.resume_groups(now, saved.groups) {
+            self.storage.note_timer(now.instant, timer);
+        }
+        for (part, entries) in counts.into_iter().filter(|(_, entries)| *entries > 0) {
+            let duration = Duration::ZERO;
+            self.effects.log(Event::Restored { part, entries: entries as u64, duration });
+        }
+        abandoned
+    }
+
+    /// Extends the alerts that were firing when the process stopped running, at a start or after a
+    /// pause. Log entries from after `log_known_until` are newer than those alerts. Returns whether
+    /// any end changed.
+    pub(super) fn resume_alerts(
+        &mut self,
+        now: Now,
+        stopped_at: Timestamp,
+        log_known_until: Timestamp,
+    ) -> bool {
+        self.notifier.resume(log_known_until);
+        self.state.resume(now, stopped_at, &self.nflog);
+        let has_changed = self.state.extend_restored();
+        if has_changed {
+            self.save_extension(now);
+        }
+        has_changed
+    }
+
+    /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would
+    /// count as expired at the next start.
+    pub(crate) fn save_extension(&mut self, now: Now) {
+        self.storage.hasten_checkpoint(now.instant + Duration::from_secs(1));
+    }
+}
+
+// Reloads.
+impl Engine {
+    /// Continues a reload after one of its steps. `input` names an unexpected result.
+    pub(super) fn on_loading(&mut self, now: Now, loading: Loading, input: (&str, u64)) {
+        let config = match loading {
+            Loading::Unexpected => return self.ignore(input.0, input.1),
+            Loading::Continues => return,
+            Loading::Failed(error) => return self.end_reload(Err(error)),
+            Loading::Loaded(config) => config,
+        };
+        self.mark_refired(now);
+        if self.reloader.is_dry_run() {
+            let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
+            self.reloader.begin_dry_run(view, config, &self.settings, &mut self.effects);
+        } else if Reloader::needs_regrouping(
+            &self.state,
+            &self.nflog,
+            &config,
+            self.scheduler.batch_size().items(),
+        ) {
+            let (settings, has_peers) = (self.settings.clone(), self.replication.has_peers());
+            let job =
+                Regroup::new(self.view(), &self.state, &self.nflog, settings, config, has_peers);
+            self.reloader.begin_regrouping(job, &mut self.effects);
+        } else {
+            self.apply(now, config);
+            self.end_reload(Ok(()));
+        }
+    }
+
+    pub(super) fn end_reload(&mut self, result: Result<(), String>) {
+        if let Err(err) = &result
+            && !self.reloader.is_dry_run()
+        {
+            self.report(self.now, &Observation::ReloadFailed(err));
+        }
+        self.reloader.finish(result, self.state.config(), &self.settings, &mut self.effects);
+    }
+
+    /// Applies a configuration in one step.
+    pub(crate) fn apply(&mut self, now: Now, config: Arc<Config>) {
+        self.mark_refired(now);
+        let old = self.state.replace_config(config);
+        self.state.rebuild_inhibitor(&old);
+        // Most reloads do not change the grouping, and then need no synchronous scan of the state.
+        let before = (!self.state.config().tree.groups_as(&old.tree)).then(|| {
+            let before = self.state.group_states(now, &old);
+            self.state.regroup(now, &old, &mut self.nflog);
+            before
+        });
+        self.configure_components(now, &old);
+        if let Some(before) = before {
+            let has_peers = self.replication.has_peers();
+            self.state.inherit(now, &old, &mut self.nflog, has_peers, &mut self.effects);
+            self.continue_notifications(now, &old, true);
+            for id in self.state.groups_not_in(now, &before) {
+                self.note_group(now, id);
+            }
+        } else if self.state.config().hash != old.hash {
+            self.continue_notifications(now, &old, false);
+        }
+        self.announce_config(now);
+    }
+
+    /// Applies the active configuration to all components except alerts and groups.
+    fn configure_components(&mut self, now: Now, old: &Config) {
+        // Integrations keep their cached state if the receivers are unchanged.
+        let keeps_memory = self.state.config().receivers == old.receivers;
+        self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
+        self.notifier.configure_fallbacks(now.instant, self.state.config());
+        self.on_call.configure(&self.state.lend(now), &mut self.records);
+        self.drain(now, Scope::Changes);
+        self.dispatcher.configure(now.wall, self.state.config());
+        self.observers.configure(now, self.state.config(), &self.settings, &mut self.effects);
+        self.report(now, &Observation::Switched);
+    }
+
+    /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
+    /// those that no integration can get any more.
+    fn move_owed(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
+        let Parts { cx, notifier, .. } = self.parts(now);
+        let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
+        let (owed, abandoned) = cx.log.move_owed(&cx.state, may_have_moved, has_digest);
+        owed.into_iter().for_each(|id| self.place(now, id));
+        abandoned
+            .into_iter()
+            .map(|(key, alerts, reason)| Abandoned { key, alerts, reason })
+            .collect()
+    }
+
+    /// Continues the notifications under the new configuration, and flushes the groups for which it
+    /// changes something.
+    fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
+        let Parts { mut cx, notifier, .. } = self.parts(now);
+        notifier.reconfigure(&mut cx);
+        let is_first = cx.cluster.is_none_or(|it| it.position() == 0);
+        cx.log.follow_integrations(now.wall, (old, cx.state.config), is_first);
+        self.move_owed(now, is_regrouped)
+            .iter()
+            .for_each(|it| self.report(now, &Observation::Abandoned(it)));
+        self.drain(now, Scope::Deliveries);
+        let before: BTreeMap<&str, &Receiver> =
+            old.receivers.iter().map(|it| (&*it.name, it)).collect();
+        let is_changed = |new: &&Receiver| {
+            before.get(&*new.name).is_none_or(|old| old.integrations != new.integrations)
+        };
+        let changed = self
+            .state
+            .config()
+            .receivers
+            .iter()
+            .filter(is_changed)
+            .map(|it| it.name.clone())
+            .collect();
+        self.report(now, &Observation::ReceiversChanged(&changed));
+        // New groups have their resolved alerts back already.
+        self.begin_task(now, Task::Reconfigure { changed, next: 0, then_rejoins: !is_regrouped });
+    }
+
+    /// Reports the active configuration to the observers.
+    fn announce_config(&mut self, now: Now) {
+        let config = self.state.config().clone();
+        self.report(now, &Observation::Configured(&config));
+    }
+
+    /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.
+    pub(super) fn regroup_some(&mut self, now: Now) {
+        let (state, log, fx) = (&mut self.state, &mut self.nflog, &mut self.effects);
+        match self.reloader.regroup_batch(now, state, log, self.scheduler.batch_size(), fx) {
+            Progress::Nothing => {}
+            Progress::Switched(old) => {
+                self.configure_components(now, &old);
+                self.announce_config(now);
+            }
+
+            Progress::Rescheduled(ids) => ids.into_iter().for_each(|id| self.note_group(now, id)),
+            Progress::AlertsRemain => {
+                if self.place_postponed(now, self.scheduler.batch_size().expensive_items()) {
+                    self.end_regrouping(now);
+                }
+            }
+        }
+    }
+
+    /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
+    fn place_postponed(&mut self, now: Now, count: usize) -> bool {
+        let ([new, returned], is_last) = self.reloader.take_alerts(count);
+        new.into_iter().for_each(|id| self.place(now, id));
+        returned.into_iter().for_each(|id| self.complete(now, id));
+        is_last
+    }
+
+    /// Ends the regrouping and resumes notifications.
+    fn end_regrouping(&mut self, now: Now) {
+        let (result, postponed) = self.reloader.end_regrouping();
+        if let Some(result) = &result {
+            self.continue_notifications(now, &result.old, result.is_regrouped);
+        }
+        postponed.into_iter().for_each(|input| self.take(now, input));
+        if let Some(result) = result {
+            self.end_reload(Ok(()));
+            self.effects.free(result);
+        }
+    }
+
+    /// Resumes notifications without waiting for the worker, and keeps the old configuration. If
+    /// the new one is already active, the regrouping is completed instead.
+    pub(super) fn abort_regrouping(&mut self, now: Now) {
+        while self.reloader.has_switched() {
+            self.regroup_some(now);
+        }
+        self.place_postponed(now, usize::MAX);
+        self.end_regrouping(now);
+    }
+}
+
+// Forks, which continue from a view to forecast notifications.
+impl Engine {
+    /// Creates a node from a view, without a cluster or deliveries in flight. `config` must match
+    /// the view's configuration in everything that affects notification decisions.
+    pub(crate) fn fork(view: &View, settings: Arc<Settings>, config: Arc<Config>) -> Self {
+        let start = Start::new(settings, config, Seed::from_number(0));
+        let mut node = Self::new(view.at, start);
+        node.disable_heartbeats();
+        node.state.continue_from(view, Groups::default());
+        node.nflog = NotificationLog::new(view.nflog.clone(), node.settings.data_retention);
+        node.records = view.trail.outlook.records.clone();
+        node.dispatcher.start(view.at.wall, &node.state);
+        node
+    }
+
+    /// Stops the monitoring of heartbeats for good, in a simulation that gets no beats. Their
+    /// alerts then change only through posts, like any other.
+    pub(crate) fn disable_heartbeats(&mut self) {
+        self.on_call.disable_heartbeats();
+    }
+
+    /// Copies the owed alerts of the view's node to a fork.
+    pub(crate) fn adopt_pending(&mut self, view: &View) {
+        self.nflog.adopt_pending(view.trail.outlook.pending.clone());
+    }
+
+    /// Sends at once, in a fork, the notifications that were in progress for a group: those with
+    /// owed alerts, and the repeats that were due at its last `tick`.
+    pub(crate) fn resume_flush(&mut self, now: Now, id: GroupId, tick: Timestamp) {
+        let config = self.state.config().clone();
+        let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
+        // A flush that was due may have removed the group, or still be in progress.
+        if cx.state.groups.get(id).is_none_or(|group| group.flight.is_some()) {
+            return;
+        }
+        let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
+        let mut submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
+        let (route, group_key) = (flush.route, &submission.notification.group_key);
+        let was_due = |integration: &&Arc<Integration>| {
+            let key = integration.log_key(group_key, &route.receiver);
+            let repeats = |it: &Notified| {
+                !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick
+            };
+            cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
+        };
+        let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
+        // Until the cluster has settled, every integration's delivery is open and undecided.
+        let awaits_cluster = !notifier.is_settled();
+        let due: Vec<_> = integrations.iter().filter(|it| awaits_cluster || was_due(it)).collect();
+        if due.is_empty() || flush.alerts.is_empty() {
+            return;
+        }
+        // The alerts that had resolved by the tick leave the group when the flush succeeds.
+        let mut resolved = dispatcher::resolved_members(&cx.state, id, tick);
+        resolved.retain(|(_, posted_at)| *posted_at <= tick);
+        let in_progress = FlushInProgress {
+            group: id,
+            pending: due.len() as u32,
+            errors: Vec::new(),
+            alerts: flush.alerts.len(),
+            resolved,
+            held: false,
+            overdue: false,
+        };
+        submission.flush_id = cx.state.groups.begin_flush(in_progress);
+        for integration in due {
+            notifier.resubmit(&mut cx, &submission, integration);
+        }
+        self.drain(now, Scope::Deliveries);
+    }
+
+    /// Schedules an immediate flush of every group.
+    pub(crate) fn flush_all(&mut self, now: Now) {
+        self.state.flush_all(now);
+    }
+
+    /// Returns how another configuration would change the groups.
+    pub(crate) fn compare_groups(&self, config: &Config) -> group::Change {
+        self.state.compare_groups(config)
+    }
+}
+
+// Replays of history.
+impl Engine {
+    /// Completes the start of a replay's node.
+    pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
+        self.state.begin_replay(restart.running.as_ref().map_or(now.wall, |it| it.0.started_at));
+        if restart.awaits_cluster {
+            self.notifier.await_cluster();
+        }
+        if restart.is_start {
+            return;
+        }
+        // The process was running, so the effects of a restart are undone.
+        let Some((running, states)) = &restart.running else {
+            let timer = |&(mark, GroupState { next_flush, flushes })| Timer {
+                mark,
+                next_flush,
+                extra_flush: None,
+                flushes,
+                is_flushing: false,
+                resolved: Vec::new(),
+                other_phase: None,
+                muted_by: Vec::new(),
+            };
+            let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
+            return self.continue_groups(now, &timers, &[]);
+        };
+        self.started_at = running.started_at;
+
+        let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
+        self.storage.schedule_mut().set_next_rounds(rounds);
+        let retention = self.settings.data_retention;
+        self.nflog = NotificationLog::new(Log::new(retention), retention);
+        let mut entries = restart.saved.nflog.clone();
+        self.records = OnCallStore::extract(&mut entries, self.settings.data_retention);
+        self.nflog.restore(entries, false);
+        self.continue_groups(now, &running.timers, states);
+    }
+
+    fn continue_groups(&mut self, now: Now, timers: &[Timer], states: &[AlertState]) {
+        // The node must not extend the recorded alerts once more.
+        self.state.wake_up(now.wall);
+        for (id, tick) in self.state.continue_groups(now, timers, states) {
+            self.resume_flush(now, id, tick);
+        }
+    }
+
+    /// Returns the state that this node would start from after a recorded restart: the alerts
+    /// and silences that the server read then, with this node's notifications and timers.
+    pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
+        let mut saved = restart.saved.clone();
+        if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {
+            // The disk is new.
+            return saved;
+        }
+        let own = persist::decode(&self.state_to_save(now, 0).encode()).unwrap_or_default();
+        // Garbage collection follows this node's groups, not those of the recorded server.
+        saved.alerts.retain(|it| !it.is_resolved(self.now.wall) || self.has_alert(it));
+        // Of two alerts with the same labels the first one counts.
+        saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
+        saved.nflog = own.nflog;
+        let is_mark = |mark: &GroupMark| *mark == LastRun::MARK;
+        saved.groups.retain(|(mark, _)| is_mark(mark));
+        saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !is_mark(mark)));
+        saved
+    }
+
+    pub(crate) fn alert_count(&self) -> usize {
+        self.state.alerts().len()
+    }
+
+    pub(crate) fn has_alert(&self, alert: &Alert) -> bool {
+        self.state.find_alert(alert).is_some()
+    }
+
+    /// Posts an alert with the given times. If it fires, it then has its recorded start and no end.
+    pub(crate) fn replay_post(
+        &mut self,
+        now: Now,
+        alert: &Alert,
+        times: (Option<Stamp>, Option<Stamp>),
+    ) {
+        self.handle(
+            now,
+            Input::request(CallId(1), Request::PostAlerts(AlertBatch::of(alert, times))),
+        );
+        if alert.ends_at.at.since(now.wall) > LONG / 2 {
+            self.state.set_times(now, alert);
+        }
+    }
+
+    /// Puts a resolved alert that was posted into its groups.
+    pub(crate) fn replay_rejoin(&mut self, now: Now, alert: &Alert) {
+        self.state.find_alert(alert).into_iter().for_each(|id| self.rejoin(now, id));
+    }
+
+    /// Begins the new firing of an alert that was last posted at `posted_at`, before a downtime.
+    pub(crate) fn replay_new_start(&mut self, now: Now, alert: &Alert, posted_at: Timestamp) {
+        let (fingerprint, starts_at) = (alert.labels.fingerprint(), alert.starts_at);
+        let end = End::new(posted_at, starts_at.at.min(now.wall), Cause::Restarted);
+        let new =
+            self.state.find_alert(alert).map(|id| (id, NewStart { fingerprint, starts_at, end }));
+        self.begin_new_firings(now, new.into_iter().collect());
+        self.drain(now, Scope::Changes);
+    }
+
+    pub(crate) fn replay_expiry(&mut self, now: Now, alert: &Alert) {
+        self.state.expire_alert(now, alert);
+    }
+
+    pub(crate) fn replay_annotations(&mut self, alert: &Alert) {
+        self.state.annotate_alert(alert);
+    }
+
+    /// Gives alerts the ends that they got after a start or a pause.
+    pub(crate) fn replay_extension(&mut self, now: Now, alerts: &[AlertState]) {
+        // The node must not extend them once more.
+        self.state.wake_up(now.wall);
+        if self.now.wall < now.wall {
+            self.state.resume(now, self.now.wall, &self.nflog);
+        }
+        self.state.extend_alerts(now, alerts);
+    }
+
+    /// Merges a complete silence as it is, without journaling or gossiping it.
+    pub(crate) fn take_silence(&mut self, now: Now, silence: Silence) {
+        let id = silence.id.clone();
+        if self.state.merge_silence(now.wall, silence) {
+            self.track_silence(&id);
+            self.report(now, &Observation::SilenceMerged(&id));
+        }
+    }
+
+    /// Applies the active configuration again, which checks the escalations, for example.
+    pub(crate) fn replay_same_config(&mut self, now: Now) {
+        self.apply(now, self.state.config().clone());
+    }
+
+    /// Flushes the groups of the receivers whose integrations a reload changed. If it changed only
+    /// masked secrets, the replay has not reloaded yet.
+    pub(crate) fn replay_reload(&mut self, now: Now, changed: &[Arc<str>], is_masked: bool) {
+        if is_masked {
+            self.continue_notifications(now, &self.state.config().clone(), false);
+        }
+        self.state.flush_receivers(now, |receiver| changed.contains(receiver));
+    }
+
+    /// Ends the wait for the cluster.
+    pub(crate) fn replay_settled(&mut self, now: Now) {
+        self.begin_task(now, Task::RejoinResolved { next: 0, ends_cluster_wait: true });
+    }
+
+    /// Retries the notifications of a failure that is over. The real backoff was random.
+    pub(crate) fn replay_recovery(&mut self, now: Now, failure: &Failure) {
+        let Some(receiver) = self.state.config().receiver(&failure.receiver) else { return };
+        let mut integrations = receiver.integrations.iter();
+        let Some(found) = integrations.find(|it| *integration_name(it) == *failure.integration)
+        else {
+            return;
+        };
+        let group_key = failure.group_key.as_deref().unwrap_or_default();
+        let key = found.log_key(&group_key.into(), &receiver.name);
+        self.notifier.retry_now(&key, failure.group_key.is_none());
+        self.drain(now, Scope::Deliveries);
+    }
+
+    /// Writes all pending history notes now.
+    pub(crate) fn flush_history(&mut self, now: Now) {
+        self.write_observations(now, true);
+    }
+
+    /// Returns the state with which a file of this running process would begin now.
+    pub(crate) fn history_state(&mut self, now: Now) -> Option<detail::State> {
+        history::running_state(&self.observing(now).0)
+    }
+}

@@ -1,0 +1,393 @@
+//! Log entries from an earlier configuration: the current groups continue from them.
+//!
+//! A rewritten route gives its groups other keys, and another `group_by` makes other groups of the
+//! same alerts. If a group only has another key, its entry is copied. Alerts that are in other
+//! groups become unconfirmed there, since the receiver may consider them firing. Owed alerts stay
+//! owed.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+
+use super::{Change, NotificationLog};
+use crate::{
+    alert,
+    config::{Config, Receiver},
+    engine::{digest::is_digest, state::StateRef},
+    id::{AlertId, GroupId},
+    map::Map,
+    nflog::{
+        Key, Log, Notified, group_key,
+        hashes::{has, union},
+    },
+    notify::NotificationAlert,
+    route::Route,
+    time::Timestamp,
+};
+
+/// The group of each log entry: the one with its group key and receiver.
+pub(in crate::engine) struct EntryGroups {
+    /// In the order of the entries.
+    ids: Vec<Option<GroupId>>,
+    group_count: usize,
+}
+
+/// Owed alerts that no integration can get any more, by their keys and with the reason.
+type Orphans = Vec<(Key, Arc<[NotificationAlert]>, &'static str)>;
+
+impl EntryGroups {
+    pub(in crate::engine) fn of(state: &StateRef<'_>, log: &NotificationLog) -> Self {
+        let mut by_key: Map<(&str, &str), GroupId> = Map::new();
+        by_key.reserve(state.groups.len());
+        for (id, group) in state.groups.iter() {
+            let receiver = &state.config.tree.route(group.route).receiver;
+            by_key.insert((&group.key, receiver), id);
+            for step in state.config.extensions().step_receivers(receiver) {
+                by_key.get_or_insert_with((&group.key, step), || id);
+            }
+        }
+        let group_of = |key: &Key| by_key.get(&(&*key.group_key, &*key.receiver)).copied();
+        let mut ids = Vec::with_capacity(log.entries.len());
+        ids.extend(log.entries.all().map(|(key, _)| group_of(key)));
+        Self { ids, group_count: state.groups.len() }
+    }
+
+    /// Includes the groups and entries that were added in the meantime. None may have been removed.
+    pub(in crate::engine) fn update(&mut self, state: &StateRef<'_>, log: &NotificationLog) {
+        if (self.ids.len(), self.group_count) != (log.entries.len(), state.groups.len()) {
+            *self = Self::of(state, log);
+        }
+    }
+
+    /// Returns the entries of the log with their groups.
+    fn entries<'a>(
+        &self,
+        log: &'a Log,
+    ) -> impl Iterator<Item = ((&'a Key, &'a Notified), Option<GroupId>)> {
+        assert_eq!(self.ids.len(), log.len(), "the caller updates the groups after new entries");
+        log.all().zip(self.ids.iter().copied())
+    }
+
+    /// Returns the entries of the log that have no group.
+    fn without_group<'a>(&self, log: &'a Log) -> impl Iterator<Item = (&'a Key, &'a Notified)> {
+        self.entries(log).filter(|(_, group)| group.is_none()).map(|(entry, _)| entry)
+    }
+}
+
+/// Returns whether an alert has resolved and left its groups.
+pub(in crate::engine) fn is_outside(now: Timestamp, entry: &alert::Entry) -> bool {
+    entry.groups == 0 && !entry.routes.is_empty() && entry.alert.is_resolved(now)
+}
+
+pub(in crate::engine) fn group_key(route: &Route, entry: &alert::Entry) -> Arc<str> {
+    route.group_key(&route.group_labels(&entry.alert.labels)).into()
+}
+
+/// Returns the keys of all integrations of a receiver for a group.
+fn keys_of<'a>(
+    receiver: Option<&'a Receiver>,
+    group_key: Arc<str>,
+) -> impl Iterator<Item = Key> + 'a {
+    receiver.into_iter().flat_map(move |it| it.log_keys(group_key.clone()))
+}
+
+/// Returns the keys under which an alert is notified.
+pub(in crate::engine) fn alert_keys<'a>(
+    config: &'a Config,
+    entry: &'a alert::Entry,
+) -> impl Iterator<Item = Key> + 'a {
+    let routes = entry.routes.iter().map(|&route| config.tree.route(route));
+    routes.flat_map(move |route| group_keys(config, route, group_key(route, entry)))
+}
+
+/// Returns the keys under which a group is notified, including those of its escalation steps.
+pub(in crate::engine) fn group_keys<'a>(
+    config: &'a Config,
+    route: &'a Route,
+    group_key: Arc<str>,
+) -> impl Iterator<Item = Key> + 'a {
+    config.receivers_of(route).flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
+}
+
+/// Returns whether two keys are for the same integration of the same receiver.
+pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
+    (&one.receiver, &one.integration, one.index)
+        == (&other.receiver, &other.integration, other.index)
+}
+
+impl NotificationLog {
+    /// Returns whether any receiver of an alert may consider it firing.
+    pub(in crate::engine) fn is_open_anywhere(
+        &self,
+        config: &Config,
+        entry: &alert::Entry,
+    ) -> bool {
+        alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
+    }
+
+    /// Copies the entries of a group, with those of its escalation steps, to its new key.
+    pub(in crate::engine) fn copy(
+        &mut self,
+        now: Timestamp,
+        config: &Config,
+        receiver: &str,
+        (from, to): (&Arc<str>, &Arc<str>),
+    ) {
+        let steps = config.extensions().step_receivers(receiver).iter().map(|it| &**it);
+        let receivers = steps.chain([receiver]).map(|it| config.receiver(it));
+        for key in receivers.flat_map(|it| keys_of(it, from.clone())) {
+            if let Some(entry) = self.get(&key).cloned() {
+                self.put(now, &Key { group_key: to.clone(), ..key }, entry, Change::Shared);
+            }
+        }
+    }
+
+    /// Marks the alerts of new groups as unconfirmed if their last notified state under the `old`
+    /// configuration differs from the new group's entry.
+    pub(in crate::engine) fn carry_over_groups(&mut self, state: &StateRef<'_>, old: &Config) {
+        for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
+            let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
+            for key in keys_of(receiver, group.key.clone()) {
+                let differs = |entry: &&alert::Entry| match self.last_state(old, entry, &key) {
+                    None => false,
+                    Some((fires, _)) if !self.may_be_firing(&key, entry.nflog_hash) => fires,
+                    Some((fires, at)) => {
+                        !fires && self.get(&key).is_some_and(|it| at > it.timestamp)
+                    }
+                };
+                let members = group.members.iter().map(|&id| state.alert(id));
+                let hashes: Vec<u64> = members.filter(differs).map(|it| it.nflog_hash).collect();
+                self.mark_unconfirmed(state.now.wall, &key, &hashes);
+            }
+        }
+    }
+
+    /// Returns whether the integration of a key may consider an alert firing from another group of
+    /// the `old` configuration, and since when.
+    fn last_state(
+        &self,
+        old: &Config,
+        entry: &alert::Entry,
+        key: &Key,
+    ) -> Option<(bool, Timestamp)> {
+        let mut routes = Vec::new();
+        old.tree.matches(&entry.alert.labels, &mut routes);
+        let routes = routes.into_iter().map(|route| old.tree.route(route));
+        let keys = routes
+            .filter(|route| route.receiver == key.receiver)
+            .map(|route| group_key(route, entry));
+        let states = keys.filter(|it| *it != key.group_key).filter_map(|group_key| {
+            let (key, hash) = (Key { group_key, ..key.clone() }, entry.nflog_hash);
+            let last = self.get(&key);
+            let is_in_flight = self.pending(&key).is_some_and(|it| has(&it.sent, hash));
+            let fires = is_in_flight || last.is_some_and(|it| it.is_open(hash));
+            let at = last.map_or(Timestamp::EPOCH, |it| it.timestamp);
+            (fires || has(&last?.resolved, hash)).then_some((fires, at))
+        });
+        states.max_by_key(|(_, at)| *at)
+    }
+
+    /// Copies entries to the groups with the same receiver, labels and alerts, from routes that
+    /// have no such group any more. `ended` are alerts outside all groups that may rejoin one.
+    pub(in crate::engine) fn adopt_moved(
+        &mut self,
+        state: &StateRef<'_>,
+        ended: &[AlertId],
+        groups: &EntryGroups,
+    ) {
+        let mut returning: BTreeMap<(Arc<str>, Arc<str>), Vec<u64>> = BTreeMap::new();
+        for entry in ended.iter().map(|&id| state.alert(id)) {
+            for route in entry.routes.iter().map(|&route| state.config.tree.route(route)) {
+                for receiver in state.config.receivers_of(route) {
+                    let key = (group_key(route, entry), receiver.clone());
+                    returning.entry(key).or_default().push(entry.nflog_hash);
+                }
+            }
+        }
+        // The entries without a group, by receiver and labels.
+        let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Notified)>> = BTreeMap::new();
+        for (key, entry) in groups.without_group(&self.entries) {
+            if !returning.contains_key(&(key.group_key.clone(), key.receiver.clone()))
+                && let Some(labels) = group_key::labels(&key.group_key)
+            {
+                left.entry((&key.receiver, labels)).or_default().push((key, entry));
+            }
+        }
+        if left.is_empty() {
+            return;
+        }
+        let mut copies = Vec::new();
+        let mut copy = |group_key: &Arc<str>, receiver: &str, hashes: &dyn Fn() -> Vec<u64>| {
+            for (from, entry) in left
+                .get(&(receiver, group_key::labels(group_key).unwrap_or_default()))
+                .into_iter()
+                .flatten()
+            {
+                if hashes().iter().any(|&it| entry.is_open(it) || has(&entry.resolved, it)) {
+                    copies.push((
+                        Key { group_key: group_key.clone(), ..(*from).clone() },
+                        (*entry).clone(),
+                    ));
+                }
+            }
+        };
+        for (id, group) in state.groups.iter() {
+            for receiver in state.config.receivers_of(state.config.tree.route(group.route)) {
+                copy(&group.key, receiver, &|| member_hashes(state, id));
+            }
+        }
+        for ((group_key, receiver), hashes) in &returning {
+            copy(group_key, receiver, &|| hashes.clone());
+        }
+        for (to, entry) in copies {
+            self.put(state.now.wall, &to, entry, Change::Shared);
+        }
+    }
+
+    /// Marks alerts that are open in entries without a group as unconfirmed in their current
+    /// groups, and returns them.
+    pub(in crate::engine) fn adopt_regrouped(
+        &mut self,
+        state: &StateRef<'_>,
+        groups: &EntryGroups,
+    ) -> Vec<AlertId> {
+        let mut open: BTreeMap<u64, Vec<(&Key, Timestamp)>> = BTreeMap::new();
+        let left =
+            groups.without_group(&self.entries).filter(|(key, _)| !is_digest(&key.group_key));
+        for (key, entry) in left {
+            for hash in entry.open() {
+                open.entry(hash).or_default().push((key, entry.timestamp));
+            }
+        }
+        let (mut marked, mut marks) = (Vec::new(), BTreeMap::<Key, Vec<u64>>::new());
+        for (id, entry) in state.alerts.iter().take_while(|_| !open.is_empty()) {
+            for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
+                // A later notification of the current group takes precedence.
+                let needs_mark = |to: &Key| {
+                    self.get(to).is_none_or(|it| {
+                        it.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
+                    })
+                };
+                let keys = alert_keys(state.config, entry)
+                    .filter(|to| is_same_integration(to, from) && to != from);
+                for to in keys.filter(needs_mark) {
+                    marks.entry(to).or_default().push(entry.nflog_hash);
+                    marked.push(id);
+                }
+            }
+        }
+        marks.iter().for_each(|(key, hashes)| self.mark_unconfirmed(state.now.wall, key, hashes));
+        marked
+    }
+
+    /// Marks an entry's firing alerts as unconfirmed if they are in no group of its key: they
+    /// resolved under another configuration. Groups that have flushed are skipped, because their
+    /// entries are current.
+    pub(in crate::engine) fn mark_absent_unconfirmed(
+        &mut self,
+        state: &StateRef<'_>,
+        groups: &EntryGroups,
+    ) {
+        let has_route = |key: &Key| {
+            state.config.tree.iter().any(|route| {
+                let rest = key.group_key.strip_prefix(&*route.key);
+                route.receiver == key.receiver && rest.is_some_and(|rest| rest.starts_with(':'))
+            })
+        };
+        let mut absent = Vec::new();
+        for ((key, entry), group) in groups.entries(&self.entries) {
+            let members = match group {
+                _ if entry.firing.is_empty() => continue,
+                Some(id) if state.groups.get(id).is_some_and(|group| group.flushes > 0) => continue,
+                Some(id) => member_hashes(state, id),
+                None if has_route(key) => Vec::new(),
+                None => continue,
+            };
+            let hashes: Vec<u64> =
+                entry.firing.iter().copied().filter(|it| !has(&members, *it)).collect();
+            absent.extend((!hashes.is_empty()).then(|| (key.clone(), hashes)));
+        }
+        for (key, hashes) in absent {
+            self.mark_unconfirmed(state.now.wall, &key, &hashes);
+        }
+    }
+
+    /// Moves owed alerts to the keys that they have now: those of the same integration or, if they
+    /// are routed elsewhere, of all their receivers. Returns the alerts that are still owed, and
+    /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
+    /// integrations are checked.
+    pub(in crate::engine) fn move_owed(
+        &mut self,
+        state: &StateRef<'_>,
+        may_have_moved: bool,
+        has_digest: impl Fn(&Key) -> bool,
+    ) -> (Vec<AlertId>, Orphans) {
+        let exists = |key: &Key| {
+            keys_of(state.config.receiver(&key.receiver), key.group_key.clone())
+                .any(|it| it == *key)
+                && (!is_digest(&key.group_key) || has_digest(key))
+        };
+        let mut from: BTreeMap<u64, Vec<Key>> = BTreeMap::new();
+        for (key, pending) in self.all_pending() {
+            if may_have_moved && !is_digest(&key.group_key) || !exists(key) {
+                pending
+                    .owed
+                    .iter()
+                    .for_each(|hash| from.entry(*hash).or_default().push(key.clone()));
+            }
+        }
+        let mut owed: BTreeMap<Key, Vec<u64>> =
+            from.values().flatten().map(|key| (key.clone(), Vec::new())).collect();
+        let (mut still_owed, mut orphans) = (Vec::new(), BTreeMap::<Key, Vec<AlertId>>::new());
+        for (id, entry) in state.alerts.iter().take_while(|_| !from.is_empty()) {
+            for old in from.get(&entry.nflog_hash).into_iter().flatten() {
+                let mut keys: Vec<Key> = alert_keys(state.config, entry).collect();
+                if is_digest(&old.group_key)
+                    || !exists(old) && keys.iter().any(|it| it.receiver == old.receiver)
+                {
+                    keys.clear();
+                } else if keys.contains(old) {
+                    keys = [old.clone()].into();
+                } else if keys.iter().any(|it| is_same_integration(it, old)) {
+                    keys.retain(|it| is_same_integration(it, old));
+                } else {
+                    // The receivers of escalation steps wait for their steps.
+                    let routes = entry.routes.iter().map(|it| state.config.tree.route(*it));
+                    keys.retain(|key| routes.clone().any(|route| route.receiver == key.receiver));
+                }
+                if keys.is_empty() {
+                    orphans.entry(old.clone()).or_default().push(id);
+                    continue;
+                }
+                still_owed.push(id);
+                keys.into_iter()
+                    .for_each(|key| owed.entry(key).or_default().push(entry.nflog_hash));
+            }
+        }
+        for (key, hashes) in owed {
+            // A key that only gains alerts keeps its own.
+            let own: Vec<u64> = self
+                .owed(&key)
+                .iter()
+                .copied()
+                .filter(|it| !from.get(it).is_some_and(|keys| keys.contains(&key)))
+                .collect();
+            self.set_owed(state.now.wall, &key, union(&own, &hashes), None);
+        }
+        let orphans = orphans.into_iter().map(|(key, ids)| {
+            let reason = if exists(&key) {
+                "it is now routed to no integration"
+            } else {
+                "its integration was removed"
+            };
+            (key, state.copy(&ids), reason)
+        });
+        (still_owed, orphans.collect())
+    }
+}
+
+/// Returns the hashes of a group's alerts, ascending.
+fn member_hashes(state: &StateRef<'_>, group: GroupId) -> Vec<u64> {
+    let mut hashes: Vec<u64> =
+        state.members(group).iter().map(|&id| state.alert(id).nflog_hash).collect();
+    hashes.sort_unstable();
+    hashes
+}

@@ -1,0 +1,121 @@
+//! Log keys name an integration by its position in the receiver, which a reload can change.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
+
+use super::{Change, NotificationLog};
+use crate::{
+    config::Config,
+    nflog::{Key, Notified, notified::next},
+    notify::Integration,
+    time::Timestamp,
+};
+
+/// A receiver, a kind of integration, and an index.
+type Position<'a> = (&'a str, &'a str, u32);
+
+fn position(key: &Key) -> Position<'_> {
+    (&key.receiver, &key.integration, key.index)
+}
+
+/// The changes of a reload. An integration that was edited in place is none.
+#[derive(Default)]
+struct Changes<'a> {
+    /// The new index of each integration that has moved.
+    moved: BTreeMap<Position<'a>, u32>,
+    /// The positions that have another integration now.
+    taken: BTreeSet<Position<'a>>,
+}
+
+impl<'a> Changes<'a> {
+    fn between(old: &'a Config, new: &'a Config) -> Self {
+        let before: BTreeMap<_, _> = old.receivers.iter().map(|it| (&it.name, it)).collect();
+        let mut changes = Self::default();
+        for after in &new.receivers {
+            if let Some(before) =
+                before.get(&after.name).filter(|it| it.integrations != after.integrations)
+            {
+                changes.add(&after.name, &before.integrations, &after.integrations);
+            }
+        }
+        changes
+    }
+
+    fn add(&mut self, receiver: &'a str, old: &[Arc<Integration>], new: &[Arc<Integration>]) {
+        type Relation = fn(&Integration, &Integration) -> bool;
+        const SAME_SETTINGS: Relation = |a, b| a.kind == b.kind && a.http == b.http;
+        const SAME_POSITION: Relation = |a, b| (a.name, a.index) == (b.name, b.index);
+        const UNCHANGED: Relation = |a, b| SAME_POSITION(a, b) && SAME_SETTINGS(a, b);
+        let (mut old, mut new) = (old.to_vec(), new.to_vec());
+        for matches in [UNCHANGED, SAME_SETTINGS, SAME_POSITION] {
+            new.retain(|it| {
+                let Some(found) = old.iter().position(|old| matches(old, it)) else { return true };
+                let from = old.remove(found).index;
+                if from != it.index {
+                    self.moved.insert((receiver, it.name, from), it.index);
+                    self.taken.insert((receiver, it.name, it.index));
+                }
+                false
+            });
+        }
+        self.taken.extend(new.iter().map(|it| (receiver, it.name, it.index)));
+    }
+
+    fn destination(&self, key: &Key) -> Option<Key> {
+        Some(Key { index: *self.moved.get(&position(key))?, ..key.clone() })
+    }
+}
+
+impl NotificationLog {
+    /// Moves owed alerts along with their integrations. The entries are shared and must move only
+    /// once, so only the member that `is_first` in the cluster moves those.
+    pub(in crate::engine) fn follow_integrations(
+        &mut self,
+        now: Timestamp,
+        (old, new): (&Config, &Config),
+        is_first: bool,
+    ) {
+        let changes = Changes::between(old, new);
+        if changes.taken.is_empty() {
+            return;
+        }
+        let moves: Vec<_> = self
+            .all_pending()
+            .filter_map(|(key, it)| Some((key.clone(), changes.destination(key)?, it.owed.clone())))
+            .collect();
+        moves.iter().for_each(|(from, ..)| self.set_owed(now, from, Arc::default(), None));
+        if is_first {
+            self.move_entries(now, &changes);
+        }
+        for (_, to, owed) in moves {
+            // The entry may still be another integration's.
+            self.mark_unconfirmed(now, &to, &owed);
+            self.add_owed(now, &to, &owed);
+        }
+    }
+
+    /// Gives a moved integration its entries, and a new one none of an earlier integration's.
+    fn move_entries(&mut self, now: Timestamp, changes: &Changes<'_>) {
+        let mut entries = BTreeMap::new();
+        for (key, entry) in self.entries.all() {
+            if changes.taken.contains(&position(key)) {
+                entries
+                    .entry(key.clone())
+                    .or_insert_with(|| Notified::empty(entry.timestamp, entry.expires_at));
+            }
+            entries.extend(changes.destination(key).map(|to| (to, entry.clone())));
+        }
+        for (key, mut entry) in entries {
+            // It must replace the entry of that position, and peers must not combine the two.
+            if let Some(replaced) = self.get(&key) {
+                entry.timestamp = entry.timestamp.max(next(replaced.timestamp));
+            }
+            entry.notes_mut().lineage.clear();
+            entry.expires_at = entry.expires_at.max(now);
+            self.put(now, &key, entry, Change::Shared);
+        }
+    }
+}

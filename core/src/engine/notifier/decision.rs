@@ -1,0 +1,474 @@
+//! The decision whether a notification is sent now, later or never.
+
+use alloc::{boxed::Box, collections::BTreeMap, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{
+    Abandoned, Notifier, Open, Report,
+    draft::{self, Draft, OWED_GRACE, Rules},
+    lease::Start,
+    peer_log::PeerLog,
+    recipients::{self, Audience},
+    throttle::{Target, Urgency},
+    wait::Wait,
+};
+use crate::{
+    alert::{Mark, firing},
+    delivery::{Basis, Plan},
+    engine::{
+        context::Context, dispatcher, notification_log::integration_data, on_call,
+        submission::hashes,
+    },
+    id::{DeliveryId, GroupId},
+    label::Severity,
+    nflog::{
+        self, Decision, Notified, Reason, SkipReason,
+        hashes::{has, sorted},
+    },
+    notify::{Notification, NotificationAlert},
+    time::Instant,
+};
+
+/// The decision about a notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    Send(Reason),
+    /// Decide again at that time; without one, when the wait is over.
+    Wait(Wait, Option<Instant>),
+    Skip(SkipReason),
+}
+
+impl Notifier {
+    /// Decides whether a notification is sent now, later or never. `is_warming` says that alerts
+    /// were left out for the warm-up.
+    fn verdict(
+        &mut self,
+        cx: &Context<'_>,
+        open: &Open,
+        dedup_result: Decision,
+        is_warming: bool,
+    ) -> Verdict {
+        let now = cx.state.now;
+        if let Some((wait, until)) = self.cluster_wait(cx, open.since) {
+            return Verdict::Wait(wait, until);
+        }
+        let reason = match dedup_result {
+            Decision::Skip(_) if is_warming => return Verdict::Wait(Wait::WarmUp, None),
+            Decision::Skip(reason) => return Verdict::Skip(reason),
+            Decision::Notify(reason) => reason,
+        };
+        let plan = self.deliveries.plan(open.id).expect("open deliveries have a plan");
+        if !self.throttles.is_empty() {
+            let firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
+            let severity = firing.map(|it| Severity::of(&it.alert.labels)).min();
+            let urgency =
+                Urgency { severity: severity.unwrap_or(Severity::Info), since: open.since };
+            let target = Target::of(&self.deliveries.job_for(plan), now.wall);
+            if let Some((wait, until)) =
+                self.throttles.hold(now.instant, open.id, &target, urgency, open.failed_at)
+            {
+                return Verdict::Wait(wait, until);
+            }
+        }
+        let Some(cluster) = cx.cluster.filter(|cluster| cluster.member_count() > 1) else {
+            return Verdict::Send(reason);
+        };
+        match self.leases.acquire(
+            now.instant,
+            open.id,
+            &plan.log_key,
+            self.deliveries.has_slot(open.id),
+            open.wait == Some(Wait::PeerPosition),
+            cluster,
+        ) {
+            Start::Now => Verdict::Send(reason),
+            Start::AfterPeer(until) => Verdict::Wait(Wait::PeerLease, Some(until)),
+            Start::AfterClaim(until) => Verdict::Wait(Wait::OwnLease, Some(until)),
+        }
+    }
+
+    /// Returns when this member's position in the cluster lets it send a notification that has been
+    /// pending `since` then.
+    pub(super) fn position_due_at(&self, cx: &Context<'_>, since: Instant) -> Option<Instant> {
+        let position = cx.cluster.map_or(0, |it| u32::try_from(it.position()).unwrap_or(u32::MAX));
+        Some(since.max(self.ready_at?) + self.peer_timeout.saturating_mul(position))
+    }
+
+    fn cluster_wait(&self, cx: &Context<'_>, since: Instant) -> Option<(Wait, Option<Instant>)> {
+        match self.position_due_at(cx, since) {
+            None => Some((Wait::ClusterSync, None)),
+            // The next process may not have this disk, and the peers may not have the alerts.
+            Some(_) if self.is_stopping => None,
+            Some(at) => (at > cx.state.now.instant).then_some((Wait::PeerPosition, Some(at))),
+        }
+    }
+
+    /// Brings a delivery's notification up to date, decides about it, and acts on the verdict.
+    pub(super) fn decide(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
+        let now = cx.state.now;
+        let Some(plan) = self.deliveries.plan(id).filter(|_| self.deliveries.is_undecided(id))
+        else {
+            return;
+        };
+        let mut plan = plan.clone();
+        let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
+        cx.log.mark_refired(now.wall, |key| *key == plan.log_key);
+        let is_fresh = core::mem::take(&mut open.is_fresh);
+        // If a peer delivered what the flush found, newer alerts are for the next flush: the first
+        // member may be sending them right now.
+        let is_current = is_fresh
+            || !cx.has_peers()
+            || self.cluster_wait(cx, open.since).is_none()
+                && has_news(cx, &plan, cx.log.owed(&plan.log_key));
+        let mut audience = None;
+        let draft = is_current.then(|| {
+            let old = (!is_fresh).then(|| plan.hashes.clone());
+            if !is_fresh {
+                self.refresh(cx, &open, &mut plan);
+            }
+            let draft = self.apply_rules(cx, &mut open, &mut plan, &[]);
+            if draft.has_deferred {
+                audience = self.choose_audience(cx, &open, &mut plan, &draft);
+            }
+            let new = &plan.hashes;
+            if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
+                // Services deduplicate retries by the tick, so other content needs another one.
+                Arc::make_mut(&mut plan.notification).tick = now.wall;
+            }
+            open.resolution_follows = draft.has_revived && (is_fresh || open.resolution_follows);
+            self.deliveries.renew(id, plan.notification.clone(), plan.hashes.clone(), plan.as_of);
+            draft
+        });
+        let entry = cx.log.get(&plan.log_key);
+        let is_follow_up = matches!(audience, Some(Audience::Only(..)));
+        let dedup_result = match &draft {
+            _ if is_follow_up && plan.hashes.firing.is_empty() => {
+                Decision::Notify(Reason::AllAlertsResolved)
+            }
+            _ if is_follow_up => Decision::Notify(Reason::NewAlertsAdded),
+            Some(draft) => dedup_draft(cx, &plan, entry, draft),
+            None => dedup(cx, &plan, entry, cx.log.owed(&plan.log_key)),
+        };
+        let warms_until = draft.as_ref().and_then(|it| it.warms_until);
+        self.throttles.leave_queue(id);
+        let verdict = self.verdict(cx, &open, dedup_result, warms_until.is_some());
+        self.report(&mut open, entry.is_some(), dedup_result, verdict);
+        let basis = Basis { wall: now.wall, entry: entry.map(|entry| entry.timestamp) };
+        let mut stored = match verdict {
+            Verdict::Send(reason) => integration_data(entry, reason),
+            Verdict::Wait(..) | Verdict::Skip(_) => BTreeMap::new(),
+        };
+        if let Some(audience) = audience {
+            audience.write(&mut stored);
+            self.audiences.insert(id, audience);
+        } else if !self.audiences.is_empty() {
+            self.audiences.remove(&id);
+        }
+        if let Some(draft) = draft {
+            let attempt =
+                (matches!(verdict, Verdict::Send(_)) && !is_follow_up).then_some((id, &plan));
+            cx.log.set_owed(now.wall, &plan.log_key, draft.owed, attempt);
+        }
+        if !is_fresh || open.resolution_follows {
+            cx.log.set_follow_up(&plan.log_key, open.follow_up());
+        }
+        if let Some(stored) = self.open.get_mut(&plan.log_key) {
+            *stored = open;
+        }
+        let decision = match verdict {
+            Verdict::Send(reason) => Decision::Notify(reason),
+            Verdict::Skip(reason) => Decision::Skip(reason),
+            // The delivery ends, so that it does not delay other alerts. The group flushes again.
+            Verdict::Wait(Wait::WarmUp, _) => {
+                let due_at = now.wall + warms_until.unwrap_or_default().since(now.instant);
+                Decision::Skip(SkipReason::RepeatNotDue { due_at })
+            }
+            Verdict::Wait(wait, _) if self.is_stopping && wait.is_receiver() => {
+                return self.deliveries.cancel(now.instant, id);
+            }
+            Verdict::Wait(wait, _) if self.is_stopping && wait != Wait::OwnLease => {
+                cx.state.groups.hold(plan.flight);
+                Decision::Skip(SkipReason::ClaimedByPeer)
+            }
+            Verdict::Wait(wait, until) => {
+                if wait == Wait::OwnLease {
+                    let lease = self.announce(cx, id);
+                    self.reports.extend(lease.map(|lease| Report::GossipLease(Box::new(lease))));
+                }
+                return self.deliveries.wait(id, until);
+            }
+        };
+        self.deliveries.set_retry(id, open.failed_at.is_some());
+        self.decided = Some((id, basis, decision, stored));
+    }
+
+    /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to
+    /// them.
+    #[cold]
+    fn choose_audience(
+        &mut self,
+        cx: &mut Context<'_>,
+        open: &Open,
+        plan: &mut Plan,
+        draft: &Draft,
+    ) -> Option<Audience> {
+        let (now, limit) = (cx.state.now.wall, self.gives_up_after(cx, plan));
+        let mut deferred = cx.log.get(&plan.log_key)?.notes().deferred.clone();
+        let expired = plan
+            .notification
+            .alerts
+            .iter()
+            .filter(|it| it.resolved && now > it.alert.ends_at.at + limit);
+        let lost =
+            expired.clone().filter(|copy| deferred.iter().any(|it| has(&it.pending, copy.hash)));
+        self.abandon(plan, lost.cloned().collect());
+        let expired = sorted(expired.map(|it| it.hash).collect());
+        deferred.retain_mut(|it| it.retain(|hash| !has(&expired, hash)));
+        cx.log.set_deferred(now, &plan.log_key, deferred);
+
+        let entry = cx.log.get(&plan.log_key)?;
+        let has_news = matches!(dedup_draft(cx, plan, Some(entry), draft), Decision::Notify(_));
+        let all = recipients::audiences(plan, &entry.notes().deferred, has_news, draft.may_repeat);
+        // They take turns, so that one which keeps failing delays no other.
+        let audience = all[usize::from(open.failures).checked_rem(all.len())?].clone();
+        if let Audience::Only(_, revived) = &audience {
+            draft::change(plan, &[], revived);
+        }
+        cx.state.groups.hold(plan.flight);
+        Some(audience)
+    }
+
+    /// Returns how long after its end an alert stays owed.
+    fn gives_up_after(&self, cx: &Context<'_>, plan: &Plan) -> Duration {
+        let now = cx.state.now.instant;
+        let peer_wait = self.position_due_at(cx, now).map_or(Duration::ZERO, |at| at.since(now));
+        plan.deadline.since(plan.due).min(super::flush_time_max(cx.state.config))
+            + peer_wait
+            + OWED_GRACE
+    }
+
+    fn abandon(&mut self, plan: &Plan, alerts: Vec<NotificationAlert>) {
+        if !alerts.is_empty() {
+            let reason = "resolved, and still undelivered 15 minutes after its last flush";
+            let abandoned = Abandoned { key: plan.log_key.clone(), alerts: alerts.into(), reason };
+            self.reports.push_back(Report::Abandoned(Box::new(abandoned)));
+        }
+    }
+
+    fn report(
+        &mut self,
+        open: &mut Open,
+        has_entry: bool,
+        dedup_result: Decision,
+        verdict: Verdict,
+    ) {
+        let wait = if let Verdict::Wait(wait, _) = verdict { Some(wait) } else { None };
+        if wait.is_none_or(Wait::is_receiver) {
+            let is_first = self.deliveries.take_new(open.id);
+            if is_first {
+                self.reports.push_back(Report::LookedUp(has_entry));
+            }
+            if is_first || matches!(dedup_result, Decision::Skip(_)) {
+                self.reports.push_back(Report::Decided(open.id, dedup_result));
+            }
+        }
+        let wait = wait
+            .filter(|wait| *wait == Wait::WarmUp || matches!(dedup_result, Decision::Notify(_)));
+        let has_changed = core::mem::replace(&mut open.wait, wait) != wait;
+        self.reports
+            .extend(wait.filter(|_| has_changed).map(|wait| Report::Delayed(open.id, wait)));
+    }
+
+    /// Takes a flush's `plan` for a key whose delivery is still open.
+    pub(super) fn add_to_open(
+        &mut self,
+        cx: &mut Context<'_>,
+        group: Option<GroupId>,
+        mut plan: Plan,
+    ) {
+        let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
+        let had_failed = open.failed_at.is_some();
+        let mut flush = Open { group, ..open };
+        let resolving = self.deliveries.plan(open.id).map(|it| it.hashes.resolved.clone());
+        let draft = self.apply_rules(cx, &mut flush, &mut plan, &resolving.unwrap_or_default());
+        if has_news(cx, &plan, &draft.owed) {
+            cx.state.groups.hold(plan.flight);
+            open.flush_again = group;
+            open.resolution_follows |= draft.has_revived;
+        }
+        cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
+        cx.log.set_follow_up(&plan.log_key, open.follow_up());
+        (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
+        if had_failed && open.failed_at.is_none() {
+            self.deliveries.decide_now(open.id);
+        }
+        self.open.insert(plan.log_key, open);
+    }
+
+    /// Gives a plan the alerts that its group has now and that are not muted now.
+    fn refresh(&mut self, cx: &mut Context<'_>, open: &Open, plan: &mut Plan) {
+        let (now, old) = (cx.state.now, &plan.notification);
+        let alerts = match open.group {
+            None => self.fallbacks.alerts(cx, &plan.log_key.group_key),
+            Some(group) if cx.has_group(group, &plan.log_key) => {
+                let config = cx.state.config;
+                let route = cx.state.groups.get(group).map(|it| config.tree.route(it.route));
+                let step = config.receiver(&plan.log_key.receiver);
+                let alerts = match step.filter(|it| route.is_some_and(|r| r.receiver != it.name)) {
+                    Some(step) => on_call::select(cx, group, step, now.wall),
+                    None => dispatcher::select_for_retry(&mut cx.state, cx.log, group),
+                };
+                cx.state.copy(&alerts)
+            }
+            // The group ended with a flush that found all alerts muted.
+            Some(_) if open.is_withdrawn => Arc::default(),
+            // A reload removed the group. Its firing and owed alerts are in other groups now.
+            Some(_) => {
+                let fires = |copy| {
+                    cx.state
+                        .find(copy)
+                        .is_some_and(|id| !cx.state.alert(id).alert.is_resolved(now.wall))
+                };
+                old.alerts.iter().filter(|it| it.resolved && !fires(it)).cloned().collect()
+            }
+        };
+        let new = hashes(&alerts);
+        // A resolution that is muted by now must not leave the group unsent.
+        if plan.hashes.resolved.iter().any(|hash| !has(&new.resolved, *hash)) {
+            cx.state.groups.hold(plan.flight);
+        }
+        plan.notification = Arc::new(Notification { alerts, ..(**old).clone() });
+        (plan.hashes, plan.as_of) = (new, now.wall);
+    }
+
+    /// Applies the rules for owed alerts, the warm-up and peers' facts to a plan that has the
+    /// current alerts of its group.
+    fn apply_rules(
+        &mut self,
+        cx: &mut Context<'_>,
+        open: &mut Open,
+        plan: &mut Plan,
+        resolving: &[u64],
+    ) -> Draft {
+        let now = cx.state.now;
+        let on_call = self.on_call(cx, open.group, plan);
+        open.is_step = !on_call.escalated.is_empty();
+        open.no_repeat = on_call.no_repeat(plan);
+
+        let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
+        let rules = Rules {
+            cx,
+            group: open.group,
+            owed,
+            entry,
+            peers: PeerLog::of(cx, entry, self.log_known_until),
+            resolving,
+            gives_up_after: if owed.is_empty() {
+                Duration::ZERO
+            } else {
+                self.gives_up_after(cx, plan)
+            },
+            on_call: &on_call,
+        };
+        let mut draft = rules.apply(plan);
+        draft.has_deferred = entry.is_some_and(|it| !it.notes().deferred.is_empty());
+        if draft.owed.iter().any(|hash| !has(owed, *hash)) {
+            // The next attempt is the first for these alerts.
+            open.failed_at = None;
+            self.fallbacks.on_owed(now.instant, &plan.log_key.receiver);
+        }
+        if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len()
+            || !on_call.quiet.is_empty()
+        {
+            // No repeat renews the entry, and a new member would notify again without it.
+            cx.log.keep_alive(now.wall, plan);
+            cx.log.keep_carried(now.wall, plan, &on_call.quiet);
+        }
+        if draft.keeps_resolved {
+            cx.state.groups.hold(plan.flight);
+        }
+        for &id in &draft.disputed {
+            // If it is posted as resolved again, it is resolved after all.
+            cx.state.alerts.get_mut(id).expect("just found").is_unheard = true;
+        }
+        if let Some(group) = open.group.filter(|_| draft.awaits_post || draft.warms_until.is_some())
+        {
+            self.withheld.add(&mut cx.state, group, &draft);
+        }
+        if !draft.expired.is_empty() {
+            self.abandon(plan, core::mem::take(&mut draft.expired));
+        }
+        draft
+    }
+}
+
+fn has_news(cx: &Context<'_>, plan: &Plan, owed: &[u64]) -> bool {
+    let entry = cx.log.get(&plan.log_key);
+    matches!(dedup(cx, plan, entry, owed), Decision::Notify(_))
+        || entry.is_some_and(|it| recipients::are_behind(plan, it))
+}
+
+/// As [`dedup`], for a plan to which the rules were just applied.
+#[inline]
+fn dedup_draft(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, draft: &Draft) -> Decision {
+    match dedup(cx, plan, entry, &draft.owed) {
+        Decision::Notify(Reason::RepeatIntervalElapsed) if !draft.may_repeat => {
+            Decision::Skip(SkipReason::RepeatNotDue { due_at: cx.state.now.wall })
+        }
+        decision => decision,
+    }
+}
+
+/// Compares a notification with the last one that was delivered.
+fn dedup(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, owed: &[u64]) -> Decision {
+    match compare(plan, entry) {
+        // The log may list an owed alert as firing for an earlier episode.
+        Decision::Skip(_) | Decision::Notify(Reason::RepeatIntervalElapsed)
+            if owed.iter().any(|hash| has(&plan.hashes.firing, *hash)) =>
+        {
+            Decision::Notify(Reason::NewAlertsAdded)
+        }
+        Decision::Skip(_) | Decision::Notify(Reason::RepeatIntervalElapsed)
+            if entry.is_some_and(|it| has_unreported(cx, plan, it)) =>
+        {
+            Decision::Notify(Reason::SomeAlertsResolved)
+        }
+        decision => decision,
+    }
+}
+
+fn compare(plan: &Plan, entry: Option<&Notified>) -> Decision {
+    if plan.notification.alerts.is_empty() {
+        return Decision::Skip(SkipReason::NothingFiring);
+    }
+    let (hashes, tick) = (&plan.hashes, plan.notification.tick);
+    let send_resolved = plan.integration.send_resolved;
+    nflog::dedup::compare(
+        entry,
+        &hashes.firing,
+        &hashes.resolved,
+        send_resolved,
+        tick,
+        plan.repeat_interval,
+    )
+}
+
+/// Returns whether a firing group has an alert that fired and ended since its last notification.
+#[inline]
+fn has_unreported(cx: &Context<'_>, plan: &Plan, entry: &Notified) -> bool {
+    if !plan.integration.send_resolved
+        || plan.hashes.firing.is_empty()
+        || plan.hashes.resolved.is_empty()
+    {
+        return false;
+    }
+    // Alertmanager would send any resolved alert that the entry lacks, however old.
+    let is_mixed = cx.is_mixed();
+    let is_news = |copy: &NotificationAlert| {
+        copy.alert.ends_at.at > entry.timestamp
+            && entry.resolution(copy.hash).is_none_or(|it| it.at < firing::start(&copy.alert))
+            && cx.state.find(copy).is_some_and(|id| cx.state.alert(id).mark != Mark::Suppressed)
+    };
+    let mut resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
+    resolved.any(|it| !has(&entry.resolved, it.hash) && (is_mixed || is_news(it)))
+}

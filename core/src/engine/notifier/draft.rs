@@ -1,0 +1,289 @@
+//! Which alerts a notification has, and in which state: owed alerts are sent as firing, some are
+//! held back, and a peer's newer facts replace older local ones.
+
+use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{on_call::OnCall, peer_log::PeerLog};
+use crate::{
+    alert::{self, firing},
+    delivery::Plan,
+    engine::{context::Context, state::Hold, submission::hashes},
+    id::{AlertId, GroupId},
+    nflog::{
+        Key, Notified,
+        hashes::{has, list, sorted},
+    },
+    notify::{Notification, NotificationAlert},
+    time::{Instant, Stamp, earliest},
+};
+
+/// How long a resolved alert stays owed after Alertmanager would have dropped it.
+pub(super) const OWED_GRACE: Duration = Duration::from_secs(15 * 60);
+
+/// How often Prometheus posts an alert by default. For so long after a start, peers repeat restored
+/// alerts: they may be sending a resolution that this member has missed.
+const RESEND_DELAY: Duration = Duration::from_secs(60);
+
+/// The inputs that determine the alerts of one notification.
+pub(super) struct Rules<'a> {
+    pub(super) cx: &'a Context<'a>,
+    pub(super) group: Option<GroupId>,
+    /// The alerts that are owed so far, ascending.
+    pub(super) owed: &'a [u64],
+    pub(super) entry: Option<&'a Notified>,
+    pub(super) peers: Option<PeerLog<'a>>,
+    /// The alerts that an earlier delivery, which is still open, sends as resolved; ascending.
+    pub(super) resolving: &'a [u64],
+    /// How long after its end an alert stays owed.
+    pub(super) gives_up_after: Duration,
+    pub(super) on_call: &'a OnCall,
+}
+
+/// The result of the rules, besides the changes to the notification.
+#[derive(Debug, Default)]
+pub(super) struct Draft {
+    /// The alerts that are owed now, ascending.
+    pub(super) owed: Arc<[u64]>,
+    /// The alerts that have been owed for too long.
+    pub(super) expired: Vec<NotificationAlert>,
+    /// The resolved alerts that were left out because a peer has them as firing.
+    pub(super) disputed: Vec<AlertId>,
+    /// The owed alerts that wait for the warm-up.
+    pub(super) warming: Vec<u64>,
+    /// Until when the warm-up holds something back.
+    pub(super) warms_until: Option<Instant>,
+    /// Whether a post of a restored alert would make something due.
+    pub(super) awaits_post: bool,
+    /// Whether a resolved alert is sent as firing.
+    pub(super) has_revived: bool,
+    /// Whether resolved alerts must stay in the group for a later flush.
+    pub(super) keeps_resolved: bool,
+    /// Whether a firing alert is current enough to cause a repeat.
+    pub(super) may_repeat: bool,
+    /// Whether some recipients lack an earlier notification.
+    pub(super) has_deferred: bool,
+}
+
+/// What happens to one alert of a notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Treatment {
+    /// It is included as it is.
+    Included,
+    /// It is owed, and is sent as firing.
+    Due,
+    /// It is left out, and keeps the group from being reported as resolved.
+    Withheld,
+    LeftOut,
+}
+
+impl Rules<'_> {
+    /// Applies the rules to a plan that has the unmuted alerts of its group.
+    pub(super) fn apply(&self, plan: &mut Plan) -> Draft {
+        let (state, alerts) = (&self.cx.state, &plan.notification.alerts);
+        let is_repeat_due =
+            self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < state.now.wall);
+        let mut draft = Draft { awaits_post: self.on_call.is_postponed, ..Draft::default() };
+        let (mut owed, mut left_out, mut is_open) = (Vec::new(), Vec::new(), false);
+        for (index, copy) in alerts.iter().enumerate() {
+            let is_old = copy.alert.updated_at <= state.downtime.period().start;
+            let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
+            let restored = stored.filter(|it| it.restored.is_unconfirmed);
+            let mut treatment = if copy.resolved {
+                self.resolved(&plan.log_key, copy, restored, &mut draft)
+            } else {
+                self.firing(copy, restored, is_repeat_due, &mut draft)
+            };
+            if treatment == Treatment::Due {
+                // One allocation, however many of the remaining alerts are due.
+                owed.reserve(alerts.len() - index);
+                owed.push(copy.hash);
+                draft.keeps_resolved |= copy.resolved;
+                if state.awaits_source(&copy.alert) {
+                    draft.warm_until(state.downtime.warm_up_ends());
+                    draft.warming.push(copy.hash);
+                    treatment = Treatment::Withheld;
+                } else {
+                    draft.has_revived |= copy.resolved;
+                }
+            }
+            is_open |= treatment == Treatment::Withheld;
+            if matches!(treatment, Treatment::Withheld | Treatment::LeftOut) {
+                left_out.push(copy.hash);
+            }
+        }
+        owed.sort_unstable();
+        if draft.has_revived || !left_out.is_empty() {
+            change(plan, &sorted(left_out), &owed);
+        }
+        // Without a firing alert, the notification would resolve the whole group.
+        let resolves_group = plan.hashes.firing.is_empty() && !plan.hashes.resolved.is_empty();
+        if resolves_group && (is_open || self.awaits_unknown(plan, &mut draft)) {
+            draft.keeps_resolved = true;
+            change(plan, &plan.hashes.resolved.clone(), &[]);
+        }
+        draft.owed =
+            if *owed == *plan.hashes.firing { plan.hashes.firing.clone() } else { list(owed) };
+        draft
+    }
+
+    /// Decides about a firing alert. `restored` is the stored one, if it awaits its first post.
+    fn firing(
+        &self,
+        copy: &NotificationAlert,
+        restored: Option<&alert::Entry>,
+        is_repeat_due: bool,
+        draft: &mut Draft,
+    ) -> Treatment {
+        let (state, hash) = (&self.cx.state, copy.hash);
+        let (memory, is_owed) =
+            (restored.map(|it| it.restored).unwrap_or_default(), has(self.owed, hash));
+        // The entry of a step lacks the alerts that had not reached it.
+        let is_expected = !is_owed && !self.on_call.is_step_receiver;
+        if self.peers.as_ref().is_some_and(|it| {
+            it.overrules_firing(copy, memory, is_owed)
+                || is_expected && it.has_dropped(copy, memory)
+        }) {
+            return Treatment::LeftOut;
+        }
+        let hold = restored.filter(|_| !is_owed).and_then(|it| state.hold(it));
+        if hold == Some(Hold::Muted) {
+            draft.warm_until(state.downtime.awaits_posts_until());
+            return Treatment::Withheld;
+        }
+        if !self.is_delivered(copy) {
+            // It was undelivered at the stop, but the receiver has had it since.
+            let was_delivered = || {
+                self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
+                    || self.peers.as_ref().is_some_and(|it| it.has_resolved_firing(copy))
+            };
+            let is_stale = hold == Some(Hold::Stale)
+                || !is_owed
+                    && restored.is_some_and(|it| it.is_stale(state.now.wall))
+                    && was_delivered();
+            draft.awaits_post |= is_stale;
+            if !is_stale && !has(&self.on_call.waiting, hash) {
+                return Treatment::Due;
+            }
+            let Some(entry) = self.entry.filter(|it| it.is_open(hash)) else {
+                return Treatment::LeftOut;
+            };
+            if is_stale && !entry.fires(hash) {
+                // Neither the receiver nor a sender is known to have it as firing.
+                let until = state.downtime.awaits_posts_until();
+                if state.now.instant >= until {
+                    return Treatment::LeftOut;
+                }
+                draft.warm_until(until);
+            }
+            return Treatment::Withheld;
+        }
+        let is_in_doubt = restored.is_some_and(|it| {
+            let awaits_posts = state.now.wall < state.downtime.started_at() + RESEND_DELAY;
+            it.is_stale(state.now.wall)
+                || self
+                    .peers
+                    .as_ref()
+                    .is_some_and(|it| awaits_posts || it.is_left_to_peer(copy, memory))
+        });
+        if !is_in_doubt && self.cx.is_synced && !has(&self.on_call.quiet, hash) {
+            // It may be inhibited by now. The alerts that inhibit a restored one were restored too.
+            if is_repeat_due && restored.is_none() && state.awaits_source(&copy.alert) {
+                draft.warm_until(state.downtime.warm_up_ends());
+            } else {
+                draft.may_repeat = true;
+            }
+        }
+        Treatment::Included
+    }
+
+    /// As [`firing`](Self::firing), for a resolved alert.
+    fn resolved(
+        &self,
+        key: &Key,
+        copy: &NotificationAlert,
+        restored: Option<&alert::Entry>,
+        draft: &mut Draft,
+    ) -> Treatment {
+        let (state, peers) = (&self.cx.state, self.peers.as_ref());
+        if has(self.owed, copy.hash)
+            && !self.is_delivered(copy)
+            && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)))
+        {
+            if state.now.wall <= copy.alert.ends_at.at + self.gives_up_after {
+                return Treatment::Due;
+            }
+            draft.expired.push(copy.clone());
+        }
+        let memory = restored.map(|it| it.restored).unwrap_or_default();
+        if peers.is_some_and(|it| it.fired_since_resolution(copy, memory)) {
+            // The peer may leave before it resolves the alert.
+            draft.keeps_resolved |= !firing::is_posted_resolved(&copy.alert);
+            draft.disputed.extend(state.find(copy));
+            return Treatment::LeftOut;
+        }
+        // Only the receiver of a route learns of alerts that it has never got, and only of those
+        // that this process has seen.
+        let needs_firing =
+            restored.is_some() || self.on_call.is_step_receiver || self.group.is_none();
+        if needs_firing && !self.entry.is_some_and(|it| it.awaits(copy.hash)) {
+            return Treatment::LeftOut;
+        }
+        Treatment::Included
+    }
+
+    /// Returns whether the integration has got an alert's current firing, and all of its steps.
+    fn is_delivered(&self, copy: &NotificationAlert) -> bool {
+        self.entry.is_some_and(|it| it.fires(copy.hash))
+            && !has(self.resolving, copy.hash)
+            && !has(&self.on_call.escalated, copy.hash)
+            && !self.peers.as_ref().is_some_and(|it| {
+                it.is_earlier_firing(copy) && !has(&self.on_call.waiting, copy.hash)
+            })
+    }
+
+    /// Returns whether the receiver has firing alerts that may not have been posted here yet.
+    fn awaits_unknown(&self, plan: &Plan, draft: &mut Draft) -> bool {
+        let (state, warm_up_ends) = (&self.cx.state, self.cx.state.downtime.warm_up_ends());
+        let Some((entry, group)) =
+            self.entry.zip(self.group).filter(|_| state.now.instant < warm_up_ends)
+        else {
+            return false;
+        };
+        // A resolved alert that a peer has as firing is unknown in its new firing.
+        let disputed = sorted(draft.disputed.clone());
+        let members = state.members(group).iter().filter(|id| disputed.binary_search(id).is_err());
+        let members = sorted(members.map(|id| state.alert(*id).nflog_hash).collect());
+        let is_unknown =
+            |hash: &u64| !has(&members, *hash) && !self.cx.log.has_departed(&plan.log_key, *hash);
+        // The senders post an older resolution and the firing alerts in any order.
+        let mut starts = plan.notification.alerts.iter().map(|it| it.alert.starts_at.at);
+        let awaits = self.peers.is_some()
+            && starts.any(|at| at < state.downtime.started_at())
+            && entry.firing.iter().any(is_unknown);
+        if awaits {
+            draft.warm_until(warm_up_ends);
+        }
+        awaits
+    }
+}
+
+impl Draft {
+    fn warm_until(&mut self, at: Instant) {
+        self.warms_until = earliest(self.warms_until, Some(at));
+    }
+}
+
+/// Leaves some alerts out of a plan, and makes others firing. Both lists are ascending.
+pub(super) fn change(plan: &mut Plan, left_out: &[u64], firing: &[u64]) {
+    let alerts = plan.notification.alerts.iter().filter(|it| !has(left_out, it.hash)).map(|copy| {
+        let mut copy = copy.clone();
+        if copy.resolved && has(firing, copy.hash) {
+            (copy.resolved, copy.alert.ends_at) = (false, Stamp::ZERO);
+        }
+        copy
+    });
+    let alerts: Arc<[NotificationAlert]> = alerts.collect();
+    plan.hashes = hashes(&alerts);
+    plan.notification = Arc::new(Notification { alerts, ..(*plan.notification).clone() });
+}

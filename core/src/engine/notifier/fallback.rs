@@ -1,0 +1,145 @@
+//! Fallback receivers (`on_failure`): they get a digest of the alerts that are owed to every
+//! integration of another receiver for too long, and later their resolutions.
+//!
+//! A digest is a notification like any other, under a group key of its own. So it is muted,
+//! deduplicated, retried and shared between cluster members in the same way.
+
+pub(crate) mod send;
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use crate::{
+    config::Config,
+    engine::{context::Context, dispatcher},
+    id::AlertId,
+    label::Labels,
+    nflog::Key,
+    notify::NotificationAlert,
+    time::{Instant, Stamp, earliest, rfc3339::write_millis},
+};
+
+/// The minimum time between two searches for overdue alerts.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long after a start a receiver has for alerts that are overdue from the last run.
+pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(2);
+
+/// The digests, by the name of the receiver that they replace.
+#[derive(Debug, Default)]
+pub(super) struct Fallbacks(BTreeMap<Arc<str>, Digest>);
+
+#[derive(Debug)]
+struct Digest {
+    group_key: Arc<str>,
+    /// The fallback receiver.
+    receiver: Arc<str>,
+    after: Duration,
+    next_flush: Option<Instant>,
+    /// Until when further alerts are collected, so that they come together in one notification.
+    quiet_until: Instant,
+    /// The alerts, ascending, and their hashes. They are kept in the store until they leave.
+    members: Vec<AlertId>,
+    hashes: BTreeSet<u64>,
+    /// The alerts that joined and are still owed to the first receiver.
+    forwarded: BTreeSet<u64>,
+}
+
+fn labels_of(receiver: &str) -> Labels {
+    Labels::from_pairs([("undelivered", format!("{receiver} was not reached"))])
+}
+
+impl Fallbacks {
+    pub(super) fn next_at(&self) -> Option<Instant> {
+        self.0.values().filter_map(|digest| digest.next_flush).min()
+    }
+
+    /// Records that more alerts are owed to a receiver.
+    pub(super) fn on_owed(&mut self, now: Instant, receiver: &str) {
+        if let Some(digest) = self.0.get_mut(receiver) {
+            let due = (now + digest.after).max(digest.quiet_until);
+            digest.next_flush = earliest(digest.next_flush, Some(due));
+        }
+    }
+
+    /// Flushes the digest of a key at once, if it is one.
+    pub(super) fn hasten(&mut self, now: Instant, key: &Key) {
+        for digest in self.0.values_mut().filter(|it| it.group_key == key.group_key) {
+            digest.next_flush = Some(now);
+        }
+    }
+
+    pub(super) fn members(&self, key: &Key) -> &[AlertId] {
+        self.find(&key.group_key).map_or(&[], |(_, digest)| &digest.members)
+    }
+
+    /// Returns the keys of all digests, each with the receiver that it replaces.
+    pub(super) fn keys<'a>(&'a self, config: &'a Config) -> impl Iterator<Item = (&'a str, Key)> {
+        self.0.iter().flat_map(|(failed, digest)| {
+            let keys =
+                config.receiver(&digest.receiver).map(|it| it.log_keys(digest.group_key.clone()));
+            keys.into_iter().flatten().map(|key| (&**failed, key))
+        })
+    }
+
+    fn find(&self, group_key: &str) -> Option<(&Arc<str>, &Digest)> {
+        self.0.iter().find(|(_, digest)| *digest.group_key == *group_key)
+    }
+
+    /// Returns the unmuted alerts of a digest, each with the reason why it is there.
+    pub(super) fn alerts(&self, cx: &mut Context<'_>, group_key: &str) -> Arc<[NotificationAlert]> {
+        let Some((name, digest)) = self.find(group_key) else { return Arc::default() };
+        let config = cx.state.config;
+        let Some(receiver) = config.receiver(&digest.receiver) else { return Arc::default() };
+        let mut unmuted = Vec::new();
+        for &id in &digest.members {
+            // The time intervals are those of the route that failed.
+            let mut routes = cx.state.alert(id).routes.iter().map(|it| config.tree.route(*it));
+            let Some(route) =
+                routes.clone().find(|it| it.receiver == *name).or_else(|| routes.next())
+            else {
+                continue;
+            };
+            let (key, tick) = (&digest.group_key, cx.state.now.wall);
+            unmuted.extend(
+                dispatcher::mute(
+                    &mut cx.state,
+                    cx.log,
+                    (key, Some(receiver)),
+                    route,
+                    tick,
+                    [id].into(),
+                )
+                .alerts,
+            );
+        }
+        let reason = match cx.health.failure(name) {
+            Some((since, error)) => {
+                let mut time = String::new();
+                write_millis(&mut time, Stamp::utc(since));
+                format!(
+                    "{name} has been failing since {time}, so you are notified instead: {error}"
+                )
+            }
+            None => {
+                format!("{name} was failing temporarily, so you were notified instead")
+            }
+        };
+        let labels = labels_of(name);
+        let mark = |copy: &NotificationAlert| {
+            let mut copy = copy.clone();
+            let alert = &mut copy.alert;
+            alert.labels = Labels::from_pairs(alert.labels.iter().chain(labels.iter()));
+            alert.annotations =
+                Labels::from_pairs(alert.annotations.iter().chain([("undelivered", &*reason)]));
+            copy
+        };
+        cx.state.copy(&unmuted).iter().map(mark).collect()
+    }
+}

@@ -1,0 +1,163 @@
+//! What a log entry, which a peer may have written, proves about the alerts of this member.
+
+use crate::{
+    alert::{Alert, AtStop, Restored, firing},
+    cluster::Cluster,
+    engine::context::Context,
+    nflog::{
+        Notified, Pending,
+        hashes::has,
+        notified::{CLOCK_SKEW_MAX, SAME_WITHIN},
+    },
+    notify::NotificationAlert,
+    time::{Now, Timestamp},
+};
+
+/// A log entry in a cluster.
+pub(super) struct PeerLog<'a> {
+    now: Now,
+    entry: &'a Notified,
+    cluster: &'a Cluster,
+    /// Entries from after this time are newer than restored alerts.
+    log_known_until: Timestamp,
+    stopped_at: Timestamp,
+}
+
+/// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
+/// gave no start, members have different ones, each by its own clock.
+pub(super) fn has_outlasted(entry: &Notified, hash: u64, alert: &Alert) -> bool {
+    let is_recent = |at| at + CLOCK_SKEW_MAX >= firing::start(alert);
+    alert.starts_at.at >= alert.updated_at
+        && entry.timestamp >= alert.ends_at.at
+        && has(&entry.resolved, hash)
+        && entry.resolution(hash).is_some_and(|it| it.was_delivered && is_recent(it.at))
+}
+
+impl<'a> PeerLog<'a> {
+    pub(super) fn of(
+        cx: &Context<'a>,
+        entry: Option<&'a Notified>,
+        log_known_until: Timestamp,
+    ) -> Option<Self> {
+        let now = cx.state.now;
+        // A timestamp far in the future says nothing about the order of events here.
+        let entry = entry.filter(|entry| entry.timestamp <= now.wall + CLOCK_SKEW_MAX)?;
+        Some(Self {
+            now,
+            entry,
+            cluster: cx.cluster.filter(|it| it.has_company())?,
+            log_known_until,
+            stopped_at: cx.state.downtime.period().start,
+        })
+    }
+
+    /// Returns whether the entry only carries the alert over from before it started to fire again.
+    pub(super) fn is_earlier_firing(&self, copy: &NotificationAlert) -> bool {
+        self.entry
+            .kept(copy.hash)
+            .is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
+    }
+
+    /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
+    pub(super) fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
+        self.entry
+            .resolution(copy.hash)
+            .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
+    }
+
+    /// As [`has_resolved_firing`](Self::has_resolved_firing), for a resolved alert that is pending.
+    /// If this member missed a resolution, the start is that of an earlier firing.
+    pub(super) fn has_resolved_pending(
+        &self,
+        copy: &NotificationAlert,
+        pending: Option<&Pending>,
+    ) -> bool {
+        let fired_at =
+            pending.map_or(Timestamp::ZERO, |it| it.since).min(firing::known_until(&copy.alert));
+        self.has_resolved_firing(copy)
+            && self
+                .entry
+                .resolution(copy.hash)
+                .is_some_and(|it| it.at + firing::POST_SPREAD >= fired_at)
+            || has_outlasted(self.entry, copy.hash, &copy.alert)
+    }
+
+    /// Returns whether the log shows that an alert which fires here is out of date: it resolved
+    /// after its last post here, or it was restored and a newer entry has it as resolved. For an
+    /// owed alert, only a resolution that followed its delivery counts.
+    pub(super) fn overrules_firing(
+        &self,
+        copy: &NotificationAlert,
+        restored: Restored,
+        is_owed: bool,
+    ) -> bool {
+        let resolution = self.entry.resolution(copy.hash);
+        let (resolved_at, starts_at) =
+            (resolution.map(|it| it.at), firing::earliest_start(&copy.alert));
+        let has_refired = resolved_at.is_some_and(|at| at < starts_at);
+        if has_refired || has(&self.entry.firing, copy.hash) {
+            return false;
+        }
+        let is_resolved = resolved_at.is_some_and(|at| at > copy.alert.updated_at)
+            && (!is_owed || resolution.is_some_and(|it| it.was_delivered));
+        let is_named = has(&self.entry.resolved, copy.hash) || self.has_resolved_firing(copy);
+        is_resolved || is_named && self.is_newer(copy, restored)
+    }
+
+    /// Returns whether an entry that is newer than a restored alert does not have it as open.
+    pub(super) fn has_dropped(&self, copy: &NotificationAlert, restored: Restored) -> bool {
+        // Peers leave out an alert that is muted, or that they have never got.
+        self.is_newer(copy, restored)
+            && restored.at_stop == AtStop::Delivered
+            && !self.entry.awaits(copy.hash)
+    }
+
+    fn is_newer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
+        let known_until = self.log_known_until.max(copy.alert.updated_at);
+        restored.is_unconfirmed && self.entry.notified_at().is_some_and(|at| at > known_until)
+    }
+
+    /// Returns when a peer last knew that an alert fired.
+    fn last_fired(&self, copy: &NotificationAlert) -> Option<Timestamp> {
+        self.entry.last_fired(copy.hash)
+    }
+
+    /// Returns whether a peer has sent a restored alert as firing since, and is still there.
+    pub(super) fn is_left_to_peer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
+        restored.is_unconfirmed
+            && self.has_fired_at_peer(copy, self.log_known_until.max(copy.alert.updated_at))
+    }
+
+    /// Returns whether a peer knew that an alert fired after its resolution here. One that merely
+    /// expired is left to the peers only while they stay: they get its posts, and this node does
+    /// not.
+    pub(super) fn fired_since_resolution(
+        &self,
+        copy: &NotificationAlert,
+        restored: Restored,
+    ) -> bool {
+        if firing::is_posted_resolved(&copy.alert) {
+            return self.last_fired(copy).is_some_and(|at| at > copy.alert.updated_at);
+        }
+        if self.is_replaced(copy) {
+            return true;
+        }
+        self.has_fired_at_peer(copy, copy.alert.ends_at.at) || self.is_left_to_peer(copy, restored)
+    }
+
+    /// Returns whether an alert expired before this member stopped, and has fired at a peer since.
+    pub(super) fn is_replaced(&self, copy: &NotificationAlert) -> bool {
+        copy.alert.ends_at.at < self.log_known_until
+            && self.last_fired(copy).is_some_and(|at| at > self.stopped_at + firing::POST_SPREAD)
+    }
+
+    fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
+        let stayed = |at| {
+            let (now, age) = (self.now.instant, self.now.wall.since(at));
+            self.cluster.have_stayed(now.before(age))
+                && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
+        };
+        // The renewal of an entry moves its timestamp a little, and proves nothing.
+        self.last_fired(copy).is_some_and(|at| at > after + SAME_WITHIN && stayed(at))
+    }
+}

@@ -1,0 +1,263 @@
+//! Receiver tests: synthetic notifications that take the same delivery path as real ones. They do
+//! not affect groups, the notification log or peers.
+
+use alloc::{collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use crate::{
+    alert::Alert,
+    config::Config,
+    delivery::{Basis, Deliveries, DeliveryPurpose, End, Finished, Hashes, Plan},
+    engine::{naming::integration_name, submission::NO_FLUSH},
+    id::{CallId, DeliveryId},
+    label::Labels,
+    nflog,
+    notify::{Attempt, Integration, Notification, NotificationAlert, render::TemplateFailure},
+    request::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
+    time::{Now, Stamp, Timestamp},
+};
+
+/// Maximum concurrent receiver tests, which share the slots of real notifications. A further test
+/// gets status 429.
+pub const RECEIVER_TESTS_MAX: usize = 16;
+
+/// How long each notification of a receiver test is retried before it fails. A user waits for the
+/// result.
+pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The running receiver tests, by the call that waits for each.
+#[derive(Debug)]
+pub(super) struct ReceiverTests {
+    external_url: Arc<str>,
+    running: BTreeMap<CallId, RunningTest>,
+    deliveries: BTreeMap<DeliveryId, TestDelivery>,
+}
+
+/// The role of one delivery in a receiver test.
+#[derive(Clone, Copy, Debug)]
+struct TestDelivery {
+    call: CallId,
+    /// The index of the integration in its receiver.
+    index: usize,
+    /// Whether this is the resolved notification.
+    is_resolved: bool,
+}
+
+#[derive(Debug)]
+struct RunningTest {
+    /// The firing notification.
+    notification: Notification,
+    integrations: Vec<Arc<Integration>>,
+    /// The outcomes of the firing and the resolved notification, per integration.
+    outcomes: Vec<[Option<TestNotificationResult>; 2]>,
+    /// The number of unfinished deliveries.
+    left: usize,
+}
+
+impl ReceiverTests {
+    pub(super) const fn new(external_url: Arc<str>) -> Self {
+        Self { external_url, running: BTreeMap::new(), deliveries: BTreeMap::new() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.deliveries.is_empty()
+    }
+
+    /// Stores the service's response to a test notification, and the templates that failed. Neither
+    /// the fallback message nor a message that misses some recipients passes the test.
+    pub(super) fn record_step(
+        &mut self,
+        id: DeliveryId,
+        attempt: &Attempt,
+        failures: &[TemplateFailure],
+    ) {
+        let Some(delivery) = self.deliveries.get(&id) else { return };
+        let Some(test) = self.running.get_mut(&delivery.call) else { return };
+        let outcome = test.outcome_mut(*delivery).get_or_insert_default();
+        outcome.answer = attempt.last_response();
+        if !attempt.unreached().is_empty() {
+            let unreached = attempt.unreached().join("; ");
+            outcome.error = Some(format!("not every recipient was notified: {unreached}"));
+        }
+        if !failures.is_empty() {
+            let failures = failures.iter().map(|it| format!("{}: {}", it.field, it.error));
+            let failures = Vec::from_iter(failures).join("; ");
+            outcome.error = Some(format!("only the fallback message was sent: {failures}"));
+        }
+    }
+
+    /// Records the outcome of a test delivery. Returns its call and, if the firing notification was
+    /// delivered to an integration with `send_resolved`, the index of that integration.
+    fn record_outcome(&mut self, finished: &Finished) -> Option<(CallId, Option<usize>)> {
+        let delivery = self.deliveries.remove(&finished.id)?;
+        let test = self.running.get_mut(&delivery.call)?;
+        test.left -= 1;
+        let error = match &finished.end {
+            End::Delivered(_) => None,
+            End::Failed { error, .. } => Some(error.clone()),
+            End::Skipped(reason) => Some(reason.to_string()),
+        };
+        let was_delivered = !delivery.is_resolved && error.is_none();
+        let sends_resolved = was_delivered && test.integrations[delivery.index].send_resolved;
+        let outcome = test.outcome_mut(delivery).get_or_insert_default();
+        outcome.took = finished.took;
+        outcome.attempts = finished.attempts.max(1);
+        outcome.error = error.or(outcome.error.take());
+        Some((delivery.call, sends_resolved.then_some(delivery.index)))
+    }
+
+    /// Removes a finished test and returns its results.
+    pub(super) fn take(&mut self, call: CallId) -> Option<Vec<IntegrationTestResult>> {
+        if self.running.get(&call).is_none_or(|test| test.left > 0) {
+            return None;
+        }
+        let test = self.running.remove(&call)?;
+        let results =
+            test.integrations.iter().zip(test.outcomes).map(|(it, [firing, resolved])| {
+                IntegrationTestResult {
+                    integration: integration_name(it),
+                    firing: firing.unwrap_or_default(),
+                    resolved,
+                }
+            });
+        Some(results.collect())
+    }
+
+    /// Opens the deliveries of a test.
+    pub(super) fn begin(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: &ReceiverTest,
+        config: &Config,
+        deliveries: &mut Deliveries,
+    ) -> Result<(), ReceiverTestError> {
+        let Some(receiver) = config.receiver(&request.receiver) else {
+            let known = config.receivers.iter().map(|receiver| receiver.name.clone()).collect();
+            return Err(ReceiverTestError::Unknown(known));
+        };
+        if self.running.len() >= RECEIVER_TESTS_MAX {
+            return Err(ReceiverTestError::Busy);
+        }
+        let alert = alert(now, request);
+        let group_labels =
+            Labels::from_pairs(alert.alert.labels.get("alertname").map(|name| ("alertname", name)));
+        let notification = Notification {
+            receiver: receiver.name.clone(),
+            // Unique, so that services do not deduplicate one test against another.
+            group_key: format!("test/{}:{group_labels}", now.wall.as_nanos()).into(),
+            group_labels,
+            route_labels: Labels::empty(),
+            alerts: [alert].into(),
+            external_url: self.external_url.clone(),
+            tick: now.wall,
+            flush: 1,
+        };
+        let integrations = receiver.integrations.clone();
+        let outcomes = integrations.iter().map(|_| [None, None]).collect();
+        let count = integrations.len();
+        let running = RunningTest { notification, integrations, outcomes, left: 0 };
+        self.running.insert(call, running);
+        for index in 0..count {
+            self.open_test(now, call, index, false, deliveries);
+        }
+        Ok(())
+    }
+
+    fn open_test(
+        &mut self,
+        now: Now,
+        call: CallId,
+        index: usize,
+        is_resolved: bool,
+        deliveries: &mut Deliveries,
+    ) {
+        let Some(test) = self.running.get_mut(&call) else { return };
+        let integration = test.integrations[index].clone();
+        let mut notification = test.notification.clone();
+        if is_resolved {
+            let mut alert = notification.alerts[0].clone();
+            alert.resolved = true;
+            alert.alert.ends_at = Stamp::utc(now.wall);
+            notification.alerts = [alert].into();
+            notification.flush = 2;
+        }
+        let log_key = integration.log_key(&notification.group_key, &notification.receiver);
+        #[expect(deprecated, reason = "a plan must set `patience`")]
+        let plan = Plan {
+            flight: NO_FLUSH,
+            notification: Arc::new(notification),
+            integration,
+            as_of: now.wall,
+            since: now.instant,
+            due: now.instant,
+            patience: now.instant,
+            deadline: now.instant + RECEIVER_TEST_TIMEOUT,
+            errand: DeliveryPurpose::Test,
+            repeat_interval: RECEIVER_TEST_TIMEOUT,
+            basis: Basis { wall: now.wall, entry: None },
+            log_key,
+            hashes: Hashes::default(),
+        };
+        test.left += 1;
+        let id = deliveries.open(now.instant, plan);
+        self.deliveries.insert(id, TestDelivery { call, index, is_resolved });
+    }
+
+    /// Decides to send a test notification; it is never deduplicated.
+    pub(super) fn decide(now: Now, id: DeliveryId, deliveries: &mut Deliveries) {
+        let basis = Basis { wall: now.wall, entry: None };
+        let decision = nflog::Decision::Notify(nflog::Reason::Unknown);
+        deliveries.decided(now.instant, id, basis, decision, BTreeMap::new());
+    }
+
+    /// Handles the end of a test delivery, which the resolved notification may follow. Returns the
+    /// call of its test.
+    pub(super) fn on_finished(
+        &mut self,
+        now: Now,
+        finished: &Finished,
+        is_stopping: bool,
+        deliveries: &mut Deliveries,
+    ) -> Option<CallId> {
+        let (call, sends_resolved) = self.record_outcome(finished)?;
+        if let Some(index) = sends_resolved.filter(|_| !is_stopping) {
+            self.open_test(now, call, index, true, deliveries);
+        }
+        Some(call)
+    }
+}
+
+impl RunningTest {
+    /// Returns the slot for a delivery's outcome.
+    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<TestNotificationResult> {
+        &mut self.outcomes[delivery.index][usize::from(delivery.is_resolved)]
+    }
+}
+
+/// Creates the alert of a receiver test. Its labels and annotations identify it as a test.
+fn alert(now: Now, request: &ReceiverTest) -> NotificationAlert {
+    let mut labels: BTreeMap<&str, &str> = [("alertname", "CampanaTest"), ("test", "true")].into();
+    labels.extend(request.labels.iter());
+    let labels = Labels::from_pairs(labels);
+    let (fingerprint, hash) = (labels.fingerprint(), labels.nflog_hash());
+    let receiver = &request.receiver;
+    let summary = format!("This is a test of the receiver {receiver:?}. No action is needed.");
+    let alert = Alert {
+        labels,
+        annotations: Labels::from_pairs([
+            (
+                "description",
+                "This test was requested manually. A resolved notification follows if \
+                 send_resolved is enabled.",
+            ),
+            ("summary", &*summary),
+        ]),
+        generator_url: Default::default(),
+        starts_at: Stamp::utc(now.wall),
+        ends_at: Stamp::ZERO,
+        updated_at: Timestamp::default(),
+        timeout: false,
+    };
+    NotificationAlert::new(alert, fingerprint, hash, now.wall)
+}

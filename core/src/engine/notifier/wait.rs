@@ -1,0 +1,41 @@
+//! The reasons why a due notification is delayed.
+
+/// Why a due notification is not sent yet. Every wait has a time limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum Wait {
+    /// The silences and the log of the peers have not arrived.
+    ClusterSync,
+    /// The members before this one get one peer timeout each.
+    PeerPosition,
+    /// A peer holds the send lease, or this node's lease has just expired.
+    PeerLease,
+    /// This node has claimed the lease, and peers get a moment to object.
+    OwnLease,
+    /// The senders may not have posted all alerts again yet.
+    WarmUp,
+    RateLimit,
+    /// The circuit breaker paces retries.
+    EndpointDown,
+}
+
+impl Wait {
+    /// Returns the reason for logs, `/explain` and the web UI.
+    pub(in crate::engine) const fn as_str(self) -> &'static str {
+        match self {
+            Self::ClusterSync => "the cluster state is not synchronized yet",
+            Self::PeerPosition => "cluster members earlier in the notification order notify first",
+            Self::PeerLease => "another cluster member may be sending it",
+            Self::OwnLease => "checking that no other cluster member is sending it",
+            Self::WarmUp => {
+                "an alert of the group may be muted or missing, and the warm-up is not over"
+            }
+            Self::RateLimit => "the service's rate limit is reached",
+            Self::EndpointDown => "the endpoint is down, so retries are paced",
+        }
+    }
+
+    /// Returns whether the receiver is the cause.
+    pub(in crate::engine) const fn is_receiver(self) -> bool {
+        matches!(self, Self::RateLimit | Self::EndpointDown)
+    }
+}

@@ -1,0 +1,76 @@
+//! The groups that hold something back after a start or a pause, and the posts that end the wait.
+
+use alloc::collections::BTreeSet;
+use core::time::Duration;
+
+use super::{draft::Draft, fallback::STARTUP_GRACE};
+use crate::{
+    engine::state::StateRef,
+    id::{AlertId, GroupId},
+};
+
+/// How long inhibiting alerts are collected before the groups that wait for one are flushed.
+const SOURCE_WAIT: Duration = Duration::from_secs(1);
+
+/// The groups whose last flush held something back.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct Withheld {
+    groups: BTreeSet<GroupId>,
+    /// The owed alerts that the warm-up holds. They do not count as undeliverable until it ends.
+    warming: BTreeSet<u64>,
+}
+
+impl Withheld {
+    pub(super) fn add(&mut self, state: &mut StateRef<'_>, group: GroupId, draft: &Draft) {
+        self.groups.insert(group);
+        self.warming.extend(&draft.warming);
+        draft.warms_until.into_iter().for_each(|at| state.groups.schedule_flush(group, at));
+    }
+
+    #[inline]
+    pub(in crate::engine) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+
+    pub(super) fn is_warming(&self, hash: u64) -> bool {
+        self.warming.contains(&hash)
+    }
+
+    /// Forgets a group whose flush decides again.
+    #[inline]
+    pub(in crate::engine) fn on_flush(&mut self, state: &StateRef<'_>, group: GroupId) {
+        if !self.is_empty() {
+            self.groups.remove(&group);
+        }
+        if !self.warming.is_empty()
+            && state.now.instant > state.downtime.warm_up_ends() + STARTUP_GRACE
+        {
+            self.warming.clear();
+        }
+    }
+
+    /// Flushes the groups that waited for the first post of a restored alert.
+    pub(in crate::engine) fn on_confirmed(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+        let entry = state.alerts.get(id).expect("it was just posted");
+        for route in entry.routes.iter().map(|it| state.config.tree.route(*it)) {
+            if let Some(group) =
+                state.groups.find(route, &entry.alert.labels).filter(|it| self.groups.contains(it))
+            {
+                let turn = state.groups.pace(group, state.now.instant);
+                state.groups.schedule_flush(group, turn);
+            }
+        }
+    }
+
+    /// Flushes the waiting groups if a new alert can inhibit others. Their alerts would otherwise
+    /// stay owed, and be sent if the inhibition is over by the end of the warm-up.
+    pub(in crate::engine) fn on_new(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+        let labels = &state.alert(id).alert.labels;
+        let is_source = state.config.inhibit_rules.iter().any(|it| it.source.matches(labels));
+        if is_source && state.now.instant < state.downtime.warm_up_ends() {
+            for group in core::mem::take(&mut self.groups) {
+                state.groups.schedule_flush(group, state.now.instant + SOURCE_WAIT);
+            }
+        }
+    }
+}

@@ -1,0 +1,740 @@
+//! Observers: each domain event is reported once, and consumed by the log, the metrics, the
+//! decision log, receiver health, the event recorder, history and the tracer.
+//!
+//! Nothing is built for a disabled observer. The variant of an observation is known at each call
+//! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
+
+pub(crate) mod what_if;
+
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use self::what_if::WhatIfs;
+use super::{
+    Output, PartResult,
+    digest::is_digest,
+    effects::Effects,
+    history::History,
+    naming::{integration_id, integration_id_of, integration_name},
+    notifier::Abandoned,
+    observation::{Observation, ObserverContext},
+    recorder::{EVENT_DRAIN, Recorder},
+    submission::NO_FLUSH,
+    tracing::{SPAN_DRAIN, Served, Tracer},
+};
+use crate::{
+    cli::Settings,
+    client::{Exchange, HttpResponse, SendError},
+    config::{self, Config},
+    decision_log::{DecisionKind, DecisionLog, Note, Record},
+    delivery::{Deliveries, DeliveryPurpose, End, Finished},
+    event::{Event, Level, Part, SilenceChange},
+    group::FlushResult,
+    health::{self, HealthTracker, IntegrationKey},
+    id::{CallId, ReadId, SendId, WorkId},
+    metrics::{FailureReason, Metrics, Suppressed},
+    nflog::{self, SkipReason},
+    notify::{
+        Integration,
+        attempt::{AttemptWarnings, FallbackReport},
+    },
+    persist::Saved,
+    request::WhatIfRequest,
+    rng::{Rng, Seed, Stream},
+    silence::Silence,
+    time::{Deadline, Now, earliest_of},
+    view::compared::WhatIfJob,
+};
+
+/// How many abandoned alerts one log line names.
+const LOGGED_ALERTS_MAX: usize = 10;
+
+/// The components that store or export observations.
+#[derive(Debug)]
+pub(super) struct Observers {
+    metrics: Metrics,
+    decisions: DecisionLog,
+    health: HealthTracker,
+    tracer: Tracer,
+    recorder: Option<Box<Recorder>>,
+    history: Option<Box<History>>,
+    what_ifs: WhatIfs,
+}
+
+impl Observers {
+    /// `recorder` is `None` unless its feature is enabled.
+    pub(super) fn new(
+        now: Now,
+        settings: &Settings,
+        saved: &Saved,
+        recorder: Option<Box<Recorder>>,
+        seed: Seed,
+    ) -> Self {
+        let mut metrics = Metrics::new(settings.features.detail());
+        metrics.set_alert_limit(settings.alerts_per_alertname_limit);
+        Self {
+            metrics,
+            decisions: DecisionLog::default(),
+            health: HealthTracker::default(),
+            tracer: Tracer::new(Rng::new(seed, Stream::Trace), settings.environment.clone()),
+            recorder,
+            history: History::new(now.instant, settings, saved).map(Box::new),
+            what_ifs: WhatIfs::default(),
+        }
+    }
+
+    /// Applies a configuration to the tracer and the event recorder.
+    pub(super) fn configure(
+        &mut self,
+        now: Now,
+        config: &Config,
+        settings: &Settings,
+        fx: &mut Effects,
+    ) {
+        // The runtime traces its requests to clients only while tracing is on.
+        fx.extend(self.tracer.configure(config).map(Output::Trace));
+        if let Some(recorder) = &mut self.recorder {
+            recorder.configure(now, config, settings, fx);
+        }
+    }
+
+    pub(super) const fn metrics(&self) -> &Metrics {
+        &self.metrics
+    }
+
+    /// Lends the metrics for counts that no other observer needs, such as replication's traffic.
+    pub(super) const fn metrics_mut(&mut self) -> &mut Metrics {
+        &mut self.metrics
+    }
+
+    /// Counts a failed journal write. Returns whether the journal worked before.
+    pub(super) fn record_journal_failure(&mut self) -> bool {
+        self.metrics.journal.record_failure()
+    }
+
+    /// Returns a copy of the metrics that includes those of the event recorder.
+    pub(super) fn metrics_for_readers(&self) -> Metrics {
+        let mut metrics = self.metrics.clone();
+        metrics.recorder = self.recorder.as_ref().map(|recorder| recorder.counts());
+        metrics
+    }
+
+    pub(super) const fn decisions(&self) -> &DecisionLog {
+        &self.decisions
+    }
+
+    pub(super) const fn health(&self) -> &HealthTracker {
+        &self.health
+    }
+
+    /// Loads the health of receivers from the last run.
+    pub(super) fn restore_health(&mut self, saved: Vec<health::StoredHealth>) {
+        self.health.restore(saved);
+    }
+
+    pub(super) fn recorder(&self) -> Option<&Recorder> {
+        self.recorder.as_deref()
+    }
+
+    pub(super) fn recorder_mut(&mut self) -> Option<&mut Recorder> {
+        self.recorder.as_deref_mut()
+    }
+
+    pub(super) fn history(&self) -> Option<&History> {
+        self.history.as_deref()
+    }
+
+    pub(super) fn history_mut(&mut self) -> Option<&mut History> {
+        self.history.as_deref_mut()
+    }
+
+    /// Passes on the events and history that an input has caused.
+    #[inline]
+    pub(super) fn write(&mut self, cx: &ObserverContext<'_>, is_draining: bool, fx: &mut Effects) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.dispatch_events(cx.now, fx);
+        }
+        if let Some(history) = &mut self.history {
+            history.write(cx, is_draining, fx);
+        }
+    }
+
+    /// Abandons spans and events that a shutdown has `waited` for too long.
+    pub(super) fn limit_drain(&mut self, waited: Duration, fx: &mut Effects) {
+        if waited >= SPAN_DRAIN {
+            fx.extend(self.tracer.give_up().map(Output::Cancel));
+        }
+        if let Some(recorder) = self.recorder.take_if(|_| waited >= EVENT_DRAIN) {
+            recorder.drop_events(fx);
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Deadline> {
+        let recorder = self.recorder.as_ref().and_then(|recorder| recorder.deadline());
+        let history = self.history.as_ref().and_then(|history| history.deadline());
+        earliest_of([self.tracer.deadline(), recorder, history])
+    }
+
+    /// Returns whether all events, history and spans are written.
+    pub(super) fn is_idle(&self) -> bool {
+        let recorder = self.recorder.as_ref();
+        let history = self.history.as_ref();
+        recorder.is_none_or(|recorder| recorder.is_idle())
+            && history.is_none_or(|history| history.is_idle())
+            && self.tracer.is_idle()
+    }
+}
+
+// Jobs on history.
+impl Observers {
+    /// Starts, reports or cancels a what-if job.
+    pub(super) fn on_what_if(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: WhatIfRequest,
+        config: &Config,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) {
+        let request = what_if::with_extensions(request, config);
+        self.what_ifs.on_request(now, call, request, self.history.as_deref(), settings, fx);
+    }
+
+    /// Passes the content of a history file to the what-if job.
+    pub(super) fn on_history_read(
+        &mut self,
+        id: ReadId,
+        content: Result<Vec<u8>, String>,
+        fx: &mut Effects,
+    ) {
+        self.what_ifs.on_read(id, content, self.history.as_deref(), fx);
+    }
+
+    /// Continues the what-if job after one of its parts.
+    pub(super) fn on_part(&mut self, now: Now, id: WorkId, result: PartResult, fx: &mut Effects) {
+        self.what_ifs.on_part(now, id, result, fx);
+    }
+
+    /// Returns the status of the latest what-if job.
+    pub(super) fn what_if(&self) -> Option<WhatIfJob> {
+        self.what_ifs.last()
+    }
+
+    /// Handles a panic on a worker. Returns whether the job encoded or replayed history.
+    pub(super) fn on_work_lost(
+        &mut self,
+        now: Now,
+        id: WorkId,
+        error: &str,
+        fx: &mut Effects,
+    ) -> bool {
+        self.history.as_mut().is_some_and(|it| it.on_job_lost(now, id))
+            || self.what_ifs.on_part_lost(now, id, error, fx)
+    }
+}
+
+// Tracing.
+impl Observers {
+    /// Returns whether spans wait for their export.
+    pub(super) const fn has_spans(&self) -> bool {
+        self.tracer.has_spans()
+    }
+
+    /// Records the span of a request that the runtime has served.
+    pub(super) fn trace_served(&mut self, now: Now, served: &Served) {
+        self.tracer.serve(now, served);
+    }
+
+    /// Begins the span of a delivery's request, if tracing is on.
+    #[inline]
+    pub(super) fn trace_request(
+        &mut self,
+        now: Now,
+        id: SendId,
+        exchange: &mut Exchange,
+        deliveries: &Deliveries,
+    ) {
+        self.tracer.trace_request(now, id, exchange, deliveries);
+    }
+
+    /// Ends the span of a delivery's request, if it has one.
+    #[inline]
+    pub(super) fn trace_response(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<HttpResponse, SendError>,
+    ) {
+        self.tracer.end_request(now, id, Some(result));
+    }
+
+    /// Exports the spans that are due; during the drain of a shutdown, all of them.
+    pub(super) fn export_spans(&mut self, now: Now, is_draining: bool, fx: &mut Effects) {
+        self.tracer.export_due(now, is_draining, fx);
+    }
+
+    /// Takes the result of an export. Returns whether it was awaited.
+    pub(super) fn on_spans_exported(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<HttpResponse, SendError>,
+        is_shutting_down: bool,
+        fx: &mut Effects,
+    ) -> bool {
+        self.tracer.on_exported(now, id, result, is_shutting_down, fx)
+    }
+}
+
+impl Observers {
+    /// Handles an observation. Returns an event to log once the change is on disk.
+    #[inline(always)]
+    pub(super) fn observe(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+        fx: &mut Effects,
+    ) -> Option<Event> {
+        self.update_metrics(cx, observation);
+        self.record_decision(cx, observation);
+        let change = self.update_health(cx, observation);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.observe(cx, observation);
+        }
+        if let Some(history) = &mut self.history {
+            history.observe(cx, observation);
+        }
+        if self.tracer.is_on() {
+            self.tracer.observe(cx.now, observation);
+            if let Observation::Configured(_) = observation {
+                self.tracer.end_flushes(cx.now, |id| cx.groups.flush_in_progress(id).is_none());
+            }
+        }
+        let mut log = |event| fx.log(event);
+        change.into_iter().for_each(&mut log);
+        match observation {
+            Observation::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {
+                if it.plan.errand == DeliveryPurpose::StandIn
+                    && let Some(receiver) = cx.notifier.replaced_receiver(&it.plan.log_key)
+                {
+                    log(Event::ReceiverReplaced {
+                        receiver: receiver.clone(),
+                        instead: it.plan.notification.receiver.clone(),
+                        alerts: it.plan.notification.alerts.len() as u64,
+                    });
+                }
+                return Some(Event::NotifySuccess {
+                    receiver: it.plan.notification.receiver.clone(),
+                    integration: integration_name(&it.plan.integration),
+                    group_key: it.plan.notification.group_key.clone(),
+                    alerts: it.plan.notification.alerts.len() as u64,
+                    attempts: it.attempts,
+                    duration: it.took,
+                });
+            }
+            Observation::FlushEnded(_, flush_result) => log_flush_end(cx, flush_result, log),
+            Observation::Configured(config) => log_config(cx, config, log),
+            observation => event(cx, observation).into_iter().for_each(&mut log),
+        }
+        None
+    }
+
+    #[inline(always)]
+    fn update_metrics(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
+        let metrics = &mut self.metrics;
+        match observation {
+            Observation::Posted { firing, ended, errors } => {
+                let (count, invalid) = (firing + ended, errors.len() as u64);
+                metrics.record_received_many(*firing, *ended);
+                metrics.record_subscriber_writes(count - invalid);
+                metrics.record_processed_many(count - invalid);
+                if invalid > 0 {
+                    metrics.record_invalid(invalid);
+                }
+            }
+            Observation::Limited { alertname, .. } => metrics.record_limited(alertname),
+            Observation::Muted { flush } => {
+                let mut looked_up = flush.alerts.len();
+                for (reason, count) in &flush.muted {
+                    metrics.notifications.record_suppressed(*reason, *count as u64);
+                    if *reason == Suppressed::Silence {
+                        looked_up += count;
+                    }
+                }
+                // Each alert that reached the last stage was looked up among the silences.
+                metrics.silences.store.record_queries(looked_up as u64);
+            }
+            // A deterministic state machine cannot measure the duration of a lookup.
+            Observation::LookedUp { is_known } => metrics.nflog.record_query(0.0, *is_known),
+            Observation::Decided(id, nflog::Decision::Notify(_)) => {
+                if let Some(plan) = cx.deliveries.plan(*id) {
+                    let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
+                    metrics.notifications.record_notification(name, receiver);
+                }
+            }
+            Observation::Abandoned(Abandoned { key, alerts, .. }) => {
+                metrics.notifications.record_abandoned(
+                    &key.integration,
+                    &key.receiver,
+                    alerts.len() as u64,
+                );
+            }
+            Observation::TemplatesFailed(it) => {
+                metrics.notifications.record_replaced(it.integration.name, &it.receiver);
+            }
+            Observation::ServiceWarned(it) => {
+                let count = it.texts.len() as u64;
+                metrics.notifications.record_remarks(it.integration.name, &it.receiver, count);
+            }
+            Observation::Attempted(it) => metrics.notifications.record_attempt(
+                it.integration.name,
+                &it.receiver,
+                it.took.as_secs_f64(),
+                !it.failed,
+            ),
+            Observation::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
+                let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
+                metrics.notifications.record_failed(name, receiver, *cause);
+            }
+            Observation::Configured(config) => {
+                let used = || config.receivers.iter().filter(|receiver| receiver.used);
+                let integrations = used().map(|receiver| receiver.integrations.len());
+                metrics.record_reload(
+                    config.hash,
+                    cx.now.wall,
+                    used().count() as u64,
+                    integrations.sum::<usize>() as u64,
+                    config.inhibit_rules.len() as u64,
+                );
+                metrics.retain_receivers(|name| config.receiver(name).is_some());
+                metrics.notifications.seed(used().flat_map(|receiver| {
+                    receiver.integrations.iter().map(|it| (it.name, &*receiver.name))
+                }));
+            }
+            Observation::ReloadFailed(_) => metrics.record_reload_failed(),
+            Observation::Appended(append) => {
+                metrics.journal.record_append(append.bytes.len() as u64, append.sync);
+            }
+            Observation::JournalRecovered => metrics.journal.record_recovery(),
+            Observation::CheckpointEncoded(bytes) => {
+                metrics.silences.store.record_snapshot(0.0, *bytes as u64);
+                metrics.nflog.record_snapshot(0.0, *bytes as u64);
+            }
+            Observation::CheckpointSaved(result) => {
+                metrics.silences.store.record_maintenance(result.is_ok());
+                metrics.nflog.record_maintenance(result.is_ok());
+            }
+            Observation::Escalated(key) => metrics.record_escalation_steps(&key.receiver, 1),
+            Observation::SilencesSwept => metrics.silences.store.record_gc(0.0),
+            Observation::LogSwept { .. } => metrics.nflog.record_gc(0.0),
+            Observation::Ignored { .. } => metrics.record_ignored_input(),
+            _ => {}
+        }
+    }
+
+    /// Adds a decision to the decision log.
+    #[inline(always)]
+    fn record_decision(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
+        let (group_key, receiver, decision) = match observation {
+            Observation::Flushed { group_key, receiver, alerts, left } => {
+                let what = DecisionKind::Flushed { alerts: *alerts as u32, left: *left as u32 };
+                (*group_key, *receiver, what)
+            }
+            Observation::Decided(id, decision) => {
+                let Some(plan) = cx.deliveries.plan(*id) else { return };
+                let integration = integration_id(&plan.integration);
+                let what = match decision {
+                    nflog::Decision::Notify(reason) => {
+                        DecisionKind::Told { integration, reason: reason.as_str() }
+                    }
+                    nflog::Decision::Skip(reason) => {
+                        DecisionKind::Skipped { integration, reason: *reason }
+                    }
+                };
+                (&plan.notification.group_key, &plan.notification.receiver, what)
+            }
+            Observation::Delayed(id, wait) => {
+                let Some(plan) = cx.deliveries.plan(*id) else { return };
+                let what = DecisionKind::Retried {
+                    integration: integration_id(&plan.integration),
+                    error: wait.as_str().into(),
+                };
+                (&plan.notification.group_key, &plan.notification.receiver, what)
+            }
+            Observation::Abandoned(it) => {
+                let what = DecisionKind::Failed {
+                    integration: integration_id_of(&it.key),
+                    error: it.error(),
+                };
+                (&it.key.group_key, &it.key.receiver, what)
+            }
+            Observation::Attempted(it) => {
+                let Some(error) = it.retried.clone() else { return };
+                let what =
+                    DecisionKind::Retried { integration: integration_id(&it.integration), error };
+                (&it.group_key, &it.receiver, what)
+            }
+            Observation::Finished(finished) => {
+                let integration = integration_id(&finished.plan.integration);
+                let what = match &finished.end {
+                    End::Delivered(_) => {
+                        DecisionKind::Delivered { integration, attempts: finished.attempts }
+                    }
+                    End::Failed { error, .. } => {
+                        DecisionKind::Failed { integration, error: error.clone() }
+                    }
+                    End::Skipped(_) => return,
+                };
+                let notification = &finished.plan.notification;
+                (&notification.group_key, &notification.receiver, what)
+            }
+            _ => return,
+        };
+        let (group_key, receiver) = (group_key.clone(), receiver.clone());
+        let at = cx.now.wall;
+        let note = match observation {
+            Observation::Delayed(..) => Some(Note::Wait),
+            Observation::Decided(id, nflog::Decision::Skip(SkipReason::RepeatNotDue { .. }))
+                if super::on_call::is_in_use(cx.records, cx.config) =>
+            {
+                cx.notifier.no_repeat(*id)
+            }
+            _ => None,
+        };
+        self.decisions.push(Record { at, group_key, receiver, what: decision }, note);
+    }
+}
+
+impl Observers {
+    /// Updates the health of receivers. Returns the log event for a change, if any.
+    #[inline(always)]
+    fn update_health(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) -> Option<Event> {
+        match observation {
+            Observation::Decided(id, nflog::Decision::Notify(_)) => {
+                let plan = cx.deliveries.plan(*id)?;
+                let slot = slot(&plan.notification.receiver, &plan.integration);
+                let since = cx.now.wall - cx.now.instant.since(plan.since);
+                self.health.wanted(&slot, &plan.notification.group_key, since);
+                None
+            }
+            Observation::Attempted(it) => {
+                let slot = slot(&it.receiver, &it.integration);
+                let now = cx.now.wall;
+                let change = match &it.error {
+                    Some(error) => self.health.failed(&slot, now, error, it.pause, false),
+                    None if it.failed => None,
+                    None => self.health.delivered(&slot, &it.group_key, now, it.waited),
+                };
+                change.map(|change| health_changed(&slot, change))
+            }
+            Observation::Finished(Finished { plan, end, .. }) => match end {
+                End::Skipped(SkipReason::ClaimedByPeer | SkipReason::Reconfigured)
+                | End::Failed { cause: FailureReason::ContextCanceled, .. } => None,
+                End::Delivered(_) | End::Skipped(_) => {
+                    if self.health.has_waits() {
+                        let slot = slot(&plan.notification.receiver, &plan.integration);
+                        self.health.settled(&slot, &plan.notification.group_key);
+                    }
+                    None
+                }
+                End::Failed { error, .. } => {
+                    let slot = slot(&plan.notification.receiver, &plan.integration);
+                    let error = Arc::from(&**error);
+                    let change = self.health.failed(&slot, cx.now.wall, &error, None, true);
+                    change.map(|change| health_changed(&slot, change))
+                }
+            },
+            Observation::Settled(key) => {
+                let slot = IntegrationKey {
+                    receiver: key.receiver.clone(),
+                    integration: integration_id_of(key),
+                };
+                self.health.settled(&slot, &key.group_key);
+                None
+            }
+            Observation::Configured(config) => {
+                let used = config.receivers.iter().filter(|receiver| receiver.used);
+                let slots = used.flat_map(|receiver| {
+                    receiver.integrations.iter().map(|it| slot(&receiver.name, it))
+                });
+                let exists = |key: &str| cx.groups.has_key(key) || is_digest(key);
+                self.health.configure(slots, exists);
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+fn slot(receiver: &Arc<str>, integration: &Integration) -> IntegrationKey {
+    IntegrationKey { receiver: receiver.clone(), integration: integration_id(integration) }
+}
+
+fn health_changed(slot: &IntegrationKey, change: health::Change) -> Event {
+    let receiver = slot.receiver.clone();
+    let integration = slot.integration.to_string().into();
+    match change {
+        health::Change::Fails(err) => {
+            Event::ReceiverFails { receiver, integration, err: String::from(&*err) }
+        }
+        health::Change::Works(duration) => Event::ReceiverWorks { receiver, integration, duration },
+    }
+}
+
+/// Returns the log event for an observation, if it has one.
+#[inline(always)]
+fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Event> {
+    Some(match observation {
+        Observation::Posted { errors, .. } if !errors.is_empty() => {
+            Event::AlertsInvalid { count: errors.len() as u64, err: errors.join("\n") }
+        }
+        Observation::Limited { alertname, max } => {
+            let err = format!("the limit of alerts with this name ({max}) is reached");
+            Event::AlertLimited { alertname: (*alertname).into(), err }
+        }
+        // This would be built for each flush, and is rarely logged.
+        Observation::Flushed { group_key, alerts, .. } if cx.settings.log_level <= Level::Debug => {
+            Event::GroupFlushing { group_key: (*group_key).clone(), alerts: *alerts as u64 }
+        }
+        Observation::TemplatesFailed(FallbackReport {
+            receiver,
+            integration,
+            group_key,
+            texts,
+        }) => {
+            let texts = texts.iter().map(|it| format!("{}: {}", it.field, it.error).into());
+            Event::TemplatesFailed {
+                receiver: receiver.clone(),
+                integration: integration_name(integration),
+                group_key: group_key.clone(),
+                err: texts.collect(),
+            }
+        }
+        Observation::ServiceWarned(AttemptWarnings { receiver, integration, group_key, texts }) => {
+            Event::NotifyRemark {
+                receiver: receiver.clone(),
+                integration: integration_name(integration),
+                group_key: group_key.clone(),
+                remarks: texts.iter().map(|text| text.as_str().into()).collect(),
+            }
+        }
+        Observation::Attempted(it) => Event::NotifyAttemptFailed {
+            receiver: it.receiver.clone(),
+            integration: integration_name(&it.integration),
+            group_key: it.group_key.clone(),
+            attempts: it.attempt,
+            err: it.retried.clone()?,
+        },
+        Observation::Delayed(id, wait) if cx.settings.log_level <= Level::Debug => {
+            let plan = cx.deliveries.plan(*id)?;
+            Event::NotifyDelayed {
+                receiver: plan.notification.receiver.clone(),
+                integration: integration_name(&plan.integration),
+                group_key: plan.notification.group_key.clone(),
+                reason: wait.as_str().into(),
+            }
+        }
+        Observation::Abandoned(Abandoned { key, alerts, reason }) => Event::NotifyAbandoned {
+            receiver: key.receiver.clone(),
+            integration: integration_id_of(key).to_string().into(),
+            group_key: key.group_key.clone(),
+            alerts: alerts
+                .iter()
+                .take(LOGGED_ALERTS_MAX)
+                .map(|it| it.alert.labels.to_string().into())
+                .collect(),
+            num_alerts: alerts.len() as u64,
+            reason: (*reason).into(),
+        },
+        Observation::SilenceChanged(id, change) if cx.settings.log_silences => {
+            let table = cx.silences.table();
+            silence_changed(table.get(&id.0)?, *change)
+        }
+        Observation::ReloadFailed(err) => {
+            let file = cx.settings.config_file.clone().unwrap_or_default();
+            Event::ConfigurationFailed { file, err: (*err).into() }
+        }
+        Observation::JournalFailed(err) => {
+            Event::AppendFailed { part: Part::Journal, err: (*err).into() }
+        }
+        Observation::JournalRecovered => Event::AppendRecovered { part: Part::Journal },
+        Observation::CheckpointSaved(Err(err)) => {
+            Event::MaintenanceFailed { part: Part::Silences, err: err.clone() }
+        }
+        Observation::Escalated(key) => {
+            Event::Escalated { group_key: key.group_key.clone(), receiver: key.receiver.clone() }
+        }
+        Observation::Finished(it) if it.plan.flight == NO_FLUSH => Event::NotifyFailed {
+            err: it.failure()?,
+            group_key: it.plan.notification.group_key.clone(),
+            num_alerts: it.plan.notification.alerts.len() as u64,
+        },
+        Observation::Audited(record) => record.event(),
+        Observation::Cluster(event) => (*event).clone(),
+        Observation::LogSwept { removed } => Event::MaintenanceDone {
+            part: Part::Silences,
+            removed: *removed as u64,
+            bytes: 0,
+            duration: Duration::ZERO,
+        },
+        Observation::Ignored { what, id } => Event::InputIgnored { what: (*what).into(), id: *id },
+        _ => return None,
+    })
+}
+
+fn silence_changed(silence: &Silence, change: SilenceChange) -> Event {
+    let matchers = silence.matcher_sets.iter().flatten();
+    let matchers = matchers.map(|it| format!("{}{}{}", it.name(), it.op().as_str(), it.value()));
+    Event::SilenceChanged {
+        change,
+        id: silence.id.0.clone(),
+        created_by: silence.created_by.clone(),
+        comment: silence.comment.clone(),
+        starts_at: silence.starts_at,
+        ends_at: silence.ends_at,
+        matchers: matchers.collect::<Vec<String>>().join(",").into(),
+    }
+}
+
+fn log_flush_end(cx: &ObserverContext<'_>, flush_result: &FlushResult, mut log: impl FnMut(Event)) {
+    let group = flush_result.gone.as_ref().or_else(|| cx.groups.get(flush_result.flight.group));
+    let Some(group) = group else { return };
+    if flush_result.gone.is_some() {
+        log(Event::GroupRemoved { group_key: group.key.clone() });
+    }
+    if !flush_result.flight.errors.is_empty() {
+        let (num_alerts, err) =
+            (flush_result.flight.alerts as u64, flush_result.flight.errors.join("\n"));
+        log(Event::NotifyFailed { group_key: group.key.clone(), num_alerts, err });
+    }
+}
+
+fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Event)) {
+    let file = cx.settings.config_file.clone();
+    let named = file.as_deref().unwrap_or(config::EMBEDDED);
+    for warning in &config.warnings {
+        log(Event::ConfigurationWarning { warning: config.warning_text(named, warning) });
+    }
+    for receiver in config.receivers.iter().filter(|receiver| !receiver.used) {
+        log(Event::ReceiverSkipped { receiver: receiver.name.clone() });
+    }
+    log(match file {
+        Some(file) => Event::ConfigurationLoaded { file },
+        None => Event::ConfigurationEmbedded {},
+    });
+    let is_open = cx.cluster.is_some() && cx.settings.cluster.tls_config.is_none();
+    for reason in config.access_rules().map(|it| it.warnings(is_open)).unwrap_or_default() {
+        log(Event::AccessRulesUnsafe { reason });
+    }
+}

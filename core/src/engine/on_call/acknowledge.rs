@@ -1,0 +1,49 @@
+//! Creates and expires acknowledgements.
+
+use alloc::sync::Arc;
+use core::time::Duration;
+
+use crate::{
+    engine::state::State,
+    on_call::{
+        Acknowledgement, AcknowledgementDraft, AcknowledgementError, OnCallStore,
+        acknowledgement::ACKNOWLEDGEMENTS_MAX,
+    },
+    silence::NotFound,
+    time::Timestamp,
+};
+
+/// Acknowledges the matching alerts that fire now.
+pub(in crate::engine) fn create(
+    now: Timestamp,
+    draft: &AcknowledgementDraft,
+    state: &mut State,
+    records: &mut OnCallStore,
+) -> Result<Acknowledgement, AcknowledgementError> {
+    let all = records.acknowledgements();
+    if all.iter().filter(|it| all.is_active(it, now)).count() >= ACKNOWLEDGEMENTS_MAX {
+        return Err(AcknowledgementError::TooMany);
+    }
+    let id = state.next_id();
+    let (settings, alerts) = (&state.config().extensions().acknowledgements, state.alerts().iter());
+    let new = draft.accept(now, settings, alerts.map(|(_, it)| it), id)?;
+    let steps = state.config().extensions().escalations.iter().flat_map(|it| &it.steps);
+    records.write_acknowledgement(now, &new, steps.map(|it| it.after).max().unwrap_or_default());
+    Ok(new)
+}
+
+/// Ends an acknowledgement. Returns it, unless it had already ended.
+pub(in crate::engine) fn expire(
+    now: Timestamp,
+    id: &str,
+    records: &mut OnCallStore,
+) -> Result<Option<Acknowledgement>, NotFound> {
+    let mut ended =
+        Arc::unwrap_or_clone(records.acknowledgements().get(id).ok_or(NotFound)?.clone());
+    if ended.ends_at <= now {
+        return Ok(None);
+    }
+    ended.ends_at = now;
+    records.write_acknowledgement(now, &ended, Duration::ZERO);
+    Ok(Some(ended))
+}

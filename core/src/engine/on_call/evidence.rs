@@ -1,0 +1,112 @@
+//! Collects the [evidence](Evidence) about firings from posts, flushes and the notification log,
+//! for acknowledgements and the counts of escalations.
+
+use core::ops::Range;
+
+use crate::{
+    alert::{
+        self,
+        firing::{Cause, End, Evidence, POST_SPREAD, Transition, Update},
+    },
+    config::Config,
+    engine::{context::Context, state::Downtime},
+    nflog::{Key, Notified},
+    on_call::OnCallStore,
+    time::Timestamp,
+};
+
+/// The period that evidence misses if it is complete.
+const NOTHING: Range<Timestamp> = Timestamp::ZERO..Timestamp::ZERO;
+
+/// Applies evidence to everything that lasts for one firing of an alert.
+pub(in crate::engine) fn apply(
+    records: &mut OnCallStore,
+    now: Timestamp,
+    hash: u64,
+    evidence: Evidence,
+) {
+    records.update_acknowledgements(now, hash, evidence, &NOTHING);
+    records.update_counts(now, hash, evidence, &NOTHING);
+}
+
+/// Handles the post of a firing alert, with the `start` that its sender gave. Returns whether
+/// that changed a record.
+pub(in crate::engine) fn on_posted(
+    cx: &mut Context<'_>,
+    update: &Update,
+    start: Option<Timestamp>,
+) -> bool {
+    let (now, entry, records) = (cx.state.now.wall, cx.state.alert(update.id), &mut *cx.records);
+    let (hash, unpublished) = (entry.nflog_hash, records.unpublished());
+    let (end, misses) = match update.transition {
+        Transition::New => {
+            // A peer that has stayed knows how the firings ended that began in the meantime.
+            let since = cx.state.downtime.resumed_at();
+            let have_stayed = cx
+                .cluster
+                .is_some_and(|it| it.have_stayed(cx.state.now.instant.before(now.since(since))));
+            (
+                End::before(&entry.alert, since),
+                if have_stayed { since..Timestamp::MAX } else { NOTHING },
+            )
+        }
+        Transition::Refired(end) => (Some(end), NOTHING),
+        Transition::Renewed | Transition::Resolved(_) => (None, NOTHING),
+    };
+    if let Some(evidence) = end.map(|end| Evidence::Refired(end, start)) {
+        records.update_acknowledgements(now, hash, evidence, &misses);
+        // An alert that flaps between two flushes keeps its count, or it would never escalate.
+        if entry.groups == 0 {
+            records.update_counts(now, hash, evidence, &misses);
+        }
+    }
+    if let Some(start) = start {
+        apply(records, now, hash, Evidence::FiresSince(start));
+    }
+    records.unpublished() > unpublished
+}
+
+/// Handles an alert that a flush has found resolved.
+pub(super) fn on_resolved(
+    records: &mut OnCallStore,
+    now: Timestamp,
+    entry: &alert::Entry,
+    downtime: &Downtime,
+) {
+    let Some(evidence) = End::of(&entry.alert, now).map(Evidence::Ended) else { return };
+    // The expiry of a restored alert says nothing about a firing that only the peers have seen.
+    let misses = if entry.restored.is_unconfirmed { downtime.period() } else { NOTHING };
+    records.update_acknowledgements(now, entry.nflog_hash, evidence, &misses);
+    records.update_counts(now, entry.nflog_hash, evidence, &misses);
+}
+
+/// Handles the resolutions in a peer's log entry. The peer may be one that records no ends.
+pub(in crate::engine) fn on_peer_entry(
+    records: &mut OnCallStore,
+    now: Timestamp,
+    entry: &Notified,
+) {
+    let recorded = entry.notes().resolutions.iter().map(|it| (it.hash, it.at));
+    // Alertmanager remembers no alerts, so its notifications describe the present.
+    let others = entry.resolved.iter().filter(|_| entry.lineage().is_none());
+    for (hash, at) in recorded.chain(others.map(|hash| (*hash, entry.timestamp))) {
+        let at = at.min(now);
+        apply(records, now, hash, Evidence::Ended(End::new(at, at, Cause::Resolved)));
+    }
+}
+
+/// Handles a log entry that was written, here or by a peer.
+pub(in crate::engine) fn on_entry(
+    records: &mut OnCallStore,
+    now: Timestamp,
+    config: &Config,
+    (key, entry): (&Key, &Notified),
+) {
+    if !entry.resolved.is_empty() && config.sends_resolved(key) {
+        // With the time of the entry, all members write the same records.
+        let at = if now.since(entry.timestamp) < POST_SPREAD { entry.timestamp } else { now };
+        for &hash in &*entry.resolved {
+            apply(records, at, hash, Evidence::ResolutionSent(entry.timestamp));
+        }
+    }
+}

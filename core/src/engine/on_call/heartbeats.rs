@@ -1,0 +1,356 @@
+//! The heartbeat monitor: tracks the last beats, stores and shares them, and raises and resolves
+//! `HeartbeatMissing`.
+//!
+//! The last beat is exact in memory. Its record follows at a limited rate.
+//! Every member raises the alert itself, with labels and a start that follow from the record, so
+//! the cluster deduplicates it like an alert that Prometheus sends to all members.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use crate::{
+    alert::{self, Alert, AlertBatch, Store},
+    engine::state::StateRef,
+    history::detail::Detail,
+    label::Labels,
+    nflog::notified::CLOCK_SKEW_MAX,
+    on_call::{
+        Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore,
+        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX, NAME_LABEL, Sign},
+        record::{Id, ON_CALL_RETENTION, Record},
+    },
+    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
+    timer::Timers,
+};
+
+/// A heartbeat's timer that is this late means that the process was paused and missed beats. A
+/// long regrouping counts as a pause too, which delays the alert once, by the grace period.
+const HEARTBEAT_PAUSE_MIN: Duration = Duration::from_secs(2);
+
+/// Beats from alert posts are stored and gossiped at most this many times per timeout. It must
+/// exceed two, so that peers receive a delayed beat well before their own timeout.
+const HEARTBEAT_WRITES_PER_TIMEOUT: u32 = 4;
+
+/// The longest delay before a beat from an alert post is written, and so the most by which a crash
+/// sets the last beat back.
+const HEARTBEAT_WRITE_DELAY_MAX: Duration = Duration::from_secs(5 * 60);
+
+/// How long `HeartbeatMissing` fires unless it is renewed, which happens after a third of that. It
+/// expires if a version without heartbeats takes over the data directory.
+const HEARTBEAT_ALERT_VALIDITY: Duration = Duration::from_secs(15 * 60);
+
+/// How often a missing heartbeat checks whether the cluster has settled.
+const HEARTBEAT_SETTLE_RECHECK: Duration = Duration::from_secs(1);
+
+/// The state of the configured heartbeats. Its indexes are those of [`Heartbeats::as_slice`].
+#[derive(Debug, Default)]
+pub(super) struct HeartbeatMonitor {
+    /// Shared with views.
+    statuses: Arc<Vec<HeartbeatStatus>>,
+    schedules: Vec<Schedule>,
+    by_key: BTreeMap<Id, usize>,
+    timers: Timers<usize>,
+    /// The labels of the alerts whose heartbeats were removed, and when to resolve them.
+    orphans: Option<(Instant, Vec<Labels>)>,
+    is_disabled: bool,
+    /// The long gaps between beats that history has not taken yet.
+    gaps: Vec<Detail>,
+}
+
+/// What a heartbeat's timer has to do besides noticing the timeout.
+#[derive(Clone, Debug)]
+struct Schedule {
+    key: Id,
+    /// The earliest time for the next write of a beat from an alert post.
+    write_at: Instant,
+    /// Whether the last beat may be missing from the record.
+    is_unwritten: bool,
+    /// When the alert is next renewed, if it fires.
+    renew_at: Instant,
+    /// Whether a pause has already delayed the alert since the last beat.
+    was_paused: bool,
+}
+
+/// How a beat arrived.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum BeatSource {
+    /// As a firing alert. Senders repeat those, so its record may be delayed.
+    Alert,
+    /// As a request of its own, whose response waits for the record.
+    Request,
+}
+
+fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
+    now + heartbeat.timeout.min(HEARTBEAT_GRACE_MAX)
+}
+
+/// Returns the history record of the gap that a beat ends, if it is long enough.
+fn gap(status: &HeartbeatStatus, beat: Sign) -> Option<Detail> {
+    let (from, heartbeat) = (status.last.at(), &status.heartbeat);
+    (beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR)
+        .then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
+}
+
+fn firing<'a>(alerts: &'a Store, labels: &Labels, now: Timestamp) -> Option<&'a Alert> {
+    let entry = alerts.get(alerts.find(labels.fingerprint(), labels.as_bytes())?)?;
+    Some(&entry.alert).filter(|it| !it.is_resolved(now))
+}
+
+fn resolve(alerts: &Store, labels: &Labels, now: Timestamp, posts: &mut AlertBatch) {
+    if let Some(alert) = firing(alerts, labels, now) {
+        let times = (Some(Stamp::utc(alert.starts_at.at.min(now))), Some(Stamp::utc(now)));
+        posts.push_labels(labels, &alert.annotations, "", times);
+    }
+}
+
+impl HeartbeatMonitor {
+    pub(super) fn statuses(&self) -> Arc<Vec<HeartbeatStatus>> {
+        self.statuses.clone()
+    }
+
+    pub(super) fn take_gaps(&mut self) -> Vec<Detail> {
+        core::mem::take(&mut self.gaps)
+    }
+
+    pub(super) fn deadline(&self) -> Option<Deadline> {
+        let at = self.orphans.as_ref().map(|(at, _)| *at).or(self.timers.next_at())?;
+        Some(Deadline { at, reason: Reason::Group })
+    }
+
+    /// Stops monitoring for good: beats are ignored, and no alert is raised or resolved.
+    pub(super) fn disable(&mut self) {
+        *self = Self { is_disabled: true, ..Self::default() };
+    }
+
+    /// Starts monitoring after the state was restored.
+    pub(super) fn start(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
+        // The configuration of the last run may have had other heartbeats.
+
+        let is_own = |labels: &&Labels| {
+            labels.get("alertname") == Some(ALERT_NAME)
+                && labels.get(NAME_LABEL).is_some_and(|it| records.has_heartbeat(it))
+        };
+        if !records.is_empty() {
+            let labels = state.alerts.iter().map(|(_, it)| &it.alert.labels);
+            self.orphans = Some((state.now.instant, labels.filter(is_own).cloned().collect()));
+        }
+        self.configure(state, records);
+    }
+
+    /// Follows the active configuration. A heartbeat keeps its state while its name and its
+    /// expected labels stay the same.
+    pub(super) fn configure(&mut self, state: &StateRef<'_>, records: &mut OnCallStore) {
+        if self.is_disabled {
+            return;
+        }
+        let (now, old) = (state.now, core::mem::take(self));
+        let mut statuses = Vec::new();
+        for (index, heartbeat) in state.config.extensions().heartbeats.as_slice().iter().enumerate()
+        {
+            let (key, heartbeat) = (heartbeat.id(), heartbeat.clone());
+            let is_missing = firing(state.alerts, &heartbeat.alert_labels, now.wall).is_some();
+            let (last, not_before, schedule) = match old.by_key.get(&key) {
+                Some(&at) => {
+                    let HeartbeatStatus { last, not_before, .. } = old.statuses[at];
+                    (last, not_before, old.schedules[at].clone())
+                }
+                None => {
+                    let stored = records.get(&key).and_then(Sign::of);
+                    let schedule = Schedule {
+                        key: key.clone(),
+                        write_at: now.instant,
+                        is_unwritten: false,
+                        renew_at: now.instant,
+                        was_paused: false,
+                    };
+                    let last = stored.unwrap_or(Sign::Configured(now.wall)).at_most(now.wall);
+                    (last, grace_end(&heartbeat, now.wall), schedule)
+                }
+            };
+            // At once, because the next sweep would remove a record that has expired.
+            keep_record(records, now.wall, &key, last);
+            statuses.push(HeartbeatStatus { heartbeat, is_missing, last, not_before });
+            self.schedules.push(schedule);
+            self.by_key.insert(key, index);
+            self.timers.set(index, now.instant);
+        }
+        let mut current: Vec<&[u8]> =
+            statuses.iter().map(|it| it.heartbeat.alert_labels.as_bytes()).collect();
+        current.sort_unstable();
+        let mut orphans = old.orphans.map(|(_, it)| it).unwrap_or_default();
+        let raised = old.statuses.iter().filter(|it| it.is_missing);
+        orphans.extend(raised.map(|it| it.heartbeat.alert_labels.clone()));
+        orphans.retain(|it| current.binary_search(&it.as_bytes()).is_err());
+        self.orphans = (!orphans.is_empty()).then_some((now.instant, orphans));
+        self.statuses = Arc::new(statuses);
+    }
+
+    /// Returns the heartbeats, ascending, for which a post has a valid firing alert.
+    pub(super) fn beats_in(heartbeats: &Heartbeats, batch: &AlertBatch, now: Now) -> Vec<usize> {
+        let (mut all, mut found) = (Vec::new(), Vec::new());
+        for posted in batch.iter().filter(|it| it.invalid.is_none()) {
+            // Without an end, an alert fires whatever `resolve_timeout` is.
+            let times = alert::times(posted.starts_at, posted.ends_at, ON_CALL_RETENTION, now.wall);
+            if times.is_ok_and(|(_, end, _)| end.at > now.wall) {
+                heartbeats.of_alert(&Labels::from_packed(posted.labels), &mut found);
+                all.extend_from_slice(&found);
+            }
+        }
+        all.sort_unstable();
+        all.dedup();
+        all
+    }
+
+    /// Notes a beat, and adds the resolution of its alert to `posts`.
+    pub(super) fn on_beat(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        (index, source): (usize, BeatSource),
+        posts: &mut AlertBatch,
+    ) {
+        let now = state.now;
+        let Some(status) = Arc::make_mut(&mut self.statuses).get_mut(index) else { return };
+        let schedule = &mut self.schedules[index];
+        self.gaps.extend(gap(status, Sign::Beat(now.wall)));
+        status.last = Sign::Beat(now.wall);
+        (schedule.is_unwritten, schedule.was_paused) = (true, false);
+        if source == BeatSource::Request || status.is_missing {
+            schedule.write_at = now.instant;
+        }
+        self.check(state, records, index, false, posts);
+    }
+
+    /// Takes the beat of a peer's record, which `has_won` the merge or not.
+    pub(super) fn on_peer_record(&mut self, now: Now, key: &Id, record: &Record, has_won: bool) {
+        let Some((&index, theirs)) = self.by_key.get(key).zip(Sign::of(record)) else {
+            return;
+        };
+        // A beat from the future counts as one that arrives now, but only the first time.
+        if !has_won && theirs.at() > now.wall {
+            return;
+        }
+        let (old, is_missing) = (self.statuses[index].last, self.statuses[index].is_missing);
+        let last = old.merge(theirs.at_most(now.wall));
+        if last != old {
+            self.gaps.extend(gap(&self.statuses[index], last));
+            Arc::make_mut(&mut self.statuses)[index].last = last;
+            self.schedules[index].was_paused = false;
+        }
+        // A later beat only makes the timer early, which is harmless.
+        let is_ahead = theirs.at() > now.wall + CLOCK_SKEW_MAX;
+        if last.at() < old.at() || is_ahead || is_missing && last != old {
+            self.timers.set(index, now.instant);
+        }
+    }
+
+    /// Handles up to `count` timers that are due, and returns the alerts to post. A firing one
+    /// waits until the cluster `is_settled`, because peers may know a later beat.
+    pub(super) fn due(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        is_settled: bool,
+        count: usize,
+    ) -> AlertBatch {
+        let (now, mut posts) = (state.now, AlertBatch::new());
+        for labels in self.orphans.take().into_iter().flat_map(|(_, it)| it) {
+            resolve(state.alerts, &labels, now.wall, &mut posts);
+        }
+        for _ in 0..count {
+            let Some((at, index)) = self.timers.pop_due(now.instant) else { break };
+            let (status, schedule) =
+                (&mut Arc::make_mut(&mut self.statuses)[index], &mut self.schedules[index]);
+            if now.instant.since(at) > HEARTBEAT_PAUSE_MIN && !schedule.was_paused {
+                schedule.was_paused = true;
+                status.not_before = grace_end(&status.heartbeat, now.wall);
+            }
+            self.check(state, records, index, is_settled, &mut posts);
+        }
+        posts
+    }
+
+    /// Writes the beats whose records were delayed, before a shutdown.
+    pub(super) fn write_all(&mut self, now: Now, records: &mut OnCallStore) {
+        let all = self.statuses.iter().zip(&mut self.schedules);
+        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| own.write(now, records, it));
+    }
+
+    /// Brings a heartbeat's record and alert up to date, and sets its timer.
+    fn check(
+        &mut self,
+        state: &StateRef<'_>,
+        records: &mut OnCallStore,
+        index: usize,
+        may_raise: bool,
+        posts: &mut AlertBatch,
+    ) {
+        let now = state.now;
+        let (status, schedule) =
+            (&mut Arc::make_mut(&mut self.statuses)[index], &mut self.schedules[index]);
+        // A clock that was set back must not postpone the alert.
+        status.last = status.last.at_most(now.wall);
+        status.not_before = status.not_before.min(grace_end(&status.heartbeat, now.wall));
+        if schedule.is_unwritten && schedule.write_at <= now.instant {
+            schedule.write(now, records, status);
+        }
+        let kept_until = keep_record(records, now.wall, &schedule.key, status.last);
+        let labels = &status.heartbeat.alert_labels;
+        if status.is_missing && now.wall < status.timeout_at() {
+            status.is_missing = false;
+            resolve(state.alerts, labels, now.wall, posts);
+        } else if !status.is_missing && may_raise && status.due_at() <= now.wall {
+            (status.is_missing, schedule.renew_at) = (true, now.instant);
+        }
+        if status.is_missing && may_raise && schedule.renew_at <= now.instant {
+            let (start, end) = (status.timeout_at(), now.wall + HEARTBEAT_ALERT_VALIDITY);
+            let times = (Some(Stamp::utc(start)), Some(Stamp::utc(end)));
+            posts.push_labels(labels, &status.annotations(), "", times);
+            schedule.renew_at = now.instant + HEARTBEAT_ALERT_VALIDITY / 3;
+        }
+        let next = match status.due_at().min(kept_until).since(now.wall) {
+            _ if status.is_missing => schedule.renew_at.max(now.instant + HEARTBEAT_SETTLE_RECHECK),
+            Duration::ZERO => now.instant + HEARTBEAT_SETTLE_RECHECK,
+            left => now.instant + left,
+        };
+        self.timers
+            .set(index, if schedule.is_unwritten { next.min(schedule.write_at) } else { next });
+    }
+}
+
+impl Schedule {
+    /// Writes the last beat, unless a peer's record already has it.
+    fn write(&mut self, now: Now, records: &mut OnCallStore, status: &HeartbeatStatus) {
+        let old = records.get(&self.key);
+        if old.and_then(Sign::of) != Some(status.last) {
+            records.put(self.key.clone(), status.last.to_record(now.wall, old), true);
+        }
+        let delay = status.heartbeat.timeout / HEARTBEAT_WRITES_PER_TIMEOUT;
+        let at = now.instant + delay.min(HEARTBEAT_WRITE_DELAY_MAX);
+        // Delayed writes are due at whole seconds, so that many share an fsync.
+        let second = Instant::from_nanos(at.as_nanos() / 1_000_000_000 * 1_000_000_000);
+        self.write_at = if second > now.instant { second } else { at };
+        self.is_unwritten = false;
+    }
+}
+
+/// Makes sure that a heartbeat has a record that does not expire, and that does not lie in the
+/// future, where every restart would count it as a new beat. Returns when to check that again.
+fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: Sign) -> Timestamp {
+    let margin = ON_CALL_RETENTION / 2;
+    let (record, is_shared) = match records.get(key).map(|it| (it, Sign::of(it))) {
+        None => (last.to_record(now, None), true),
+        Some((old, Some(sign))) if sign.at() > now + CLOCK_SKEW_MAX => {
+            (last.to_record(now, Some(old)), false)
+        }
+        // With its timestamp unchanged, a renewed record replaces no later beat.
+        Some((old, _)) if old.expires_at <= now + margin => {
+            let mut renewed = old.clone();
+            renewed.expires_at = now + ON_CALL_RETENTION;
+            (renewed, true)
+        }
+        Some((old, _)) => return old.expires_at - margin,
+    };
+    records.put(key.clone(), record, is_shared);
+    now + margin
+}

@@ -1,0 +1,317 @@
+//! The event recorder: exports events about alerts, silences and notifications as JSON.
+//!
+//! The recorder exists, and events are built, only if its feature flag is set. Events accumulate
+//! while an input is handled and are then passed to each output in one write. Events that occur
+//! during a write wait until it has finished.
+//!
+//! Unless stated otherwise, the limits are Alertmanager's.
+
+mod json;
+mod line;
+mod record;
+mod sink;
+pub(crate) mod webhook;
+
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, VecDeque},
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use self::{
+    json::{Format, Json},
+    line::{Kind, Line},
+    sink::File,
+    webhook::{Context, State, Webhook},
+};
+use super::{Output, effects::Effects, observation::ObserverContext};
+use crate::{
+    cli::Settings,
+    client::{HttpResponse, SendError, SessionInput},
+    cluster::Cluster,
+    config::Config,
+    event::Event,
+    id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
+    metrics::Recorder as Counts,
+    rng::Rng,
+    time::{self, Deadline, Instant, Now, earliest},
+};
+
+/// Maximum events queued for the outputs; further ones are dropped and counted.
+pub const EVENTS_WAITING_MAX: usize = 8192;
+
+/// Maximum events passed to the outputs at once.
+pub const EVENTS_PER_WRITE_MAX: usize = 1024;
+
+/// How long pending events may drain at shutdown, or after a reload has removed their output.
+pub const EVENT_DRAIN: Duration = Duration::from_secs(30);
+
+/// The recorder of a node.
+#[derive(Debug)]
+pub(super) struct Recorder {
+    instance: Arc<str>,
+    user_agent: String,
+    format: Format,
+    waiting: VecDeque<Arc<Line>>,
+    files: Vec<File>,
+    webhooks: Vec<Webhook>,
+    /// Webhooks that a reload removed and that still have events, each with its drain deadline.
+    leaving: Vec<(Instant, Webhook)>,
+    record_ids: Counter,
+    nonces: Rng,
+    /// The UUID of each group in events, with the group's key because group ids are reused.
+    names: BTreeMap<GroupId, (Arc<str>, uuid::Uuid)>,
+    /// The notification log hashes of the muted alerts of each flush in progress.
+    muted: BTreeMap<FlushId, Arc<[u64]>>,
+    is_shutting_down: bool,
+    counts: Counts,
+}
+
+impl Recorder {
+    pub(super) fn new(instance: Arc<str>, user_agent: String, rng: Rng) -> Self {
+        Self {
+            instance,
+            user_agent,
+            format: Format::V1,
+            waiting: VecDeque::new(),
+            files: Vec::new(),
+            webhooks: Vec::new(),
+            leaving: Vec::new(),
+            record_ids: Counter::default(),
+            nonces: rng,
+            names: BTreeMap::new(),
+            muted: BTreeMap::new(),
+            is_shutting_down: false,
+            counts: Counts::default(),
+        }
+    }
+
+    /// Returns whether any output is configured.
+    pub(super) fn is_open(&self) -> bool {
+        !self.files.is_empty() || !self.webhooks.is_empty()
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        let webhooks = self.webhooks.iter().chain(self.leaving.iter().map(|(_, it)| it));
+        self.waiting.is_empty()
+            && self.files.iter().all(|file| file.busy.is_none())
+            && webhooks.into_iter().all(Webhook::is_idle)
+    }
+
+    /// Returns the labels of the outputs.
+    #[cfg(test)]
+    pub(super) fn labels(&self) -> Vec<&str> {
+        let webhooks = self.webhooks.iter().map(|webhook| &**webhook.label());
+        self.files.iter().map(|file| &*file.label).chain(webhooks).collect()
+    }
+
+    /// Returns the counters for metrics.
+    pub(super) fn counts(&self) -> Arc<Counts> {
+        Arc::new(self.counts.clone())
+    }
+
+    pub(super) fn deadline(&self) -> Option<Deadline> {
+        let webhooks = self.webhooks.iter().map(Webhook::deadline);
+        let leaving = self.leaving.iter().map(|(at, it)| earliest(Some(*at), it.deadline()));
+        let at = webhooks.chain(leaving).fold(None, earliest)?;
+        Some(Deadline { at, reason: time::Reason::Event })
+    }
+
+    /// Encodes an event and queues it for the outputs.
+    fn record(&mut self, cx: &ObserverContext<'_>, kind: Kind, write: impl FnOnce(&mut Json)) {
+        let mut json = Json::new(self.format);
+        json.object(|json| {
+            json.time("@timestamp", cx.now.wall);
+            json.text("instance", &self.instance);
+            json.member("data", |json| json.member(kind.key, write));
+            // The member's position in the cluster, from 0.
+            match (cx.cluster.map_or(0, Cluster::position), self.format) {
+                (0, _) => {}
+                (position, Format::V1) => json.small_number("clusterPosition", position),
+                (position, Format::V2) => json.number("clusterPosition", position as u64),
+            }
+        });
+        self.push(kind, json.done());
+    }
+
+    fn push(&mut self, kind: Kind, text: String) {
+        if self.waiting.len() >= EVENTS_WAITING_MAX {
+            return self.counts.record_dropped(kind.label);
+        }
+        self.waiting.push_back(Arc::new(Line { kind, text }));
+    }
+
+    /// Passes the queued events to the outputs, unless a file write is still in flight.
+    fn dispatch(&mut self, now: Instant, outputs: &mut VecDeque<Output>) {
+        let counts = &mut self.counts;
+        while !self.waiting.is_empty() && self.files.iter().all(|file| file.busy.is_none()) {
+            let count = self.waiting.len().min(EVENTS_PER_WRITE_MAX);
+            let lines: Vec<Arc<Line>> = self.waiting.drain(..count).collect();
+            for webhook in &mut self.webhooks {
+                for line in &lines {
+                    if webhook.push(now, line) {
+                        let bytes = Ok(line.text.len());
+                        counts.record_event(line.kind.label, webhook.label(), bytes);
+                    } else {
+                        counts.record_output_drops(webhook.label(), 1);
+                    }
+                }
+            }
+            for file in &mut self.files {
+                let id = RecordId(self.record_ids.next());
+                outputs.push_back(file.write(id, lines.clone()));
+            }
+        }
+        counts.set_waiting(self.waiting.len() as u64);
+    }
+
+    /// Opens the outputs of the active configuration, and closes all others.
+    pub(super) fn configure(
+        &mut self,
+        now: Now,
+        config: &Config,
+        settings: &Settings,
+        fx: &mut Effects,
+    ) {
+        let config = config.event_recorder.clone().unwrap_or_default();
+        self.format = if config.is_named() { Format::V2 } else { Format::V1 };
+        let files = config.file_outputs.iter().map(|output| (&*output.name, Some(&*output.path)));
+        let mut old = core::mem::take(&mut self.files);
+        for (name, path) in files.chain(config.stdout_outputs.iter().map(|it| (&*it.name, None))) {
+            let known = old.iter().position(|file| file.matches_config(name, path));
+            let file = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
+                let mut file = File::new(name, path);
+                let id = RecordId(self.record_ids.next());
+                fx.push(file.write(id, Vec::new()));
+                file
+            });
+            self.files.push(file);
+        }
+        let mut old = core::mem::take(&mut self.webhooks);
+        for output in &config.webhook_outputs {
+            let known = old.iter().position(|webhook| webhook.matches_config(output));
+            let webhook = known
+                .map(|index| old.swap_remove(index))
+                .unwrap_or_else(|| Webhook::new(output, &self.user_agent, &settings.environment));
+            self.counts.record_output_drops(webhook.label(), 0);
+            self.webhooks.push(webhook);
+        }
+        let until = now.instant + EVENT_DRAIN;
+        self.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
+        self.counts.retain_outputs(|label| {
+            self.files.iter().any(|it| it.label == *label)
+                || self.webhooks.iter().any(|it| it.label() == label)
+        });
+    }
+
+    /// Passes the events that were recorded during an input to the outputs.
+    pub(super) fn dispatch_events(&mut self, now: Now, fx: &mut Effects) {
+        self.dispatch(now.instant, fx.outputs());
+        let is_shutting_down = self.is_shutting_down;
+        self.with_webhooks(now, fx, |webhook, cx| webhook.work(cx, is_shutting_down));
+
+        for (until, webhook) in &mut self.leaving {
+            if *until <= now.instant {
+                webhook.give_up(fx.outputs());
+            }
+        }
+        self.leaving.retain(|(_, webhook)| !webhook.is_idle());
+    }
+
+    fn with_webhooks(
+        &mut self,
+        now: Now,
+        fx: &mut Effects,
+        mut act: impl FnMut(&mut Webhook, &mut Context<'_>),
+    ) {
+        let mut events = Vec::new();
+        let (ids, outputs) = fx.ids_and_outputs();
+        let mut cx = Context { now, ids, nonces: &mut self.nonces, outputs, events: &mut events };
+        let leaving = self.leaving.iter_mut().map(|(_, webhook)| webhook);
+        self.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut cx));
+        events.into_iter().for_each(|event| fx.log(event));
+    }
+
+    /// Handles the result of a write.
+    pub(super) fn on_recorded(
+        &mut self,
+        id: RecordId,
+        result: Result<(), String>,
+        fx: &mut Effects,
+    ) {
+        let is_target = |file: &&mut File| file.busy.as_ref().is_some_and(|(busy, _)| *busy == id);
+        // A reload may have removed the output.
+        let Some(file) = self.files.iter_mut().find(is_target) else { return };
+        let Some((_, lines)) = file.busy.take() else { return };
+        let counts = &mut self.counts;
+        for line in &lines {
+            let result = result.as_ref().map(|()| line.text.len() + 1).map_err(|_| ());
+            counts.record_event(line.kind.label, &file.label, result);
+        }
+        let was_failing = core::mem::replace(&mut file.is_failing, result.is_err());
+        if let Err(err) = result
+            && !was_failing
+        {
+            let output = file.label.clone();
+            let events = lines.len() as u64;
+            fx.log(Event::EventsNotWritten { output, events, err });
+        }
+    }
+
+    /// Handles the result of an HTTP request. Returns whether a webhook waited for it.
+    pub(super) fn on_sent(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<HttpResponse, SendError>,
+        fx: &mut Effects,
+    ) -> bool {
+        self.feed_webhook(now, fx, State::Sending(id), || SessionInput::Sent(result.clone()))
+    }
+
+    /// Handles the content of a file. Returns whether a webhook request waited for it.
+    pub(super) fn on_read(
+        &mut self,
+        now: Now,
+        id: ReadId,
+        content: &Result<Vec<u8>, String>,
+        fx: &mut Effects,
+    ) -> bool {
+        self.feed_webhook(now, fx, State::Reading(id), || SessionInput::File(content.clone()))
+    }
+
+    fn feed_webhook(
+        &mut self,
+        now: Now,
+        fx: &mut Effects,
+        state: State,
+        fed: impl Fn() -> SessionInput,
+    ) -> bool {
+        let mut is_found = false;
+        self.with_webhooks(now, fx, |webhook, cx| {
+            if webhook.awaits(state) {
+                is_found = true;
+                webhook.feed(state, fed(), cx);
+            }
+        });
+        is_found
+    }
+
+    /// Drops the remaining events when the shutdown's drain timeout has passed.
+    pub(super) fn drop_events(mut self, fx: &mut Effects) {
+        self.webhooks.iter_mut().for_each(|it| it.give_up(fx.outputs()));
+    }
+}
+
+/// Creates the recorder if the feature flag enables it.
+pub(super) fn start(
+    is_on: bool,
+    instance: &Arc<str>,
+    user_agent: &str,
+    rng: Rng,
+) -> Option<Box<Recorder>> {
+    is_on.then(|| Box::new(Recorder::new(instance.clone(), user_agent.into(), rng)))
+}

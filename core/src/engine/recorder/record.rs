@@ -1,0 +1,257 @@
+//! The mapping from observations to recorded events.
+
+use alloc::{format, vec::Vec};
+
+use super::{
+    Recorder,
+    json::{self, Json},
+    line::{Kind, kind},
+};
+use crate::{
+    alert::{Entry, Mark},
+    delivery::{End, Finished},
+    engine::{
+        observation::{Observation, ObserverContext},
+        pipeline::Flush,
+    },
+    event::SilenceChange,
+    group::{FlushResult, Group},
+    id::{AlertId, FlushId},
+    inhibit,
+    metrics::Build,
+    nflog::Reason,
+    notify::{NotificationAlert, data},
+    silence::{self, Id},
+};
+
+const STARTUP: Kind = kind("alertmanager_startup_event", "alertmanagerStartupEvent");
+const SHUTDOWN: Kind = kind("alertmanager_shutdown_event", "alertmanagerShutdownEvent");
+const ALERT_CREATED: Kind = kind("alert_created", "alertCreated");
+const ALERT_RESOLVED: Kind = kind("alert_resolved", "alertResolved");
+const ALERT_GROUPED: Kind = kind("alert_grouped", "alertGrouped");
+const NOTIFICATION: Kind = kind("notification", "notification");
+const SILENCE_CREATED: Kind = kind("silence_created", "silenceCreated");
+const SILENCE_UPDATED: Kind = kind("silence_updated", "silenceUpdated");
+const SILENCE_MUTED: Kind = kind("silence_muted_alert", "silenceMutedAlert");
+const INHIBITION_MUTED: Kind = kind("inhibition_muted_alert", "inhibitionMutedAlert");
+
+impl Recorder {
+    /// Records the startup event.
+    fn write_start(&mut self, cx: &ObserverContext<'_>) {
+        let build = Build::this();
+        let go = build.language;
+        let platform = build.platform();
+        let user = build.user;
+        let date = build.date;
+        let tags = build.tags;
+        let context =
+            format!("(go={go}, platform={platform}, user={user}, date={date}, tags={tags})");
+        self.record(cx, STARTUP, |json| {
+            json.text("version", build.compatible);
+            json.text("buildContext", &context);
+        });
+    }
+
+    /// Records the event for an observation, if there is one.
+    pub(in crate::engine) fn observe(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) {
+        match observation {
+            Observation::FlushStarted { flush_id, flush, .. } => {
+                self.record_muted_hashes(cx, *flush_id, flush)
+            }
+            Observation::FlushEnded(Some(flush_id), _) => drop(self.muted.remove(flush_id)),
+            // A reload removes groups without ending their flushes.
+            Observation::Configured(_) => {
+                self.muted.retain(|id, _| cx.groups.flush_in_progress(*id).is_some())
+            }
+            // From now on, events do not wait for a batch to fill.
+            Observation::Stopping => self.is_shutting_down = true,
+            _ => {}
+        }
+        if !self.is_open() {
+            return;
+        }
+        match observation {
+            Observation::Started => self.write_start(cx),
+            Observation::Stopping => self.record(cx, SHUTDOWN, |_| {}),
+            Observation::Created(id) => self.write_created(cx, *id),
+            Observation::Grouped(id) => self.write_grouped(cx, *id),
+            Observation::Muted { flush, .. } => self.write_muted(cx, flush),
+            Observation::Finished(finished) => {
+                if let End::Delivered(reason) = finished.end {
+                    self.write_notification(cx, finished, reason);
+                }
+            }
+            Observation::FlushEnded(_, flush_result) => self.write_resolved(cx, flush_result),
+            Observation::SilenceChanged(id, SilenceChange::Create) => {
+                self.write_silence(cx, SILENCE_CREATED, id);
+            }
+            Observation::SilenceChanged(id, SilenceChange::Update) => {
+                self.write_silence(cx, SILENCE_UPDATED, id);
+            }
+            _ => {}
+        }
+    }
+
+    /// Records a new alert.
+    fn write_created(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let Some(entry) = cx.alerts.get(id).cloned() else { return };
+        let resolved = entry.alert.is_resolved(cx.now.wall);
+        self.record(cx, ALERT_CREATED, |json| {
+            json.member("alert", |json| json.alert(&entry.alert, entry.fingerprint, resolved));
+        });
+    }
+
+    /// Records that an alert was posted to each of its groups.
+    fn write_grouped(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let Some(entry) = cx.alerts.get(id).cloned() else { return };
+        let config = cx.config;
+        for &route in &*entry.routes {
+            let route = config.tree.route(route);
+            let labels = route.group_labels(&entry.alert.labels);
+            let key = route.group_key(&labels);
+            let write = |json: &mut Json| json.group(&key, &labels, &route.receiver);
+            self.write_group_event(cx, ALERT_GROUPED, &entry, write);
+        }
+    }
+
+    /// Records an event about an alert in a group.
+    fn write_group_event(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        kind: Kind,
+        entry: &Entry,
+        group: impl FnOnce(&mut Json),
+    ) {
+        let resolved = entry.alert.is_resolved(cx.now.wall);
+        self.record(cx, kind, |json| {
+            json.member("alert", |json| {
+                json.grouped_alert(entry.nflog_hash, |json| {
+                    json.alert(&entry.alert, entry.fingerprint, resolved);
+                });
+            });
+            json.member("groupInfo", group);
+        });
+    }
+
+    /// Records that alerts left a group after their resolution was sent.
+    fn write_resolved(&mut self, cx: &ObserverContext<'_>, flush_result: &FlushResult) {
+        let group: Option<Group> = flush_result.gone.clone();
+        let Some(group) = group.or_else(|| cx.groups.get(flush_result.flight.group).cloned())
+        else {
+            return;
+        };
+        let receiver = cx.config.tree.route(group.route).receiver.clone();
+        for &id in &flush_result.left {
+            let Some(entry) = cx.alerts.get(id).cloned() else { continue };
+            let write = |json: &mut Json| json.group(&group.key, &group.labels, &receiver);
+            self.write_group_event(cx, ALERT_RESOLVED, &entry, write);
+        }
+        if flush_result.gone.is_some() {
+            self.names.remove(&flush_result.flight.group);
+        }
+    }
+
+    /// Records a silence that was created or updated.
+    fn write_silence(&mut self, cx: &ObserverContext<'_>, kind: Kind, id: &Id) {
+        let table = cx.silences.table();
+        let Some(silence) = table.get(&id.0) else { return };
+        self.record(cx, kind, |json| json.silence(silence));
+    }
+
+    /// Records each inhibition and each silence that muted an alert of a flush.
+    fn write_muted(&mut self, cx: &ObserverContext<'_>, flush: &Flush<'_>) {
+        let index = cx.inhibitor.index();
+        let silences = cx.silences.table();
+        let alerts = cx.alerts.snapshot();
+        let is_live =
+            |id: AlertId| alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(cx.now.wall));
+        let mut scratch = inhibit::Scratch::default();
+        let mut ids = Vec::new();
+        let mut query = index.query(is_live, &mut scratch);
+        for &(id, _) in flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed) {
+            let Some(entry) = alerts.get(id.0) else { continue };
+            let labels = &entry.alert.labels;
+            let fingerprint = entry.fingerprint;
+            if let Some(by) = query.inhibited_by(labels) {
+                let source = alerts.get(by.source.0).map_or(0, |it| it.fingerprint.0);
+                self.record(cx, INHIBITION_MUTED, |json| {
+                    json.rule(&index.rules()[by.rule as usize]);
+                    json.muted(labels, fingerprint);
+                    json.texts("inhibitingFingerprints", [&*format!("{source}")]);
+                });
+                continue;
+            }
+            silences.silenced_by(labels, cx.now.wall, &mut silence::Scratch::default(), &mut ids);
+            for silence in ids.iter().filter_map(|id| silences.get(&id.0)) {
+                self.record(cx, SILENCE_MUTED, |json| {
+                    json.silence(silence);
+                    json.muted(labels, fingerprint);
+                });
+            }
+        }
+    }
+
+    /// Stores the muted alerts of a flush, for the events of its notifications.
+    fn record_muted_hashes(&mut self, cx: &ObserverContext<'_>, id: FlushId, flush: &Flush<'_>) {
+        let muted = flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed);
+        let mut hashes: Vec<u64> =
+            muted.filter_map(|(id, _)| Some(cx.alerts.get(*id)?.nflog_hash)).collect();
+        hashes.sort_unstable();
+        self.muted.insert(id, hashes.into());
+    }
+
+    /// Records a notification that was delivered.
+    fn write_notification(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        finished: &Finished,
+        reason: Reason,
+    ) {
+        let plan = &finished.plan;
+        let Some(id) = cx.groups.flush_in_progress(plan.flight).map(|flush| flush.group) else {
+            return;
+        };
+        let Some(group) = cx.groups.get(id).cloned() else { return };
+        let known = self.names.get(&id).filter(|(key, _)| *key == group.key);
+        let name = known.map(|(_, name)| *name).unwrap_or_else(|| self.nonces.next_uuid());
+        self.names.insert(id, (group.key.clone(), name));
+        let muted = self.muted.get(&plan.flight).cloned().unwrap_or_default();
+        let config = cx.config;
+        let matchers = &config.tree.route(group.route).matchers;
+        let notification = &plan.notification;
+        let integration = &plan.integration;
+        let with_resolved = integration.send_resolved;
+        let mut alerts: Vec<&NotificationAlert> =
+            notification.alerts.iter().filter(|sent| with_resolved || !sent.resolved).collect();
+        alerts.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
+        let hash = |json: &mut Json, hash: &u64| json.number("hash", *hash);
+        self.record(cx, NOTIFICATION, |json| {
+            json.list("alerts", alerts, |json, sent| {
+                json.grouped_alert(sent.hash, |json| {
+                    json.alert(&sent.alert, sent.fingerprint, sent.resolved)
+                });
+            });
+            json.list("firingAlerts", &*plan.hashes.firing, hash);
+            json.list("resolvedAlerts", &*plan.hashes.resolved, hash);
+            json.list("mutedAlerts", &*muted, hash);
+            json.member("groupInfo", |json| {
+                let key = &notification.group_key;
+                let labels = &notification.group_labels;
+                json.group(key, labels, &notification.receiver);
+                json.matchers("matchers", matchers.iter());
+                json.text("groupUuid", &format!("{name}"));
+            });
+            json.duration("repeatInterval", plan.repeat_interval);
+            json.text("reason", json::reason(reason));
+            json.number("flushId", notification.flush);
+            json.member("integration", |json| {
+                json.text("name", integration.name);
+                json.number("index", u64::from(integration.index));
+            });
+        });
+    }
+}

@@ -1,0 +1,313 @@
+//! The reloader: the file is read, parsed on a worker, and then applied in one step.
+//!
+//! Nothing changes until the new configuration is completely read and resolved. Alerts, silences,
+//! the notification log and every group that exists in both configurations are kept, with their
+//! timers and flushes in progress; see [`crate::group::Groups::compare`].
+//!
+//! A dry run loads the file but only reports what would change.
+
+mod job;
+mod regroup;
+
+use alloc::{
+    boxed::Box,
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+
+pub use self::job::{Regroup, Regrouped};
+pub(super) use self::regroup::Progress;
+use self::regroup::Regrouping;
+use super::{Output, ReloadDryRun, Work, effects::Effects};
+use crate::{
+    cli::Settings,
+    config::{Config, ConfigError, TemplateFile, join_extensions},
+    event::Event,
+    id::{CallId, ReadId, Requester, WorkId},
+    request::{RequestError, Response},
+    view::View,
+};
+
+/// The reload in progress, and the calls that wait for reloads.
+#[derive(Debug, Default)]
+pub(super) struct Reloader {
+    phase: Phase,
+    /// Whether the reload in progress is a dry run.
+    is_dry_run: bool,
+    callers: Vec<CallId>,
+    /// Requests that arrived during a reload. One more reload serves them all, since the file may
+    /// have changed after it was read.
+    next_reload: Option<Vec<CallId>>,
+    /// The same for dry runs, which have a lower priority.
+    next_dry_run: Vec<CallId>,
+    /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
+    dry_runs: BTreeMap<WorkId, Vec<CallId>>,
+}
+
+#[derive(Debug, Default)]
+enum Phase {
+    #[default]
+    Idle,
+    Reading(ReadId),
+    /// The extensions file is being read, after the main file with this content.
+    ReadingExtensions(ReadId, Vec<u8>),
+    Globbing(ReadId, Box<Config>),
+    Parsing(WorkId),
+    /// The configuration is loaded and is being applied.
+    Applying,
+    /// The configuration is being applied [in the background](regroup).
+    Regrouping(Box<Regrouping>),
+}
+
+/// How an input has advanced a reload.
+pub(super) enum Loading {
+    /// No reload waited for the input.
+    Unexpected,
+    /// The next step has started.
+    Continues,
+    Failed(String),
+    /// The configuration is complete, with its templates.
+    Loaded(Arc<Config>),
+}
+
+impl Reloader {
+    /// Queues a request for a reload or a dry run, and starts it unless another is in progress.
+    pub(super) fn request(
+        &mut self,
+        caller: Option<CallId>,
+        is_dry_run: bool,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) {
+        if is_dry_run {
+            self.next_dry_run.extend(caller);
+        } else {
+            let by = if caller.is_some() { "api" } else { "signal" };
+            fx.log(Event::ReloadRequested { by: by.into() });
+            self.next_reload.get_or_insert_default().extend(caller);
+        }
+        self.begin_reload(settings, fx);
+    }
+
+    pub(super) const fn is_dry_run(&self) -> bool {
+        self.is_dry_run
+    }
+
+    /// Starts the queued requests if idle: reloads first, then dry runs. Returns whether it started
+    /// any.
+    fn begin(&mut self) -> bool {
+        if !matches!(self.phase, Phase::Idle) {
+            return false;
+        }
+        if let Some(callers) = self.next_reload.take() {
+            self.callers = callers;
+            self.is_dry_run = false;
+            return true;
+        }
+        self.callers = core::mem::take(&mut self.next_dry_run);
+        self.is_dry_run = true;
+        !self.callers.is_empty()
+    }
+
+    /// Ends the reload in progress and returns its callers.
+    fn end(&mut self) -> Vec<CallId> {
+        self.phase = Phase::Idle;
+        core::mem::take(&mut self.callers)
+    }
+
+    fn is_reading(&self, id: ReadId) -> bool {
+        matches!(self.phase, Phase::Reading(it) | Phase::ReadingExtensions(it, _) if it == id)
+    }
+
+    /// Takes the configuration that waits for the template files of this read.
+    fn take_globbed(&mut self, id: ReadId) -> Option<Box<Config>> {
+        match core::mem::take(&mut self.phase) {
+            Phase::Globbing(globbing, config) if globbing == id => Some(config),
+            phase => {
+                self.phase = phase;
+                None
+            }
+        }
+    }
+
+    pub(super) fn is_parsing(&self, id: WorkId) -> bool {
+        matches!(self.phase, Phase::Parsing(parsing) if parsing == id)
+    }
+
+    /// Replies to the callers of a dry run. Returns whether the job was a dry run.
+    pub(super) fn reply_to_dry_run(
+        &mut self,
+        id: WorkId,
+        result: &Result<String, String>,
+        fx: &mut Effects,
+    ) -> bool {
+        let Some(callers) = self.dry_runs.remove(&id) else { return false };
+        let reply = |call| {
+            Output::Response(
+                call,
+                result.clone().map(Response::DryRun).map_err(RequestError::DryRun),
+            )
+        };
+        fx.extend(callers.into_iter().map(reply));
+        true
+    }
+
+    /// Cancels all reloads and dry runs, and returns their callers.
+    pub(super) fn give_up(&mut self) -> Vec<CallId> {
+        let Self { callers, next_reload, next_dry_run, dry_runs, .. } = core::mem::take(self);
+        let waiting = callers.into_iter().chain(next_reload.unwrap_or_default());
+        waiting.chain(next_dry_run).chain(dry_runs.into_values().flatten()).collect()
+    }
+
+    /// Starts a queued reload, unless one is in progress.
+    fn begin_reload(&mut self, settings: &Arc<Settings>, fx: &mut Effects) {
+        if !self.begin() {
+            return;
+        }
+        let Some(file) = &settings.config_file else {
+            return self.on_main_file(
+                crate::config::default_text().as_bytes().to_vec(),
+                settings,
+                fx,
+            );
+        };
+        let path: Arc<str> = Arc::from(file.as_str());
+        if !self.is_dry_run {
+            fx.log(Event::ConfigurationLoading { file: path.to_string() });
+        }
+        let id = ReadId::of(Requester::Reload, fx.ids().read.next());
+        self.phase = Phase::Reading(id);
+        fx.push(Output::Read(id, path));
+    }
+
+    /// Handles the content of the configuration file or of the extensions file.
+    pub(super) fn on_config_read(
+        &mut self,
+        id: ReadId,
+        content: Result<Vec<u8>, String>,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) -> Loading {
+        if !self.is_reading(id) {
+            return Loading::Unexpected;
+        }
+        let extensions_file = settings.extensions_file.as_deref().unwrap_or_default();
+        match (&self.phase, content) {
+            (Phase::ReadingExtensions(_, main), Ok(text)) => {
+                self.parse_config(join_extensions(main, extensions_file, &text), settings, fx);
+            }
+            (Phase::ReadingExtensions(..), Err(error)) => {
+                return Loading::Failed(format!(
+                    "couldn't load configuration (--config.extensions-file={extensions_file}): \
+                     {error}"
+                ));
+            }
+            (_, Ok(text)) => self.on_main_file(text, settings, fx),
+            (_, Err(error)) => {
+                let file = settings.config_file.clone().unwrap_or_default();
+                return Loading::Failed(format!(
+                    "couldn't load configuration (--config.file={file}): {error}"
+                ));
+            }
+        }
+        Loading::Continues
+    }
+
+    fn on_main_file(&mut self, text: Vec<u8>, settings: &Arc<Settings>, fx: &mut Effects) {
+        let Some(path) = settings.extensions_file.as_deref() else {
+            return self.parse_config(text, settings, fx);
+        };
+        let id = ReadId::of(Requester::Reload, fx.ids().read.next());
+        self.phase = Phase::ReadingExtensions(id, text);
+        fx.push(Output::Read(id, path.into()));
+    }
+
+    fn parse_config(&mut self, text: Vec<u8>, settings: &Arc<Settings>, fx: &mut Effects) {
+        self.phase = Phase::Parsing(fx.work(Work::LoadConfig { text, settings: settings.clone() }));
+    }
+
+    /// Handles the result of parsing the file, or of completing it with its templates.
+    pub(super) fn on_parsed(
+        &mut self,
+        id: WorkId,
+        result: Result<Config, ConfigError>,
+        fx: &mut Effects,
+    ) -> Loading {
+        if !self.is_parsing(id) {
+            return Loading::Unexpected;
+        }
+        match result {
+            // The template files are not read yet.
+            Ok(config) if config.templates.is_none() => {
+                let id = ReadId::of(Requester::Reload, fx.ids().read.next());
+                fx.push(Output::Glob(id, Box::new(config.needs())));
+                self.phase = Phase::Globbing(id, Box::new(config));
+                Loading::Continues
+            }
+            Ok(config) => {
+                self.phase = Phase::Applying;
+                Loading::Loaded(Arc::new(config))
+            }
+            Err(error) => Loading::Failed(error.to_string()),
+        }
+    }
+
+    /// Handles the template files of the configuration.
+    pub(super) fn on_templates(
+        &mut self,
+        id: ReadId,
+        files: Result<Vec<TemplateFile>, String>,
+        fx: &mut Effects,
+    ) -> Loading {
+        match (self.take_globbed(id), files) {
+            (None, _) => Loading::Unexpected,
+            (Some(config), Ok(files)) => {
+                self.phase = Phase::Parsing(fx.work(Work::CompleteConfig { config, files }));
+                Loading::Continues
+            }
+            (Some(_), Err(error)) => Loading::Failed(error),
+        }
+    }
+
+    /// Starts the job that computes the report of a dry run, and continues with the next reload.
+    pub(super) fn begin_dry_run(
+        &mut self,
+        view: Arc<View>,
+        config: Box<Config>,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) {
+        let job = ReloadDryRun { view, settings: settings.clone(), config };
+        let callers = self.end();
+        self.dry_runs.insert(fx.work(Work::DryRun(Box::new(job))), callers);
+        self.begin_reload(settings, fx);
+    }
+
+    /// Replies to the callers of the finished reload, and starts the next one. A failed reload
+    /// changes nothing.
+    pub(super) fn finish(
+        &mut self,
+        result: Result<(), String>,
+        config: &Config,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) {
+        let reply = match result {
+            Err(err) if self.is_dry_run => Err(RequestError::DryRun(err)),
+            Err(err) => Err(RequestError::Reload(err)),
+            // The configuration is valid, but prevents some notifications.
+            Ok(()) if !config.untold.is_empty() => {
+                let file = settings.config_file.as_deref().unwrap_or_default();
+                Ok(Response::Reloaded(Some(config.missed_notifications_text(file))))
+            }
+            Ok(()) => Ok(Response::Reloaded(None)),
+        };
+        for call in self.end() {
+            fx.push(Output::Response(call, reply.clone()));
+        }
+        self.begin_reload(settings, fx);
+    }
+}

@@ -1,0 +1,301 @@
+//! The configuration, alerts, groups and silences of a node, and muting over them.
+
+pub(crate) mod downtime;
+mod expiries;
+mod grouping;
+mod replay;
+mod restored;
+mod timers;
+
+use alloc::{string::ToString as _, sync::Arc, vec::Vec};
+use core::ops::Range;
+
+pub(super) use self::{
+    downtime::{Downtime, NewStart},
+    restored::Hold,
+};
+use super::{
+    boot::label_mode,
+    pipeline::{self, Flush, Sources},
+};
+use crate::{
+    alert::{
+        AlertBatch, AtStop, Entry, Mark, PostedRef, Rejected, RouteLists, Store,
+        firing::{self, Transition, Update},
+    },
+    cli::Settings,
+    config::Config,
+    group::Groups,
+    id::{AlertId, GroupId, RouteId},
+    inhibit::Inhibitor,
+    notify::NotificationAlert,
+    rng::{Rng, Seed, Stream},
+    route::Route,
+    silence::{self, Draft, SetError, Silence, Silences},
+    time::{Now, Stamp, Timestamp},
+    view::View,
+};
+
+/// The configuration and the tables that are derived from alerts and silences.
+#[derive(Debug)]
+pub(super) struct State {
+    config: Arc<Config>,
+    alerts: Store,
+    route_lists: RouteLists,
+    groups: Groups,
+    /// No other table depends on the silences.
+    silences: Silences,
+    silence_ids: Rng,
+    inhibitor: Inhibitor,
+    downtime: Downtime,
+    scratch: Scratch,
+}
+
+/// Buffers that are reused from call to call.
+#[derive(Debug, Default)]
+struct Scratch {
+    routes: Vec<RouteId>,
+    known: Vec<Option<AlertId>>,
+    muting: pipeline::Scratch,
+}
+
+impl State {
+    pub(super) fn new(now: Now, settings: &Settings, config: Arc<Config>, seed: Seed) -> Self {
+        let limit = |value| usize::try_from(value).unwrap_or(usize::MAX);
+        let limits = silence::Limits {
+            count_max: limit(settings.silences_max),
+            bytes_max: limit(settings.silence_size_max),
+        };
+        Self {
+            alerts: Store::new(limit(settings.alerts_per_alertname_limit)),
+            route_lists: RouteLists::default(),
+            groups: Groups::new(now.instant + settings.dispatch_start_delay),
+            silences: Silences::new(settings.data_retention, limits, label_mode(settings)),
+            silence_ids: Rng::new(seed, Stream::Silence),
+            inhibitor: Inhibitor::new(config.inhibit_rules.clone()),
+            downtime: Downtime::new(now, settings.dispatch_warm_up),
+            scratch: Scratch::default(),
+            config,
+        }
+    }
+
+    /// Continues from a view. `groups` is an empty table that carries the start delay.
+    pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
+        self.alerts = Store::from_snapshot(&view.alerts);
+        self.groups = groups.filled(&view.groups, view.at.instant);
+        self.downtime.continue_warm_up(view.at, view.trail.outlook.warm_up_ends);
+        self.silences.set_table(view.silences.clone());
+        self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
+        (view.routed..self.alerts.end()).for_each(|id| self.reroute_alert(AlertId(id)));
+    }
+
+    pub(super) const fn config(&self) -> &Arc<Config> {
+        &self.config
+    }
+
+    pub(super) const fn alerts(&self) -> &Store {
+        &self.alerts
+    }
+
+    pub(super) const fn groups(&self) -> &Groups {
+        &self.groups
+    }
+
+    pub(super) const fn silences(&self) -> &Silences {
+        &self.silences
+    }
+
+    pub(super) const fn inhibitor(&self) -> &Inhibitor {
+        &self.inhibitor
+    }
+
+    pub(super) const fn downtime(&self) -> &Downtime {
+        &self.downtime
+    }
+
+    /// Lends the state to a component for one call.
+    #[inline]
+    pub(super) fn lend(&mut self, now: Now) -> StateRef<'_> {
+        StateRef {
+            now,
+            config: &self.config,
+            alerts: &mut self.alerts,
+            groups: &mut self.groups,
+            silences: &self.silences,
+            inhibitor: &self.inhibitor,
+            downtime: &self.downtime,
+            scratch: &mut self.scratch.muting,
+        }
+    }
+
+    /// Finds the stored alerts of a batch. [`recycle`](Self::recycle) takes the buffer back.
+    pub(super) fn find_posted(&mut self, batch: &AlertBatch) -> Vec<Option<AlertId>> {
+        let mut known = core::mem::take(&mut self.scratch.known);
+        self.alerts.find_all(batch, &mut known);
+        known
+    }
+
+    pub(super) fn recycle(&mut self, known: Vec<Option<AlertId>>) {
+        self.scratch.known = known;
+    }
+
+    /// Stores a posted alert, or merges it with the `known` one.
+    #[inline]
+    pub(super) fn upsert(
+        &mut self,
+        now: Timestamp,
+        known: Option<AlertId>,
+        posted: &PostedRef<'_>,
+        times: (Stamp, Stamp, bool),
+    ) -> Result<Update, Rejected> {
+        self.downtime.track_expiry(now, times.1.at);
+        let update = self.alerts.post(known, posted, times, now)?;
+        self.downtime.count_expiry(now, &update);
+        if let (Transition::Renewed, Some(start)) =
+            (update.transition, firing::posted_start(posted))
+        {
+            self.downtime.on_renewed(now, &update, posted.fingerprint, start);
+        }
+        Ok(update)
+    }
+
+    /// Removes the resolved alerts at these indexes that are in no group and not otherwise used.
+    pub(super) fn sweep_alerts(
+        &mut self,
+        now: Timestamp,
+        indexes: Range<u32>,
+        is_used: impl Fn(&Entry) -> bool,
+    ) {
+        self.alerts.sweep_unused(now, indexes, is_used, |id, entry| {
+            self.inhibitor.on_removed(id, &entry.alert.labels);
+        });
+    }
+
+    /// Creates or updates a silence.
+    pub(super) fn set_silence(
+        &mut self,
+        now: Timestamp,
+        draft: Draft,
+    ) -> Result<silence::Set, SetError> {
+        self.silences.set(now, draft, || self.silence_ids.next_uuid())
+    }
+
+    /// Returns a new UUID, from the same sequence as those of silences.
+    pub(super) fn next_id(&mut self) -> Arc<str> {
+        self.silence_ids.next_uuid().to_string().into()
+    }
+
+    /// Expires a silence. Returns whether it changed.
+    pub(super) fn expire_silence(
+        &mut self,
+        now: Timestamp,
+        id: &silence::Id,
+    ) -> Result<bool, silence::NotFound> {
+        self.silences.expire(now, &id.0)
+    }
+
+    /// Stores a version of a silence if it wins over the stored one. Returns whether it did.
+    pub(super) fn merge_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
+        self.silences.merge(now, silence)
+    }
+
+    /// Loads the silences of the last run.
+    pub(super) fn restore_silences(&mut self, now: Timestamp, saved: Vec<Silence>) {
+        self.silences.restore(saved, now);
+    }
+
+    /// Removes the silences in these slots that are past their retention. Returns their number.
+    pub(super) fn sweep_silences(&mut self, now: Timestamp, slots: Range<u32>) -> usize {
+        self.silences.sweep_some(now, slots)
+    }
+}
+
+/// The node's state, borrowed for one call.
+pub(super) struct StateRef<'a> {
+    pub(super) now: Now,
+    pub(super) config: &'a Config,
+    pub(super) alerts: &'a mut Store,
+    pub(super) groups: &'a mut Groups,
+    pub(super) silences: &'a Silences,
+    pub(super) inhibitor: &'a Inhibitor,
+    pub(super) downtime: &'a Downtime,
+    pub(super) scratch: &'a mut pipeline::Scratch,
+}
+
+impl StateRef<'_> {
+    /// Runs alerts, ascending, through the muting stages. Time intervals are evaluated at `tick`.
+    /// The alerts in `closing` pass even if they are muted.
+    #[inline]
+    pub(super) fn mute<'r>(
+        &mut self,
+        route: &'r Route,
+        tick: Timestamp,
+        alerts: Vec<AlertId>,
+        closing: Vec<AlertId>,
+    ) -> Flush<'r> {
+        let mut flush = Flush::new(route, tick, self.now.wall, alerts, closing);
+        let (inhibitor, silences) = (self.inhibitor.index(), self.silences.table());
+        let sources = Sources {
+            config: self.config,
+            alerts: self.alerts,
+            inhibitor: &inhibitor,
+            silences: &silences,
+            warm_up_ends: self.downtime.inhibits_until(self.now),
+        };
+        pipeline::run(&mut flush, sources, self.scratch);
+        flush
+    }
+
+    /// Stores which alerts are muted, for readers and for the extra flush after a mute has ended.
+    #[inline]
+    pub(super) fn store_marks(&mut self, flush: &Flush<'_>) {
+        for &(id, mark) in &flush.marks {
+            // An alert that was muted for as long as it is known to have fired keeps that mark.
+            let stays = |it: &Entry| {
+                it.mark == Mark::Suppressed
+                    && (it.alert.is_resolved(self.now.wall)
+                        || matches!(self.hold(it), Some(Hold::Muted | Hold::Stale)))
+            };
+            // Writing only what changed keeps readers' snapshots shared.
+            if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
+                let entry = self.alerts.get_mut(id).expect("just seen");
+                entry.mark = mark;
+                if entry.restored.is_unconfirmed
+                    && mark == Mark::Suppressed
+                    && entry.restored.at_stop != AtStop::Muted
+                {
+                    entry.restored.at_stop = AtStop::MutedLater;
+                }
+            }
+        }
+    }
+
+    /// Returns a group's alerts, ascending; none if it is gone.
+    pub(super) fn members(&self, group: GroupId) -> &[AlertId] {
+        self.groups.get(group).map_or(&[], |group| &group.members)
+    }
+
+    /// Returns an alert that a group holds.
+    pub(super) fn alert(&self, id: AlertId) -> &Entry {
+        self.alerts.get(id).expect("members are stored")
+    }
+
+    /// Finds the stored alert of which a notification has a copy. A digest adds a label to that.
+    pub(super) fn find(&self, copy: &NotificationAlert) -> Option<AlertId> {
+        self.alerts.find_hashed(copy.fingerprint, copy.hash)
+    }
+
+    /// Copies alerts for a notification.
+    pub(super) fn copy(&self, alerts: &[AlertId]) -> Arc<[NotificationAlert]> {
+        let copy = |&id: &AlertId| {
+            let entry = self.alert(id);
+            NotificationAlert::new(
+                entry.alert.clone(),
+                entry.fingerprint,
+                entry.nflog_hash,
+                self.now.wall,
+            )
+        };
+        alerts.iter().map(copy).collect()
+    }
+}

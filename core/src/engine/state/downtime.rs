@@ -1,0 +1,290 @@
+//! Downtime handling: no alert expires because the process was not running.
+//!
+//! A sender renews its alerts before they expire. If the process was stopped or frozen, it missed
+//! those posts, so each alert that was firing gets its validity period again. To distinguish such
+//! an expiry from a real one, the node wakes up when alerts are about to expire. If it is on time,
+//! it records in the journal that it is running; if it is late, it was paused.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use core::{num::NonZeroU32, ops::Range, time::Duration};
+
+use super::expiries::{Expiries, second_after};
+use crate::{
+    alert::{
+        Alert, Entry, Restored, Store,
+        firing::{End, RESENT_VALIDITY_MAX, Update},
+    },
+    cow::Snapshot,
+    hash::Fingerprint,
+    id::AlertId,
+    persist::{GroupMark, GroupState, LastRun},
+    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
+};
+
+/// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
+/// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
+/// ahead. A later `endsAt` is taken as deliberate.
+pub const RENEWABLE_EXPIRY_MAX: Duration = Duration::from_secs(3600);
+
+/// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
+/// while the process was down.
+pub const END_GRACE_MAX: Duration = RESENT_VALIDITY_MAX;
+
+/// A wake-up that is this late means a pause.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+
+/// How many seconds before an expiry the node also wakes up, so that a pause is noticed even if it
+/// ends right after the expiry.
+const LEAD: i64 = 4;
+
+/// Detects pauses of the process, and extends the alerts whose renewals it missed.
+#[derive(Debug)]
+pub(in crate::engine) struct Downtime {
+    /// The Unix seconds at which to wake up: at most one for each second of an hour.
+    wake_ups: BTreeSet<i64>,
+    /// The second of the last tracked expiry. The alerts of one post usually share it.
+    last_expiry: i64,
+    expiries: Expiries,
+    warm_up: Duration,
+    /// When the process started, and when its warm-up ends.
+    started_at: Timestamp,
+    warm_up_ends: Instant,
+    /// The last time in which the process did not run: it ends at the start, or after a pause.
+    period: Range<Timestamp>,
+    /// When the shutdown began.
+    stopping_at: Option<Timestamp>,
+    /// Until when the senders have time to post the alerts from before that.
+    awaits_posts_until: Instant,
+    /// The restored alerts that were posted with a new start, until it is known whether a peer ran
+    /// in between. `None` in a replay, whose history has the result.
+    new_starts: Option<BTreeMap<AlertId, NewStart>>,
+}
+
+/// A restored alert that begins a new firing if, at some time after its last post, no member ran.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::engine) struct NewStart {
+    pub(in crate::engine) fingerprint: Fingerprint,
+    pub(in crate::engine) starts_at: Stamp,
+    pub(in crate::engine) end: End,
+}
+
+/// Returns how long an alert is valid without another post, if its sender renews it.
+fn validity(alert: &Alert) -> Option<Duration> {
+    let validity = alert.ends_at.at.since(alert.updated_at);
+    (!validity.is_zero() && validity <= RENEWABLE_EXPIRY_MAX).then_some(validity)
+}
+
+fn seconds(at: Timestamp) -> Option<NonZeroU32> {
+    NonZeroU32::new(u32::try_from(at.parts().0).ok()?)
+}
+
+impl Downtime {
+    pub(in crate::engine) fn new(now: Now, warm_up: Duration) -> Self {
+        Self {
+            wake_ups: BTreeSet::new(),
+            last_expiry: 0,
+            expiries: Expiries::default(),
+            warm_up,
+            started_at: now.wall,
+            warm_up_ends: now.instant + warm_up,
+            period: now.wall..now.wall,
+            stopping_at: None,
+            awaits_posts_until: now.instant + warm_up,
+            new_starts: Some(BTreeMap::new()),
+        }
+    }
+
+    /// Records when a firing alert expires.
+    #[inline]
+    pub(in crate::engine) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
+        let second = second_after(expiry);
+        if second != self.last_expiry && expiry <= now + RENEWABLE_EXPIRY_MAX {
+            self.last_expiry = second;
+            self.wake_ups
+                .extend([second - LEAD, second].into_iter().filter(|it| *it > now.parts().0));
+        }
+    }
+
+    /// Records that a post has moved the end of an alert.
+    #[inline]
+    pub(super) fn count_expiry(&mut self, now: Timestamp, update: &Update) {
+        let counted =
+            |end, posted_at| (now < end && end <= posted_at + RENEWABLE_EXPIRY_MAX).then_some(end);
+        self.expiries
+            .shift(counted(update.before.ends_at, update.before.at), counted(update.ends_at, now));
+    }
+
+    pub(super) fn take_expired(&mut self, now: Timestamp) -> bool {
+        self.expiries.take_expired(now)
+    }
+
+    pub(in crate::engine) fn deadline(&self, now: Now) -> Option<Deadline> {
+        let at = Timestamp::from_parts(*self.wake_ups.first()?, 0);
+        Some(Deadline { at: now.instant + at.since(now.wall), reason: Reason::Group })
+    }
+
+    /// Takes the wake-ups that are due. Returns `None` without one, else whether the process was
+    /// paused.
+    #[inline]
+    pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
+        let first = Timestamp::from_parts(*self.wake_ups.first()?, 0);
+        if first > now {
+            return None;
+        }
+        self.wake_ups = self.wake_ups.split_off(&(now.parts().0 + 1));
+        Some(now.since(first) > PAUSE_MIN)
+    }
+
+    /// Returns the record that the process is running.
+    pub(in crate::engine) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
+        LastRun { resumed_at: self.resumed_at(), until: self.stopping_at.unwrap_or(now) }.encode()
+    }
+
+    /// Records the start of a shutdown, during which posts are refused.
+    pub(super) const fn stop(&mut self, now: Timestamp) {
+        self.stopping_at = Some(now);
+    }
+
+    /// Returns the own ends of the alerts that were extended, for a checkpoint. Like [`LastRun`],
+    /// each is stored as the timer of a group that does not exist.
+    pub(in crate::engine) fn own_ends(
+        alerts: &Snapshot<Entry>,
+    ) -> impl Iterator<Item = (GroupMark, GroupState)> {
+        alerts.iter().filter_map(|(_, entry)| {
+            let next_flush = Timestamp::from_parts(entry.restored.stale_at?.get().into(), 0);
+            Some((GroupMark(entry.nflog_hash), GroupState { next_flush, flushes: 0 }))
+        })
+    }
+
+    /// Marks the restored alerts whose ends were extended by the last run.
+    pub(super) fn restore(
+        alerts: &mut Store,
+        LastRun { resumed_at, .. }: LastRun,
+        timers: &[(GroupMark, GroupState)],
+    ) {
+        let own_ends = timers.iter().filter(|(_, it)| it.flushes == 0);
+        let own_ends: BTreeMap<u64, Timestamp> =
+            own_ends.map(|(mark, it)| (mark.0, it.next_flush)).collect();
+        let latest_end = resumed_at + END_GRACE_MAX + Duration::from_secs(1);
+        for id in (0..alerts.end()).map(AlertId) {
+            let Some(Entry { alert, nflog_hash, .. }) =
+                alerts.get(id).filter(|it| it.alert.updated_at < resumed_at)
+            else {
+                continue;
+            };
+            // Earlier releases did not store the own end, but the extension was the validity
+            // period.
+            let is_extended = alert.ends_at.at <= latest_end && validity(alert).is_some();
+            let derived =
+                is_extended.then(|| alert.updated_at + alert.ends_at.at.since(resumed_at));
+            if let Some(end) = own_ends.get(nflog_hash).copied().or(derived) {
+                alerts.get_mut(id).expect("just seen").restored.stale_at = seconds(end);
+            }
+        }
+    }
+
+    /// Records that the process runs again.
+    pub(super) fn resume(&mut self, now: Now, stopped_at: Timestamp) {
+        (self.period, self.awaits_posts_until) = (stopped_at..now.wall, now.instant + self.warm_up);
+    }
+
+    /// Extends the alerts that were firing when the process stopped running. Returns whether any
+    /// end changed.
+    pub(super) fn extend(&mut self, alerts: &mut Store) -> bool {
+        let Range { start: stopped_at, end: now } = self.period;
+        let mut has_changed = false;
+        for id in (0..alerts.end()).map(AlertId) {
+            let Some(entry) = alerts.get(id).filter(|it| !it.alert.is_resolved(stopped_at)) else {
+                continue;
+            };
+            let (old_end, old) = (entry.alert.ends_at.at, entry.restored);
+            let end = match (old.stale_at, validity(&entry.alert)) {
+                // Repeated restarts do not renew the extension.
+                (Some(_), _) => now + old_end.since(stopped_at).min(END_GRACE_MAX),
+                (None, Some(validity)) => old_end.max(now + validity.min(END_GRACE_MAX)),
+                (None, None) => old_end,
+            };
+            let stale_at = old
+                .stale_at
+                .or(seconds(old_end))
+                .filter(|_| end > old_end || old.stale_at.is_some());
+            let has_expired = stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0);
+
+            alerts.set_end(id, end, now);
+            alerts.get_mut(id).expect("just seen").restored =
+                Restored { is_unconfirmed: true, has_expired, stale_at, ..old };
+            has_changed |= end > old_end;
+            self.track_expiry(now, end);
+            self.expiries.shift(None, (end <= now + RENEWABLE_EXPIRY_MAX).then_some(end));
+        }
+        has_changed
+    }
+
+    /// Returns when the process started, or its last pause ended.
+    pub(in crate::engine) const fn resumed_at(&self) -> Timestamp {
+        self.period.end
+    }
+
+    /// Returns the last time in which the process did not run.
+    #[inline]
+    pub(in crate::engine) fn period(&self) -> Range<Timestamp> {
+        self.period.clone()
+    }
+
+    pub(in crate::engine) const fn started_at(&self) -> Timestamp {
+        self.started_at
+    }
+
+    pub(in crate::engine) const fn warm_up_ends(&self) -> Instant {
+        self.warm_up_ends
+    }
+
+    /// Returns the end of the warm-up for restored alerts, which also follows a pause.
+    pub(in crate::engine) const fn awaits_posts_until(&self) -> Instant {
+        self.awaits_posts_until
+    }
+
+    /// As [`awaits_posts_until`](Self::awaits_posts_until), by the wall clock.
+    #[inline]
+    pub(in crate::engine) fn inhibits_until(&self, now: Now) -> Timestamp {
+        if now.instant < self.awaits_posts_until {
+            now.wall + self.awaits_posts_until.since(now.instant)
+        } else {
+            Timestamp::ZERO
+        }
+    }
+
+    /// Lets a fork continue the warm-up for restored alerts.
+    pub(super) fn continue_warm_up(&mut self, now: Now, until: Timestamp) {
+        self.period = now.wall..now.wall;
+        self.awaits_posts_until = now.instant + until.since(now.wall);
+    }
+
+    /// Notes the start that the sender of a firing alert gave.
+    #[inline]
+    pub(super) fn on_renewed(
+        &mut self,
+        now: Timestamp,
+        update: &Update,
+        fingerprint: Fingerprint,
+        starts_at: Stamp,
+    ) {
+        let Some(all) = &mut self.new_starts else { return };
+        if let Some(end) = update.before.end_during_downtime(starts_at.at, now) {
+            all.insert(update.id, NewStart { fingerprint, starts_at, end });
+        } else if all.get(&update.id).is_some_and(|it| starts_at.at <= it.end.at) {
+            // The other sender of a pair has seen it fire throughout.
+            all.remove(&update.id);
+        }
+    }
+
+    #[inline]
+    pub(super) fn take_new_starts(&mut self) -> Option<BTreeMap<AlertId, NewStart>> {
+        self.new_starts.as_mut().filter(|it| !it.is_empty()).map(core::mem::take)
+    }
+
+    /// Prepares the replay of a process that started at this time.
+    pub(super) fn begin_replay(&mut self, started_at: Timestamp) {
+        (self.started_at, self.new_starts) = (started_at, None);
+    }
+}

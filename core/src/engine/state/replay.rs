@@ -1,0 +1,129 @@
+//! Gives alerts and groups the states that history has recorded, for a replay.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
+
+use super::State;
+use crate::{
+    alert::{Alert, AtStop, Mark, Restored},
+    engine::resume,
+    history::detail::{AlertState, Timer},
+    id::{AlertId, GroupId},
+    map::Map,
+    persist::GroupMark,
+    time::{Now, Timestamp},
+};
+
+impl State {
+    /// Gives alerts their recorded states, and groups their members and timers. Returns the groups
+    /// whose flush was in progress, each with the time of its tick.
+    pub(in crate::engine) fn continue_groups(
+        &mut self,
+        now: Now,
+        timers: &[Timer],
+        states: &[AlertState],
+    ) -> Vec<(GroupId, Timestamp)> {
+        let timers: BTreeMap<GroupMark, &Timer> = timers.iter().map(|it| (it.mark, it)).collect();
+        let muted: BTreeSet<u64> =
+            states.iter().filter(|it| it.is_muted).map(|it| it.hash).collect();
+        let config = self.config.clone();
+        let restored = states.iter().filter(|it| it.restored.is_unconfirmed);
+        let restored: BTreeSet<u64> = restored.map(|it| it.hash).collect();
+        for id in (0..self.alerts.end()).map(AlertId) {
+            let posted = self.alerts.get_mut(id).filter(|it| !restored.contains(&it.nflog_hash));
+            posted.into_iter().for_each(|it| it.restored = Restored::default());
+        }
+        let is_renewed =
+            |it: &&AlertState| it.ends_at > now.wall && it.restored == Restored::default();
+        self.extend_alerts(
+            now,
+            &Vec::from_iter(states.iter().filter(|it| !is_renewed(it)).copied()),
+        );
+        self.groups = self.groups.emptied();
+        for id in (0..self.alerts.end()).map(AlertId) {
+            let Some(entry) = self.alerts.get_mut(id) else { continue };
+            entry.groups = 0;
+            entry.mark = if muted.contains(&entry.nflog_hash) {
+                Mark::Suppressed
+            } else {
+                Mark::Unprocessed
+            };
+            let alert = &entry.alert;
+            for route in entry.routes.iter().map(|route| config.tree.route(*route)) {
+                let timer = timers.get(&resume::mark(route, &route.group_labels(&alert.labels)));
+                if !alert.is_resolved(now.wall)
+                    || timer.is_some_and(|it| it.resolved.contains(&entry.nflog_hash))
+                {
+                    self.groups.place(now, route, id, &alert.labels, alert.starts_at.at);
+                    entry.groups += 1;
+                }
+            }
+        }
+        let mut flushing = Vec::new();
+        let instant = |at: Timestamp| (now.instant + at.since(now.wall)).before(now.wall.since(at));
+        for (id, group) in self.groups.snapshot().iter() {
+            let (id, route) = (GroupId(id), config.tree.route(group.route));
+            let Some(timer) = timers.get(&resume::mark(route, &group.labels)) else { continue };
+            let phase = timer.other_phase.map(|first| first.map(instant));
+            self.groups.resume(id, instant(timer.next_flush).max(now.instant), timer.flushes);
+            self.groups.set_other_phase(id, phase);
+            self.groups.get_mut(id).expect("just listed").muted_by =
+                timer.muted_by.as_slice().into();
+            if timer.is_flushing {
+                flushing.push((id, timer.next_flush - route.group_interval));
+            }
+            if let Some(at) = timer.extra_flush {
+                self.groups.schedule_flush(id, instant(at).max(now.instant));
+            }
+        }
+        flushing
+    }
+
+    /// Finds the stored alert with the same labels.
+    pub(in crate::engine) fn find_alert(&self, alert: &Alert) -> Option<AlertId> {
+        self.alerts.find(alert.labels.fingerprint(), alert.labels.as_bytes())
+    }
+
+    /// Gives a stored alert the start and end of a recorded one.
+    pub(in crate::engine) fn set_times(&mut self, now: Now, alert: &Alert) {
+        if let Some(id) = self.find_alert(alert) {
+            self.alerts.set_end(id, alert.ends_at.at, now.wall);
+            self.alerts.get_mut(id).expect("just found").alert.starts_at = alert.starts_at;
+        }
+    }
+
+    /// Lets an alert expire as recorded.
+    pub(in crate::engine) fn expire_alert(&mut self, now: Now, alert: &Alert) {
+        if let Some(id) = self.find_alert(alert) {
+            self.alerts.set_end(id, alert.ends_at.at.min(now.wall), now.wall);
+        }
+    }
+
+    /// Gives a stored alert its recorded annotations.
+    pub(in crate::engine) fn annotate_alert(&mut self, alert: &Alert) {
+        if let Some(entry) = self.find_alert(alert).and_then(|id| self.alerts.get_mut(id)) {
+            entry.alert.annotations = alert.annotations.clone();
+        }
+    }
+
+    /// Gives alerts the ends that they got after a start or a pause.
+    pub(in crate::engine) fn extend_alerts(&mut self, now: Now, alerts: &[AlertState]) {
+        let mut ids = Map::new();
+        self.alerts.iter().for_each(|(id, entry)| _ = ids.insert(entry.nflog_hash, id));
+        for state in alerts {
+            let Some(&id) = ids.get(&state.hash) else { continue };
+            self.alerts.set_end(id, state.ends_at, now.wall);
+            let entry = self.alerts.get_mut(id).expect("just listed");
+            (entry.alert.updated_at, entry.alert.timeout) = (state.updated_at, state.timeout);
+            let at_stop = entry.restored.at_stop;
+            let at_stop = if state.is_muted && state.restored.is_unconfirmed {
+                AtStop::Muted
+            } else {
+                at_stop
+            };
+            entry.restored = Restored { at_stop, ..state.restored };
+        }
+    }
+}
