@@ -1,14 +1,57 @@
-//! What chat integrations share: error codes in a response body, and mentions in alert text.
+//! Shared parts of chat integrations: bot webhooks, error codes in responses, and mentions.
 
 use alloc::{format, string::String};
 
 use serde_json::Value as Json;
 
-use super::service::AttemptContext;
+use super::{
+    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
+    service::AttemptContext,
+};
 use crate::client::{
     Cause, HttpResponse, Outcome,
     redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
 };
+
+/// The limit of DingTalk and Feishu for a request body. A longer message is shortened.
+const BODY_BYTES_MAX: usize = 20_000;
+/// The length of a title that leaves room for the message.
+pub(super) const TITLE_CHARS_MAX: usize = 200;
+
+/// Defines the items of `Service` that follow from the keys `webhook_url`, `secret` and their
+/// `_file` variants.
+macro_rules! signed_webhook {
+    () => {
+        const PLACEHOLDER: &'static str = "webhook_url: <secret>";
+
+        fn files(&self) -> Vec<(&'static str, &str)> {
+            [("webhook_url_file", &*self.webhook_url_file), ("secret_file", &self.secret_file)]
+                .into()
+        }
+
+        fn identify_address(&self, id: &mut super::destination::Identity<'_>) {
+            id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
+        }
+    };
+}
+pub(super) use signed_webhook;
+
+/// Renders a plain title and a Markdown message, and returns the request body that `body` makes of
+/// them, within [`BODY_BYTES_MAX`].
+pub(super) fn render_body(
+    context: &AttemptContext<'_>,
+    title: &str,
+    message: &str,
+    body: impl Fn(&str, &str) -> String,
+) -> Result<String, Outcome> {
+    let mut render = context.render(0).with_character_references();
+    let title = render.message("title", title, &FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX));
+    let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
+    let fits = |message: &str| body(&title, message).len() < BODY_BYTES_MAX;
+    let message = render.message_within("message", message, &form, &fits);
+    render.finish()?;
+    Ok(body(&title, &message))
+}
 
 /// What the body of a response says about a message.
 #[derive(Clone, Copy)]

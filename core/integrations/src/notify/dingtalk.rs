@@ -9,13 +9,11 @@ use alloc::{
 use serde_json::Value as Json;
 
 use super::{
-    chat_bot::{self, Verdict},
+    chat_bot::{self, TITLE_CHARS_MAX, Verdict},
     constraint::{
         Constraint::{Chars, OneLine, Required},
         Rule,
     },
-    destination::Identity,
-    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::{at_most_one, exactly_one},
     service::{AttemptContext, NextAction, Service},
@@ -27,11 +25,6 @@ use crate::{
     template::{escape_markdown, escape_query},
     yaml::{Abort, Cursor},
 };
-
-/// DingTalk's limit for the request body.
-const BODY_BYTES_MAX: usize = 20_000;
-/// The length of a title that leaves room for the message.
-const TITLE_CHARS_MAX: usize = 200;
 
 schema! {
     /// The settings in `dingtalk_configs`.
@@ -94,34 +87,19 @@ impl DingtalkConfig {
 impl Service for DingtalkConfig {
     const NAME: &'static str = "dingtalk";
 
-    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
-
     const CONSTRAINTS: &'static [Rule] = &[("title", &[OneLine, Required, Chars(TITLE_CHARS_MAX)])];
 
-    fn files(&self) -> Vec<(&'static str, &str)> {
-        [("webhook_url_file", &*self.webhook_url_file), ("secret_file", &self.secret_file)].into()
-    }
-
-    fn identify_address(&self, id: &mut Identity<'_>) {
-        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
-    }
+    chat_bot::signed_webhook!();
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
             return Ok(chat_bot::judge(context, response, verdict).into());
         }
-        let mut render = context.render(0).with_character_references();
-        let form = FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX);
-        let title = render.message("title", &self.title, &form);
-        let is_firing = context.is_firing();
-        let body = |message: &str| self.body(&title, message, is_firing);
-        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
-        let fits = |message: &str| body(message).len() < BODY_BYTES_MAX;
-        let message = render.message_within("message", &self.message, &form, &fits);
-        render.finish()?;
-
+        let body = chat_bot::render_body(context, &self.title, &self.message, |title, message| {
+            self.body(title, message, context.is_firing())
+        })?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
-        let mut request = Request::post_json(url, body(&message)).secret(url);
+        let mut request = Request::post_json(url, body).secret(url);
         let secret = context.inline_or_file(&self.secret, &self.secret_file);
         if !secret.is_empty() {
             let millis = (context.now.as_nanos() / 1_000_000).to_string();

@@ -9,13 +9,11 @@ use alloc::{
 use serde_json::Value as Json;
 
 use super::{
-    chat_bot::{self, Verdict, disable_mentions},
+    chat_bot::{self, TITLE_CHARS_MAX, Verdict, disable_mentions},
     constraint::{
         Constraint::{Chars, OneLine, Required},
         Rule,
     },
-    destination::Identity,
-    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::{at_most_one, exactly_one},
     service::{AttemptContext, NextAction, Service},
@@ -26,11 +24,6 @@ use crate::{
     schema::{Context, schema},
     yaml::{Abort, Cursor},
 };
-
-/// Feishu's limit for the request body is "20 KB".
-const BODY_BYTES_MAX: usize = 20_000;
-/// The length of a title that leaves room for the message.
-const TITLE_CHARS_MAX: usize = 200;
 
 schema! {
     /// The settings in `feishu_configs`.
@@ -95,18 +88,10 @@ impl FeishuConfig {
 impl Service for FeishuConfig {
     const NAME: &'static str = "feishu";
 
-    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
-
     const CONSTRAINTS: &'static [Rule] =
         &[("title", &[OneLine, Chars(TITLE_CHARS_MAX)]), ("message", &[Required])];
 
-    fn files(&self) -> Vec<(&'static str, &str)> {
-        [("webhook_url_file", &*self.webhook_url_file), ("secret_file", &self.secret_file)].into()
-    }
-
-    fn identify_address(&self, id: &mut Identity<'_>) {
-        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
-    }
+    chat_bot::signed_webhook!();
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
@@ -117,25 +102,17 @@ impl Service for FeishuConfig {
         // Unlike DingTalk, Feishu uses the time and the secret as the key, and signs nothing.
         let sign = (!secret.is_empty()).then(|| hmac_base64(&format!("{seconds}\n{secret}"), ""));
 
-        let mut render = context.render(0).with_character_references();
-        let form = FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX);
-        let title = render.message("title", &self.title, &form);
-        let body = |message: &str| {
+        let body = chat_bot::render_body(context, &self.title, &self.message, |title, message| {
             let mut body = Object::new();
             if let Some(sign) = &sign {
                 body.text("timestamp", &seconds).text("sign", sign);
             }
-            let card = self.card(&title, message, context.is_firing());
+            let card = self.card(title, message, context.is_firing());
             body.text("msg_type", "interactive").raw("card", &card).done()
-        };
-        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
-        let fits = |message: &str| body(message).len() < BODY_BYTES_MAX;
-        let message = render.message_within("message", &self.message, &form, &fits);
-        render.finish()?;
-
+        })?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         // For an hour, a signature is as good as the secret.
-        let request = Request::post_json(url, body(&message)).secret(sign.unwrap_or_default());
+        let request = Request::post_json(url, body).secret(sign.unwrap_or_default());
         Ok(Request { reads_answer: true, ..request }.into())
     }
 }
