@@ -39,7 +39,7 @@ use core::time::Duration;
 pub use self::documents::split_documents;
 pub use self::{
     client::http_client,
-    declarations::declarations,
+    declarations::{declarations, sections},
     error::ConfigError,
     extensions::{
         Extensions, SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions,

@@ -3,11 +3,13 @@
 //!
 //! A [`Field`] is decoded in place over its default, as Go's YAML library fills structs: null
 //! clears a struct field. The macro `schema!` implements `Field` for such structs, so that they
-//! nest.
+//! nest. The macro `keys!` declares the keys of a section that has a reader of its own. Both
+//! describe their keys as a [`Section`], from which the reference and the JSON Schemas are made.
 
 mod any;
 mod describe;
 mod field;
+mod keys;
 mod span;
 mod structure;
 pub mod url;
@@ -22,7 +24,7 @@ use core::{cell::RefCell, fmt};
 pub(crate) use self::any::NotFinite;
 pub use self::{
     any::{Any, retype},
-    describe::{Declarations, DeclaredKey},
+    describe::{Declarations, DeclaredKey, Fallback, Section},
     field::Field,
     span::{GoDuration, GoDurationString, PromDuration, read_duration},
     url::{Smarthost, Url},
@@ -30,6 +32,7 @@ pub use self::{
 #[doc(hidden)]
 pub use self::{
     describe::{Describe, type_names},
+    keys::{concat_names, keys},
     structure::schema,
 };
 use crate::{

@@ -56,54 +56,60 @@ pub mod wechat;
 /// A row has a name with the type of its settings, its key in a receiver, its position in the
 /// delivery order, and `no_http` if it has no `http_config`. The order of the rows is
 /// Alertmanager's for keys in a receiver, and for printing. The `released` rows are the variants of
-/// [`Kind`], which cannot grow; a new row goes at the end.
+/// [`Kind`], which cannot grow; a new row goes at the end. The doc comment of a row describes its
+/// key in the reference.
 macro_rules! registry {
     ($define:ident) => {
         $define! {
             released {
-                /// Posts to a Discord channel.
+                /// Discord messages.
                 Discord(discord::DiscordConfig), "discord_configs", 10;
-                /// Sends email through an SMTP server.
+                /// Emails over SMTP.
                 Email(email::EmailConfig), "email_configs", 1, no_http;
-                /// Posts to incident.io.
+                /// incident.io alerts.
                 Incidentio(incidentio::IncidentioConfig), "incidentio_configs", 15;
-                /// Manages a PagerDuty incident.
+                /// PagerDuty incidents.
                 Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", 2;
-                /// Posts to a Slack channel.
+                /// Slack messages.
                 Slack(slack::SlackConfig), "slack_configs", 5;
-                /// Posts JSON to a URL.
+                /// HTTP POST requests with a JSON body.
                 Webhook(webhook::WebhookConfig), "webhook_configs", 0;
-                /// Creates and closes an OpsGenie alert.
+                /// Opsgenie or Jira Service Management alerts.
                 Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", 3;
-                /// Sends a message on WeChat Work.
+                /// WeChat Work messages.
                 Wechat(wechat::WechatConfig), "wechat_configs", 4;
-                /// Sends a message over Pushover.
+                /// Pushover push notifications.
                 Pushover(pushover::PushoverConfig), "pushover_configs", 7;
-                /// Posts to VictorOps.
+                /// Splunk On-Call (VictorOps) incidents.
                 Victorops(victorops::VictoropsConfig), "victorops_configs", 6;
-                /// Publishes to Amazon SNS.
+                /// Amazon SNS messages.
                 Sns(sns::SnsConfig), "sns_configs", 8;
-                /// Sends to a Telegram chat.
+                /// Telegram messages.
                 Telegram(telegram::TelegramConfig), "telegram_configs", 9;
-                /// Posts to a Webex room.
+                /// Webex messages.
                 Webex(webex::WebexConfig), "webex_configs", 11;
-                /// Posts a card to Microsoft Teams.
+                /// Microsoft Teams messages through connectors, which Microsoft has retired.
                 MsTeams(msteams::MsTeamsConfig), "msteams_configs", 12;
-                /// Posts an adaptive card to Teams.
+                /// Microsoft Teams messages through workflows.
                 MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", 13;
-                /// Creates and updates a Jira issue.
+                /// Jira issues.
                 Jira(jira::JiraConfig), "jira_configs", 14;
-                /// Posts to a Rocket.Chat channel.
+                /// Rocket.Chat messages.
                 Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", 16;
-                /// Posts to a Mattermost channel.
+                /// Mattermost posts.
                 Mattermost(mattermost::MattermostConfig), "mattermost_configs", 17;
-                /// Writes to campana's own log.
-                Log(log::LogConfig), "log_configs", 18, no_http;
+                /// Lines in campana's own log.
+                Log(log::LogConfig), "log_configs", 18, no_http => campana_only();
             }
+            /// DingTalk messages.
             Dingtalk(dingtalk::DingtalkConfig), "dingtalk_configs", 19;
+            /// Feishu or Lark cards.
             Feishu(feishu::FeishuConfig), "feishu_configs", 20;
+            /// Matrix messages.
             Matrix(matrix::MatrixConfig), "matrix_configs", 21;
+            /// ntfy push notifications.
             Ntfy(ntfy::NtfyConfig), "ntfy_configs", 22;
+            /// SMS or phone calls through Twilio.
             Twilio(twilio::TwilioConfig), "twilio_configs", 23;
         }
     };

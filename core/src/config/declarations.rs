@@ -1,19 +1,39 @@
-//! The sections of the configuration that `schema!` declares.
+//! The declared keys of the files that the server reads.
 
-use super::raw::{recorder::EventRecorder, tracing::Tracing};
-use crate::{
-    notify::{Global, Kind},
-    schema::{Declarations, Describe as _},
-};
+use alloc::vec::Vec;
 
-/// Returns the keys, types and defaults of `global`, `tracing`, `event_recorder`, the integrations
-/// and the structs inside of them. Sections with a reader of their own, such as `route` and
-/// `http_config`, are not included.
+use super::{extensions::ExtensionsKeys, raw::FileKeys, tls::GossipTlsKeys, web::WebKeys};
+use crate::schema::{Declarations, DeclaredKey, Describe as _, Section};
+
+/// Returns the sections `configuration`, `extensions_file`, `web_config` and `cluster_tls_config`,
+/// which are the top levels of files. Every other section follows the first one that contains it.
+pub fn sections() -> Vec<Section> {
+    let mut sections = Vec::new();
+    FileKeys::describe(&mut sections);
+    ExtensionsKeys::describe(&mut sections);
+    WebKeys::describe(&mut sections);
+    GossipTlsKeys::describe(&mut sections);
+    sections
+}
+
+/// Returns the keys of those [`sections`] that a struct declares: `global`, `tracing`,
+/// `event_recorder`, the integrations and the structs inside of them. Type names refer to these
+/// structs, and a path is a `string`.
 pub fn declarations() -> Declarations {
-    let mut declarations = Declarations::new();
-    Global::describe(&mut declarations);
-    Tracing::describe(&mut declarations);
-    EventRecorder::describe(&mut declarations);
-    Kind::declare(&mut declarations);
-    declarations
+    let sections = sections();
+    let with_rust_type = |key: &DeclaredKey| {
+        let words = key.type_name.split(' ').map(|word| match word {
+            "path" => "string",
+            _ => sections
+                .iter()
+                .find(|it| it.name == word)
+                .and_then(|it| it.rust_name)
+                .unwrap_or(word),
+        });
+        let mut key = key.clone();
+        key.type_name = words.collect::<Vec<_>>().join(" ");
+        key
+    };
+    let keys = |section: &Section| section.keys.iter().map(with_rust_type).collect();
+    sections.iter().filter_map(|it| Some((it.rust_name?, keys(it)))).collect()
 }

@@ -25,6 +25,7 @@ use alloc::{
 };
 
 pub use self::text::{SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions};
+use self::{access::AccessKeys, acknowledgements::AcknowledgementKeys};
 pub(super) use self::{
     receivers::graft,
     text::{Texts, mark, split, unmark},
@@ -34,7 +35,7 @@ use crate::{
     access::Rules,
     label::Mode,
     on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows},
-    schema::{Context, Warning},
+    schema::{Context, Warning, keys},
     yaml::{
         self, Abort, Cursor, Log, Node, Out, Problem, Value, decode::SourceLocation, emit::Key,
     },
@@ -108,18 +109,10 @@ pub(super) struct File {
     pub(super) missed: Vec<Warning>,
 }
 
-const KEYS: &[&str] = &[
-    "receivers",
-    "acknowledgements",
-    "escalations",
-    "heartbeats",
-    "maintenance_windows",
-    "access",
-];
-
 /// Says where a section belongs, if `problem` reports it as an unknown key of the main file.
 pub(super) fn redirect_section(problem: &mut Problem) {
-    let mut messages = KEYS.iter().map(|key| alloc::format!("field {key} not found; "));
+    let mut messages =
+        ExtensionsKeys::NAMES.iter().map(|key| alloc::format!("field {key} not found; "));
     let found = messages.find(|it| problem.text.starts_with(it));
     if let Some(message) = found.filter(|_| problem.path.is_empty()) {
         problem.text = message + "move it to the extensions file (--config.extensions-file)";
@@ -166,9 +159,28 @@ fn refuse_more_documents(text: &str) -> Result<(), Vec<Problem>> {
     Ok(())
 }
 
+keys! {
+    /// The top level of the file of `--config.extensions-file`. Only campana reads it.
+    pub(super) ExtensionsKeys as "extensions_file" {
+        /// Further receivers, and campana's own keys for the receivers of the main file that have
+        /// the same names. A key cannot be set in both files.
+        "receivers": [raw::receiver::ReceiverKeys],
+        /// How long acknowledgements last.
+        "acknowledgements": AcknowledgementKeys,
+        /// The receivers that are notified if nobody acknowledges an alert.
+        "escalations": [escalations::EscalationKeys],
+        /// Signals whose absence raises the alert `HeartbeatMissing`.
+        "heartbeats": [heartbeats::HeartbeatKeys],
+        /// Recurring or permanent mutes.
+        "maintenance_windows": [maintenance::WindowKeys],
+        /// Who may do what. Without it, every client may do everything.
+        "access": AccessKeys,
+    }
+}
+
 fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
-    root.fields(KEYS, |key, at| {
+    root.fields(ExtensionsKeys::NAMES, |key, at| {
         match key {
             "access" => file.settings.access = Some(Arc::new(access::read(&at, context)?)),
             "receivers" => file.receivers = receivers::read(&at, context)?,

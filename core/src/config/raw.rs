@@ -12,12 +12,16 @@ pub mod tracing;
 use alloc::{string::String, vec::Vec};
 
 use self::{
-    inhibit::InhibitRule, interval::Interval, receiver::Receiver, recorder::EventRecorder,
-    route::Route, tracing::Tracing,
+    inhibit::InhibitRule,
+    interval::Interval,
+    receiver::Receiver,
+    recorder::EventRecorder,
+    route::{Route, RouteKeys},
+    tracing::Tracing,
 };
 use crate::{
     notify::Global,
-    schema::{Context, Field as _},
+    schema::{Context, Field as _, keys},
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
@@ -47,17 +51,29 @@ pub struct File {
     pub event_recorder: Option<EventRecorder>,
 }
 
-const KEYS: [&str; 9] = [
-    "global",
-    "route",
-    "inhibit_rules",
-    "receivers",
-    "templates",
-    "mute_time_intervals",
-    "time_intervals",
-    "tracing",
-    "event_recorder",
-];
+keys! {
+    /// The top level of the configuration file.
+    pub(super) FileKeys as "configuration" {
+        /// Defaults for all receivers.
+        "global": Global,
+        /// The root of the routing tree. Every alert enters here.
+        "route": RouteKeys => required(),
+        /// Rules that mute alerts while other alerts fire.
+        "inhibit_rules": [inhibit::RuleKeys],
+        /// The named destinations that routes refer to.
+        "receivers": [receiver::ReceiverKeys],
+        /// Template files to load. Glob patterns such as `templates/*.tmpl` are allowed.
+        "templates": ["path"],
+        /// Deprecated name of `time_intervals`.
+        "mute_time_intervals": [interval::IntervalKeys],
+        /// Named schedules that routes refer to.
+        "time_intervals": [interval::IntervalKeys],
+        /// Export of OpenTelemetry traces.
+        "tracing": Tracing,
+        /// Export of alert, silence and notification events.
+        "event_recorder": EventRecorder,
+    }
+}
 
 /// Parses the document. Type errors and unknown keys are collected in the log.
 ///
@@ -65,7 +81,7 @@ const KEYS: [&str; 9] = [
 /// A value is invalid; parsing stops at the first one.
 pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
-    root.fields(&KEYS, |key, at| {
+    root.fields(FileKeys::NAMES, |key, at| {
         match key {
             "global" => {
                 file.global_spot = at.source_location();

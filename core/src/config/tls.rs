@@ -12,7 +12,7 @@ use crate::{
     },
     event::Event,
     label::Mode,
-    schema::Context,
+    schema::{Context, keys},
     yaml::{self, Abort, Cursor, Log, Problem},
 };
 
@@ -133,6 +133,17 @@ pub fn gossip_tls(text: &[u8], origin: &Origin<'_>) -> Result<GossipTls, ConfigE
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
 }
 
+keys! {
+    /// The top level of the file of `--cluster.tls-config`, which makes cluster members gossip over
+    /// TLS.
+    pub(super) GossipTlsKeys as "cluster_tls_config" {
+        /// TLS settings of connections from peers.
+        "tls_server_config": ServerTlsKeys => required(),
+        /// TLS settings of connections to peers.
+        "tls_client_config": TlsConfig => required(),
+    }
+}
+
 fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     let one = |problem| Vec::from([problem]);
     let root = yaml::load(text).map_err(one)?;
@@ -141,7 +152,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     let mut server = None;
     let mut client = None;
     if let Some(root) = &root {
-        let read = Cursor::root(root, &log).fields(&["tls_server_config", "tls_client_config"], {
+        let read = Cursor::root(root, &log).fields(GossipTlsKeys::NAMES, {
             |name, at| {
                 match name {
                     _ if at.node.is_null() => {}
@@ -165,21 +176,45 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     })
 }
 
-const SERVER_KEYS: [&str; 13] = [
-    "cert",
-    "cert_file",
-    "key",
-    "key_file",
-    "client_ca",
-    "client_ca_file",
-    "client_auth_type",
-    "client_allowed_sans",
-    "min_version",
-    "max_version",
-    "cipher_suites",
-    "curve_preferences",
-    "prefer_server_cipher_suites",
-];
+keys! {
+    /// TLS settings of a server. A certificate and its key are required.
+    pub(super) ServerTlsKeys as "tls_server_config" {
+        /// Server certificate chain in PEM format.
+        "cert": "string",
+        /// File that contains the value of `cert`. Set only one of the two.
+        "cert_file": "path",
+        /// Private key in PEM format.
+        "key": "secret",
+        /// File that contains the value of `key`. Set only one of the two.
+        "key_file": "path",
+        /// CA certificates in PEM format that verify clients. Required by the policies that verify.
+        "client_ca": "string",
+        /// File that contains the value of `client_ca`. Set only one of the two.
+        "client_ca_file": "path",
+        /// Policy for client certificates (mutual TLS).
+        "client_auth_type": "string" => or("NoClientCert").one_of(&[
+            "NoClientCert",
+            "RequestClientCert",
+            "RequireAnyClientCert",
+            "VerifyClientCertIfGiven",
+            "RequireAndVerifyClientCert",
+        ]),
+        /// Subject alternative names, one of which a client certificate must have.
+        "client_allowed_sans": ["string"],
+        /// Minimum TLS version. campana never uses a version below 1.2.
+        "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
+        /// Maximum TLS version. A version below 1.2 is rejected.
+        "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
+        /// Allowed TLS 1.2 cipher suites, by their IANA names. CBC suites and RSA key exchange are
+        /// dropped with a warning; a list of only those is rejected.
+        "cipher_suites": ["string"],
+        /// Allowed key exchange groups: `X25519`, `X25519MLKEM768`, `CurveP256`, `CurveP384`,
+        /// `CurveP521`.
+        "curve_preferences": ["string"],
+        /// Accepted, but has no effect.
+        "prefer_server_cipher_suites": "boolean",
+    }
+}
 
 fn read_server(at: &Cursor<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
     let value = |at: &Cursor<'_>| at.text().filter(|text| !text.is_empty()).map(Arc::<str>::from);
@@ -202,7 +237,7 @@ fn read_server(at: &Cursor<'_>, context: &Context<'_>) -> Result<ServerTls, Abor
     let mut curves = Vec::new();
     let mut sans = Vec::new();
     let mut unspoken = Vec::new();
-    at.fields(&SERVER_KEYS, |name, at| {
+    at.fields(ServerTlsKeys::NAMES, |name, at| {
         match name {
             "cert" | "cert_file" => certs.extend(text(name, &at)),
             "key" => keys.extend(value(&at).map(|key| SecretSource::Inline(Secret::new(&*key)))),
@@ -341,7 +376,7 @@ pub(super) fn read_optional_server(
     context: &Context<'_>,
 ) -> Result<Option<ServerTls>, Abort> {
     let mut is_wanted = !matches!(at.node.value, yaml::Value::Map(_));
-    at.fields(&SERVER_KEYS, |name, at| {
+    at.fields(ServerTlsKeys::NAMES, |name, at| {
         let is_of_certificates =
             name.starts_with("cert") || name.starts_with("key") || name.starts_with("client_ca");
         let is_auth = name == "client_auth_type";

@@ -10,11 +10,14 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{ConfigError, Origin, ServerTls, invisible, tls};
+use super::{
+    ConfigError, Origin, ServerTls, invisible,
+    tls::{self, ServerTlsKeys},
+};
 use crate::{
     client::Secret,
     label::Mode,
-    schema::{Context, Field as _, PromDuration},
+    schema::{Context, Field as _, PromDuration, keys},
     yaml::{self, Abort, Cursor, Log, Problem},
 };
 
@@ -72,6 +75,21 @@ pub fn web(text: &[u8], origin: &Origin<'_>) -> Result<Web, ConfigError> {
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
 }
 
+keys! {
+    /// The top level of the file of `--web.config.file`, which secures the API and the web UI.
+    pub(super) WebKeys as "web_config" {
+        /// Enables HTTPS.
+        "tls_server_config": ServerTlsKeys,
+        /// HTTP/2 and response headers.
+        "http_server_config": HttpKeys,
+        /// User names and the bcrypt hashes of their passwords, with a cost from 4 to 15. If there
+        /// are any, requests require basic authentication.
+        "basic_auth_users": {"secret"},
+        /// Limit on the request rate.
+        "rate_limit": RateKeys,
+    }
+}
+
 fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     let one = |problem| Vec::from([problem]);
     let root = yaml::load(text).map_err(one)?;
@@ -79,8 +97,7 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     let log = Log::default();
     let mut web = Web::default();
     if let Some(root) = &root {
-        let keys = ["tls_server_config", "http_server_config", "basic_auth_users", "rate_limit"];
-        let read = Cursor::root(root, &log).fields(&keys, |key, at| match key {
+        let read = Cursor::root(root, &log).fields(WebKeys::NAMES, |key, at| match key {
             _ if at.node.is_null() => Ok(()),
             "tls_server_config" => {
                 tls::read_optional_server(&at, &context).map(|tls| web.tls = tls)
@@ -95,8 +112,20 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     if problems.is_empty() { Ok(web) } else { Err(problems) }
 }
 
+keys! {
+    /// HTTP settings of the web server.
+    HttpKeys as "http_server_config" {
+        /// Whether HTTP/2 is offered over TLS. `campana-std` serves only HTTP/1.1.
+        "http2": "boolean" => or(true),
+        /// Headers added to every response. Allowed: `Content-Security-Policy`,
+        /// `Strict-Transport-Security`, `X-Content-Type-Options`, `X-Frame-Options`,
+        /// `X-XSS-Protection`.
+        "headers": {"string"},
+    }
+}
+
 fn read_http(at: &Cursor<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Abort> {
-    at.fields(&["http2", "headers"], |key, at| match key {
+    at.fields(HttpKeys::NAMES, |key, at| match key {
         "http2" => web.http2.read(&at, context),
         _ => at.entries(|name, value| {
             let Some((name, values)) = HEADERS.iter().find(|(known, _)| *known == name) else {
@@ -159,10 +188,20 @@ fn is_bcrypt(text: &str) -> bool {
         && ends(52, b".CGKOSWaeimquy26")
 }
 
+keys! {
+    /// A token bucket that all clients share. Requests above the limit get status 429.
+    RateKeys as "rate_limit" {
+        /// Time in which the bucket gains one request. 0: no limit.
+        "interval": "duration" => or("0s"),
+        /// Capacity of the bucket. With an `interval`, 0 rejects every request.
+        "burst": "unsigned" => or(0),
+    }
+}
+
 fn read_rate(at: &Cursor<'_>, context: &Context<'_>) -> Result<Option<Rate>, Abort> {
     let mut interval = PromDuration::default();
     let mut burst = 0_u64;
-    at.fields(&["interval", "burst"], |key, at| match key {
+    at.fields(RateKeys::NAMES, |key, at| match key {
         "interval" => interval.read(&at, context),
         _ => burst.read(&at, context),
     })?;

@@ -173,6 +173,9 @@ pub enum TlsVersion {
 }
 
 impl TlsVersion {
+    /// The names of all versions in the configuration.
+    pub const NAMES: &[&str] = &["TLS10", "TLS11", "TLS12", "TLS13"];
+
     /// Reads a version as the configuration names it.
     pub fn parse(text: &str) -> Option<Self> {
         Some(match text {

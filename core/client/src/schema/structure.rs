@@ -4,12 +4,15 @@
 /// field's key is its name unless `as` gives another; `always` prints it even if it has no value;
 /// `hidden` never prints it. The expression after `=` is the default.
 ///
+/// The doc comments are the descriptions in the reference. After `=>`, the methods of
+/// [`DeclaredKey`](super::DeclaredKey) add facts to it; they do not affect parsing.
+///
 /// ```text
 /// schema! {
-///     /// The struct's documentation.
-///     pub struct Name check Self::check {
-///         /// The field's documentation.
-///         pub field: Type,
+///     /// The description of the section.
+///     pub struct Name as "name_in_the_reference" check Self::check {
+///         /// The description of the key.
+///         pub field: Type => templated().required(),
 ///         /// One with a default, always printed.
 ///         pub other: bool = true; always,
 ///         /// A key that is a Rust keyword.
@@ -24,19 +27,20 @@
 #[macro_export]
 macro_rules! __schema {
     (
-        $(#[$meta:meta])*
-        pub struct $name:ident $(check $check:path)? {
+        $(#[doc = $doc:literal])+
+        pub struct $name:ident as $section:literal $(check $check:path)? {
             $(
-                $(#[$field_meta:meta])*
+                $(#[doc = $help:literal])+
                 pub $field:ident: $type:ty
                     $(as $key:literal)? $(= $default:expr)? $(; $mode:ident)?
+                    $(=> $($note:ident($($argument:expr)?)).+)?
             ),* $(,)?
         }
     ) => {
-        $(#[$meta])*
+        $(#[doc = $doc])+
         #[derive(Clone, Debug, PartialEq)]
         pub struct $name {
-            $( $(#[$field_meta])* pub $field: $type, )*
+            $( $(#[doc = $help])+ pub $field: $type, )*
         }
 
         impl Default for $name {
@@ -46,13 +50,20 @@ macro_rules! __schema {
         }
 
         impl $crate::schema::Describe for $name {
-            fn describe(declarations: &mut $crate::schema::Declarations) -> alloc::string::String {
-                let defaults = Self::default();
-                let keys = [$( $crate::schema::DeclaredKey::new(
-                    $crate::schema::schema!(@key $field $($key)?), &defaults.$field, declarations,
-                ), )*];
-                declarations.insert(stringify!($name), keys.into());
-                stringify!($name).into()
+            fn describe(
+                sections: &mut alloc::vec::Vec<$crate::schema::Section>,
+            ) -> alloc::string::String {
+                use $crate::schema::{DeclaredKey, Section};
+                let (help, rust_name) = (concat!($($doc),+), Some(stringify!($name)));
+                Section::declare(sections, $section, rust_name, help, |sections| {
+                    let defaults = Self::default();
+                    alloc::vec![$( DeclaredKey::of_field(
+                        $crate::schema::schema!(@key $field $($key)?),
+                        &defaults.$field,
+                        concat!($($help),+),
+                        sections,
+                    ) $($(.$note($($argument)?))+)?, )*]
+                })
             }
         }
 

@@ -27,29 +27,30 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `dingtalk_configs`.
-    pub struct DingtalkConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts Markdown to a DingTalk group through a custom robot. Either `webhook_url` or
+    /// `webhook_url_file` is required.
+    pub struct DingtalkConfig as "dingtalk_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The robot's webhook, with its access token.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Webhook of the robot, with its access token.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The secret that signs requests, if the robot requires signatures.
+        /// Secret that signs requests. Required if the robot checks signatures.
         pub secret: Secret,
-        /// The file with that secret.
+        /// File that contains the value of `secret`. Set only one of the two.
         pub secret_file: String,
-        /// The heading and the preview, in plain text; a template.
-        pub title: String = r#"{{ template "campana.title" . }}"#.to_string(),
-        /// The message, in Markdown; a template.
-        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string(),
-        /// The phone numbers of the members to mention while alerts fire.
+        /// Heading of the message, and its preview in the list of chats. Plain text.
+        pub title: String = r#"{{ template "campana.title" . }}"#.to_string() => templated(),
+        /// Text of the message, in Markdown.
+        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string() => templated(),
+        /// Phone numbers of the members to mention while alerts fire.
         pub mention_mobiles: Vec<String>,
-        /// The IDs of the members to mention while alerts fire.
+        /// User IDs of the members to mention while alerts fire.
         pub mention_user_ids: Vec<String>,
-        /// Whether to mention everybody while alerts fire.
+        /// Whether everybody is mentioned while alerts fire.
         pub mention_all: bool,
     }
 }

@@ -32,25 +32,28 @@ const CONTENT_MAX: usize = 2000;
 const COLORS: [i64; 2] = [0x99_2d_22, 0x2e_cc_71];
 
 schema! {
-    /// The settings in `discord_configs`.
-    pub struct DiscordConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a message with one embed to Discord. Either `webhook_url` or `webhook_url_file` is
+    /// required.
+    pub struct DiscordConfig as "discord_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The channel's webhook.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the channel's webhook.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The text above the embed; a template.
-        pub content: String,
-        /// The embed's title; a template.
-        pub title: String = r#"{{ template "discord.default.title" . }}"#.to_string(),
-        /// The embed's description; a template.
-        pub message: String = r#"{{ template "discord.default.message" . }}"#.to_string(),
-        /// The user name to post as; not a template.
+        /// Text above the embed.
+        pub content: String => templated(),
+        /// Title of the embed.
+        pub title: String = r#"{{ template "discord.default.title" . }}"#.to_string()
+            => templated(),
+        /// Body of the embed.
+        pub message: String = r#"{{ template "discord.default.message" . }}"#.to_string()
+            => templated(),
+        /// Display name of the sender.
         pub username: String,
-        /// The URL of the avatar; not a template.
+        /// URL of the sender's avatar.
         pub avatar_url: String,
     }
 }

@@ -59,59 +59,63 @@ const SUBJECT_MAX: usize = 250;
 const IMPLICIT_TLS_PORT: &str = "465";
 
 schema! {
-    /// The settings in `email_configs`.
-    pub struct EmailConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends email through an SMTP server. `from` and `smarthost` are required here or in `global`.
+    pub struct EmailConfig as "email_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool; always,
-        /// The recipients; a template.
-        pub to: String,
-        /// The sender; a template.
-        pub from: String,
-        /// The host name to send in EHLO.
-        pub hello: String,
-        /// The SMTP server.
-        pub smarthost: Smarthost,
-        /// The user at the mail server; empty for none.
-        pub auth_username: String,
-        /// The password for PLAIN and LOGIN, or the access token for XOAUTH2.
-        pub auth_password: Secret,
-        /// The file with that password; it takes precedence.
-        pub auth_password_file: String,
-        /// The shared secret for CRAM-MD5.
-        pub auth_secret: Secret,
-        /// The file with that secret; it takes precedence.
-        pub auth_secret_file: String,
-        /// The identity for PLAIN.
-        pub auth_identity: String,
-        /// The headers; the values are templates. `Cc` and `Bcc` add recipients.
-        pub headers: BTreeMap<String, String>,
-        /// The HTML part; a template. Empty for none.
-        pub html: String = r#"{{ template "email.default.html" . }}"#.to_string(),
-        /// The text part; a template. Empty for none.
-        pub text: String,
-        /// Whether the mail server has to offer STARTTLS.
-        pub require_tls: Option<bool>,
-        /// The TLS settings.
-        pub tls_config: Option<TlsConfig>,
-        /// Whether to use implicit TLS; if unset, the port decides.
-        pub force_implicit_tls: Option<bool>,
-        /// How mail clients group the emails into threads.
+        /// Recipient addresses, separated by commas.
+        pub to: String => templated().required(),
+        /// Sender address.
+        pub from: String => templated().or_global("smtp_from"),
+        /// Host name sent in EHLO.
+        pub hello: String => or_global("smtp_hello"),
+        /// SMTP server that relays the email.
+        pub smarthost: Smarthost => or_global("smtp_smarthost"),
+        /// SMTP user name.
+        pub auth_username: String => or_global("smtp_auth_username"),
+        /// Password for PLAIN and LOGIN, or a static access token for XOAUTH2.
+        pub auth_password: Secret => or_global("smtp_auth_password"),
+        /// File that contains the password. It takes precedence over `auth_password`.
+        pub auth_password_file: String => or_global("smtp_auth_password_file"),
+        /// Shared secret for CRAM-MD5.
+        pub auth_secret: Secret => or_global("smtp_auth_secret"),
+        /// File that contains the shared secret. It takes precedence over `auth_secret`.
+        pub auth_secret_file: String => or_global("smtp_auth_secret_file"),
+        /// Authorization identity for PLAIN.
+        pub auth_identity: String => or_global("smtp_auth_identity"),
+        /// Email headers, such as `Subject`, which defaults to the template
+        /// `email.default.subject`. `Cc` and `Bcc` add recipients.
+        pub headers: BTreeMap<String, String> => templated(),
+        /// HTML body. An empty string omits it.
+        pub html: String = r#"{{ template "email.default.html" . }}"#.to_string() => templated(),
+        /// Plain text body.
+        pub text: String => templated(),
+        /// Whether the connection must be upgraded with STARTTLS.
+        pub require_tls: Option<bool> => or_global("smtp_require_tls"),
+        /// TLS settings of the SMTP connection.
+        pub tls_config: Option<TlsConfig> => or_global("smtp_tls_config"),
+        /// Whether the connection starts with TLS instead of using STARTTLS.
+        pub force_implicit_tls: Option<bool> => or_global("smtp_force_implicit_tls"),
+        /// Threading of the emails about one alert group.
         pub threading: Threading,
-        /// The only authentication mechanism to use: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. If
-        /// empty, the first usable one in the server's list is chosen, but never XOAUTH2. A campana
-        /// extension.
-        pub auth_mechanism: String,
-        /// The source of access tokens for XOAUTH2. A campana extension.
-        pub auth_oauth2: Option<OAuth2>,
+        /// SMTP authentication mechanism to use: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. Without
+        /// this key, XOAUTH2 is used only with `auth_oauth2`.
+        pub auth_mechanism: String
+            => or_derived("the first usable one that the server offers").campana_only(),
+        /// Source of access tokens for XOAUTH2. Requires `auth_username` and excludes
+        /// `auth_password`.
+        pub auth_oauth2: Option<OAuth2> => or_global("smtp_auth_oauth2").campana_only(),
     }
 }
 
 schema! {
-    /// The settings in `threading`.
-    pub struct Threading {
-        /// Whether the mails about a group form a thread.
+    /// Adds `References` and `In-Reply-To` headers, so that mail clients show the emails about one
+    /// group as a thread.
+    pub struct Threading as "email_threading" {
+        /// Whether the headers are added.
         pub enabled: bool,
-        /// When a new thread begins: `daily` or `none`, which is never.
+        /// `daily` starts a new thread each day; `none` keeps one thread. Required if threading is
+        /// enabled.
         pub thread_by_date: String,
     }
 }

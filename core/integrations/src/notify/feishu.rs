@@ -26,27 +26,28 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `feishu_configs`.
-    pub struct FeishuConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a card to a Feishu or Lark group through a custom bot. Either `webhook_url` or
+    /// `webhook_url_file` is required.
+    pub struct FeishuConfig as "feishu_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The bot's webhook, at Feishu or Lark.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Webhook of the bot.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The secret that signs requests, if the bot requires signatures.
+        /// Secret that signs requests. Required if the bot checks signatures.
         pub secret: Secret,
-        /// The file with that secret.
+        /// File that contains the value of `secret`. Set only one of the two.
         pub secret_file: String,
-        /// The card's title, in plain text; a template.
-        pub title: String = r#"{{ template "campana.title" . }}"#.to_string(),
-        /// The card's body, in Markdown; a template.
-        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string(),
-        /// The open IDs or user IDs of the members to mention while alerts fire.
+        /// Title of the card, in plain text.
+        pub title: String = r#"{{ template "campana.title" . }}"#.to_string() => templated(),
+        /// Body of the card, in Markdown.
+        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string() => templated(),
+        /// Open IDs or user IDs of the members to mention while alerts fire.
         pub mention_user_ids: Vec<String>,
-        /// Whether to mention everybody while alerts fire.
+        /// Whether everybody is mentioned while alerts fire. The group must allow it.
         pub mention_all: bool,
     }
 }

@@ -17,93 +17,96 @@ use crate::{
 };
 
 schema! {
-    /// The section `global`, defaults filled in.
-    pub struct Global {
-        /// How long an alert without `endsAt` stays active after it was last received.
+    /// Defaults for the integrations of all receivers. A key and its `_file` variant are inherited
+    /// as a pair: an integration that sets either one inherits neither.
+    pub struct Global as "global" {
+        /// Time after its last update at which an alert without `endsAt` resolves. Prometheus
+        /// always sends `endsAt`.
         pub resolve_timeout: PromDuration = PromDuration(Duration::from_secs(300)); always,
-        /// The HTTP client settings for integrations without their own `http_config`.
+        /// HTTP client settings of integrations that have no `http_config`.
         pub http_config: Option<HttpConfig> = Some(HttpConfig::default()),
-        /// Jira's API.
+        /// Base URL of the Jira REST API, including the version.
         pub jira_api_url: Url,
-        /// The sender of mails.
+        /// Sender address of emails.
         pub smtp_from: String,
-        /// The host name to send in EHLO.
+        /// Host name sent in EHLO. `localhost` is replaced with the machine's host name if that is
+        /// fully qualified.
         pub smtp_hello: String = "localhost".to_string(),
-        /// The SMTP server.
+        /// SMTP server that relays emails.
         pub smtp_smarthost: Smarthost,
-        /// The user at the mail server; empty for none.
+        /// SMTP user name. Without one, campana does not authenticate.
         pub smtp_auth_username: String,
-        /// The password for PLAIN and LOGIN.
+        /// Password for the SMTP mechanisms PLAIN and LOGIN.
         pub smtp_auth_password: Secret,
-        /// The file with that password.
+        /// File that contains the value of `smtp_auth_password`. Set only one of the two.
         pub smtp_auth_password_file: String,
-        /// The shared secret for CRAM-MD5.
+        /// Shared secret for the SMTP mechanism CRAM-MD5.
         pub smtp_auth_secret: Secret,
-        /// The file with that secret.
+        /// File that contains the value of `smtp_auth_secret`. Set only one of the two.
         pub smtp_auth_secret_file: String,
-        /// The identity for PLAIN.
+        /// Authorization identity for the SMTP mechanism PLAIN.
         pub smtp_auth_identity: String,
-        /// The source of access tokens for XOAUTH2.
-        pub smtp_auth_oauth2: Option<OAuth2>,
-        /// Whether a mail server has to offer STARTTLS.
+        /// Source of access tokens for the SMTP mechanism XOAUTH2.
+        pub smtp_auth_oauth2: Option<OAuth2> => campana_only(),
+        /// Whether the SMTP connection must be upgraded with STARTTLS.
         pub smtp_require_tls: bool = true; always,
-        /// The TLS settings for SMTP servers.
+        /// TLS settings of SMTP connections.
         pub smtp_tls_config: Option<TlsConfig> = Some(TlsConfig::default()),
-        /// Whether to use implicit TLS; if unset, the port decides.
-        pub smtp_force_implicit_tls: Option<bool>,
-        /// Slack's incoming webhook.
+        /// Whether SMTP connections start with TLS instead of using STARTTLS.
+        pub smtp_force_implicit_tls: Option<bool> => or_derived("`true` on port 465"),
+        /// URL of a Slack incoming webhook.
         pub slack_api_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `slack_api_url`. Set only one of the two.
         pub slack_api_url_file: String,
-        /// The token of a Slack app.
+        /// Bot token of a Slack app. Use it instead of `slack_api_url`.
         pub slack_app_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `slack_app_token`. Set only one of the two.
         pub slack_app_token_file: String,
-        /// The URL that Slack apps post to.
+        /// Slack API method that is called with the bot token.
         pub slack_app_url: Url = Url::new("https://slack.com/api/chat.postMessage"),
-        /// PagerDuty's events API, version 2.
+        /// URL of the PagerDuty Events API v2.
         pub pagerduty_url: Url = Url::new("https://events.pagerduty.com/v2/enqueue"),
-        /// OpsGenie's API.
+        /// Base URL of the Opsgenie API.
         pub opsgenie_api_url: Url = Url::new("https://api.opsgenie.com/"),
-        /// The OpsGenie API key.
+        /// Opsgenie API key.
         pub opsgenie_api_key: Secret,
-        /// The file with that key.
+        /// File that contains the value of `opsgenie_api_key`. Set only one of the two.
         pub opsgenie_api_key_file: String,
-        /// WeChat's API.
+        /// Base URL of the WeChat Work API.
         pub wechat_api_url: Url = Url::new("https://qyapi.weixin.qq.com/cgi-bin/"),
-        /// The WeChat API secret.
+        /// Secret of the WeChat Work application.
         pub wechat_api_secret: Secret,
-        /// The file with that secret.
+        /// File that contains the value of `wechat_api_secret`. Set only one of the two.
         pub wechat_api_secret_file: String,
-        /// The WeChat corporation ID.
+        /// WeChat Work corporation ID.
         pub wechat_api_corp_id: String,
-        /// VictorOps' API.
+        /// Base URL of the Splunk On-Call (VictorOps) REST endpoint.
         pub victorops_api_url: Url = Url::new(VICTOROPS),
-        /// The VictorOps API key.
+        /// Splunk On-Call (VictorOps) API key.
         pub victorops_api_key: Secret,
-        /// The file with that key.
+        /// File that contains the value of `victorops_api_key`. Set only one of the two.
         pub victorops_api_key_file: String,
-        /// Telegram's API.
+        /// Base URL of the Telegram Bot API.
         pub telegram_api_url: Url = Url::new("https://api.telegram.org"),
-        /// The token of a Telegram bot.
+        /// Telegram bot token.
         pub telegram_bot_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `telegram_bot_token`. Set only one of the two.
         pub telegram_bot_token_file: String,
-        /// Webex' API.
+        /// URL of the Webex messages API.
         pub webex_api_url: Url = Url::new("https://webexapis.com/v1/messages"),
-        /// Rocket.Chat's API.
+        /// Base URL of the Rocket.Chat server.
         pub rocketchat_api_url: Url = Url::new("https://open.rocket.chat/"),
-        /// The Rocket.Chat API token.
+        /// Rocket.Chat personal access token.
         pub rocketchat_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `rocketchat_token`. Set only one of the two.
         pub rocketchat_token_file: String,
-        /// The id of the token's user.
+        /// ID of the Rocket.Chat user who owns the token.
         pub rocketchat_token_id: Secret,
-        /// The file with that id.
+        /// File that contains the value of `rocketchat_token_id`. Set only one of the two.
         pub rocketchat_token_id_file: String,
-        /// Mattermost's incoming webhook.
+        /// URL of a Mattermost incoming webhook.
         pub mattermost_webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `mattermost_webhook_url`. Set only one of the two.
         pub mattermost_webhook_url_file: String,
     }
 }

@@ -31,26 +31,27 @@ const BODY_MAX: usize = 512 * 1024;
 const VALUE_BYTES_MAX: usize = 4096;
 
 schema! {
-    /// The settings in `incidentio_configs`.
-    pub struct IncidentioConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts to an incident.io alert source. Either `url` or `url_file` is required, and a token
+    /// here or in `http_config.authorization`.
+    pub struct IncidentioConfig as "incidentio_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The alert source.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the alert source.
         pub url: Option<Url>; always,
-        /// The file with that URL.
+        /// File that contains the value of `url`. Set only one of the two.
         pub url_file: String; always,
-        /// The token of the alert source.
+        /// Bearer token of the alert source.
         pub alert_source_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `alert_source_token`. Set only one of the two.
         pub alert_source_token_file: String,
-        /// The maximum number of alerts in one notification; 0 means no limit.
+        /// Maximum number of alerts per request; the rest are omitted. 0: no limit.
         pub max_alerts: u64; always,
-        /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoDuration; always,
-        /// Metadata sent with the alerts; the values are templates.
-        pub metadata: BTreeMap<String, String>,
+        /// Timeout of one attempt. With 0, an attempt may run until its flush ends.
+        pub timeout: GoDuration; always => or("0s"),
+        /// Further values sent with the alerts.
+        pub metadata: BTreeMap<String, String> => templated(),
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{
         secret_cache::SecretCache,
     },
     nflog,
-    schema::{Context, Field as _},
+    schema::{Context, Field as _, keys},
     yaml::{Abort, Cursor, Out},
 };
 
@@ -61,18 +61,30 @@ impl Integration {
 macro_rules! kinds {
     (
         released {$(
-            $(#[$doc:meta])+
-            $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?;
+            $(#[doc = $doc:literal])+
+            $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?
+                $(=> $note:ident())?;
         )*}
-        $( $new:ident($new_config:ty), $new_list:literal, $new_position:literal; )*
+        $(
+            $(#[doc = $new_doc:literal])+
+            $new:ident($new_config:ty), $new_list:literal, $new_position:literal;
+        )*
     ) => {
+        keys! {
+            /// The keys of a receiver that hold integrations.
+            pub IntegrationKeys as "integrations" {
+                $( $(#[doc = $doc])+ $list: [$config] $(=> $note())?, )*
+                $( $(#[doc = $new_doc])+ $new_list: [$new_config] => campana_only(), )*
+            }
+        }
+
         /// The kinds of integration, with their settings.
         ///
         /// An integration that is newer than this enum, such as ntfy, appears as a `Webhook`
         /// without a URL. [`name`](Self::name) and the other methods describe the real one.
         #[derive(Clone, PartialEq)]
         pub enum Kind {
-            $( $(#[$doc])+ $kind(Box<$config>), )*
+            $( $(#[doc = $doc])+ $kind(Box<$config>), )*
         }
 
         /// The number of variants of [`Kind`].
@@ -145,7 +157,7 @@ macro_rules! methods {
         }
 
         /// The keys of a receiver that hold integrations, in Alertmanager's order.
-        pub const LISTS: &[&str] = &[$($list),*];
+        pub const LISTS: &[&str] = IntegrationKeys::NAMES;
 
         const REGISTRY: [Row; LISTS.len()] = [$(
             Row {
@@ -190,12 +202,6 @@ macro_rules! methods {
                     } )*
                     _ => return None,
                 })
-            }
-
-            /// Declares the settings of every kind.
-            #[doc(hidden)]
-            pub fn declare(declarations: &mut crate::schema::Declarations) {
-                $( <$config as crate::schema::Describe>::describe(declarations); )*
             }
 
             /// Returns the settings as they are printed.

@@ -43,39 +43,43 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `jira_configs`.
-    pub struct JiraConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Creates, updates, resolves and reopens one Jira issue per alert group. Credentials go in
+    /// `http_config`. `api_url` is required here or in `global`.
+    pub struct JiraConfig as "jira_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The API URL, including the version.
-        pub api_url: Url,
-        /// `cloud`, `datacenter`, or `auto` to detect the type from the host.
-        pub api_type: String = "auto".to_string(),
-        /// The project's key; a template.
-        pub project: String,
-        /// The issue's summary.
-        pub summary: JiraText = JiraText::new(r#"{{ template "jira.default.summary" . }}"#),
-        /// The issue's description.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the REST API, such as `https://example.atlassian.net/rest/api/2/`.
+        pub api_url: Url => or_global("jira_api_url"),
+        /// Jira edition; `auto` detects it from the host name.
+        pub api_type: String = "auto".to_string() => one_of(&["auto", "cloud", "datacenter"]),
+        /// Key of the project.
+        pub project: String => templated().required(),
+        /// Issue summary.
+        pub summary: JiraText = JiraText::new(r#"{{ template "jira.default.summary" . }}"#)
+            => templated(),
+        /// Issue description.
         pub description: JiraText =
-            JiraText::new(r#"{{ template "jira.default.description" . }}"#),
-        /// The issue's labels; templates.
-        pub labels: Vec<String>,
-        /// The issue's priority; a template.
-        pub priority: String = r#"{{ template "jira.default.priority" . }}"#.to_string(),
-        /// The issue's type; a template.
-        pub issue_type: String,
-        /// The transition that reopens a done issue.
+            JiraText::new(r#"{{ template "jira.default.description" . }}"#) => templated(),
+        /// Labels added to the issue.
+        pub labels: Vec<String> => templated(),
+        /// Name of the issue priority.
+        pub priority: String = r#"{{ template "jira.default.priority" . }}"#.to_string()
+            => templated(),
+        /// Name of the issue type, such as `Bug`.
+        pub issue_type: String => templated().required(),
+        /// Workflow transition that reopens a resolved issue when its group fires again.
         pub reopen_transition: String,
-        /// The transition that resolves an issue.
+        /// Workflow transition that resolves the issue when its group resolves.
         pub resolve_transition: String,
-        /// The resolution of issues that are never reopened.
+        /// Issues with this resolution are never updated or reopened.
         pub wont_fix_resolution: String,
-        /// How long after its resolution an issue is reopened; after that, a new one is created.
+        /// How long after its resolution an issue is reopened instead of creating a new one.
+        /// Requires `reopen_transition`.
         pub reopen_duration: PromDuration,
-        /// Additional fields of the issue, as structures of templates. They override those above.
-        pub fields: BTreeMap<String, Any>,
+        /// Further issue fields, such as `customfield_10001`. They override the keys above.
+        pub fields: BTreeMap<String, Any> => templated(),
     }
 }
 

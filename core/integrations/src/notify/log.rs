@@ -21,10 +21,10 @@ pub const LOG_ALERTS_MAX: usize = 10;
 pub const LOG_LABELS_BYTES_MAX: usize = 512;
 
 schema! {
-    /// The settings in `log_configs`, a campana extension.
-    pub struct LogConfig {
-        /// Whether to notify about resolved alerts.
-        pub send_resolved: bool = true; always,
+    /// Writes each notification to campana's log. Useful for trying out a configuration.
+    pub struct LogConfig as "log_config" {
+        /// Whether resolved notifications are sent.
+        pub send_resolved: bool = true; always => campana_only(),
     }
 }
 

@@ -38,27 +38,29 @@ const DEFAULT_MESSAGE: &str = r#"{{ template "campana.text" . }}"#;
 const DEFAULT_HTML: &str = r#"{{ template "campana.html" . }}"#;
 
 schema! {
-    /// The settings in `matrix_configs`.
-    pub struct MatrixConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends an unencrypted message to a Matrix room. Either `access_token` or `access_token_file`
+    /// is required.
+    pub struct MatrixConfig as "matrix_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The base URL of the homeserver.
-        pub api_url: Url,
-        /// The access token of a member of the room.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the homeserver.
+        pub api_url: Url => required(),
+        /// Access token of a user who has joined the room.
         pub access_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `access_token`. Set only one of the two.
         pub access_token_file: String,
-        /// The room's ID; a template.
-        pub room_id: String,
-        /// The plain text body; a template.
-        pub message: String = DEFAULT_MESSAGE.to_string(),
-        /// The HTML body, or empty for none; a template.
-        pub html: String = DEFAULT_HTML.to_string(); always,
-        /// The IDs of the users to mention while alerts fire.
+        /// ID of the room, which starts with `!`.
+        pub room_id: String => templated().required(),
+        /// Plain text body.
+        pub message: String = DEFAULT_MESSAGE.to_string() => templated(),
+        /// HTML body. An empty string omits it. The default applies only with the default
+        /// `message`.
+        pub html: String = DEFAULT_HTML.to_string(); always => templated(),
+        /// IDs of the users to mention while alerts fire.
         pub mention_user_ids: Vec<String>,
-        /// Whether to mention the whole room while alerts fire.
+        /// Whether the whole room is mentioned while alerts fire.
         pub mention_all: bool,
     }
 }

@@ -29,127 +29,133 @@ use crate::{
 const TITLE_MAX: usize = 500;
 
 schema! {
-    /// The settings in `mattermost_configs`. Without `attachments`, the top-level fields form one
-    /// attachment.
-    pub struct MattermostConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts to a Mattermost incoming webhook, whose URL is required here or in `global`. Without
+    /// `attachments`, the attachment keys of this section form one attachment.
+    pub struct MattermostConfig as "mattermost_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The webhook.
-        pub webhook_url: SecretUrl,
-        /// The file with that URL.
-        pub webhook_url_file: String,
-        /// The channel, if not the webhook's own; a template.
-        pub channel: String,
-        /// The user name to post as; a template.
-        pub username: String = r#"{{ template "mattermost.default.username" . }}"#.to_string(),
-        /// The text; a template.
-        pub text: String = r#"{{ template "mattermost.default.text" . }}"#.to_string(),
-        /// The text for clients that cannot show attachments; a template.
-        pub fallback: String = r#"{{ template "mattermost.default.fallback" . }}"#.to_string(),
-        /// The colour of the attachment's border; a template.
-        pub color: String = r#"{{ template "mattermost.default.color" . }}"#.to_string(),
-        /// The text above the attachment; a template.
-        pub pretext: String,
-        /// The author; a template.
-        pub author_name: String,
-        /// The link of the author's name; a template.
-        pub author_link: String,
-        /// The author's icon; a template.
-        pub author_icon: String,
-        /// The title; a template.
-        pub title: String = r#"{{ template "mattermost.default.title" . }}"#.to_string(),
-        /// The link of the title; a template.
-        pub title_link: String = r#"{{ template "mattermost.default.titlelink" . }}"#.to_string(),
-        /// The table.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the incoming webhook.
+        pub webhook_url: SecretUrl => or_global("mattermost_webhook_url"),
+        /// File that contains the value of `webhook_url`. Set only one of the two.
+        pub webhook_url_file: String => or_global("mattermost_webhook_url_file"),
+        /// Channel to post to.
+        pub channel: String => templated().or_derived("the webhook's channel"),
+        /// Display name of the sender.
+        pub username: String = r#"{{ template "mattermost.default.username" . }}"#.to_string()
+            => templated(),
+        /// Body of the attachment.
+        pub text: String = r#"{{ template "mattermost.default.text" . }}"#.to_string()
+            => templated(),
+        /// Plain text for clients that cannot show attachments.
+        pub fallback: String = r#"{{ template "mattermost.default.fallback" . }}"#.to_string()
+            => templated(),
+        /// Color of the attachment's border.
+        pub color: String = r#"{{ template "mattermost.default.color" . }}"#.to_string()
+            => templated(),
+        /// Text above the attachment.
+        pub pretext: String => templated(),
+        /// Author shown in the attachment.
+        pub author_name: String => templated(),
+        /// URL that the author's name links to.
+        pub author_link: String => templated(),
+        /// URL of the author's icon.
+        pub author_icon: String => templated(),
+        /// Title of the attachment.
+        pub title: String = r#"{{ template "mattermost.default.title" . }}"#.to_string()
+            => templated(),
+        /// URL that the title links to.
+        pub title_link: String = r#"{{ template "mattermost.default.titlelink" . }}"#.to_string()
+            => templated(),
+        /// Table fields of the attachment.
         pub fields: Vec<MattermostField>,
-        /// The thumbnail URL; a template.
-        pub thumb_url: String,
-        /// The footer; a template.
-        pub footer: String,
-        /// The footer's icon; a template.
-        pub footer_icon: String,
-        /// The image URL; a template.
-        pub image_url: String,
-        /// The URL of the sender's icon; a template.
-        pub icon_url: String,
-        /// The sender's icon as an emoji; a template.
-        pub icon_emoji: String,
-        /// The attachments, which replace the one built from the fields above.
+        /// URL of a thumbnail in the attachment.
+        pub thumb_url: String => templated(),
+        /// Footer of the attachment.
+        pub footer: String => templated(),
+        /// URL of the footer's icon.
+        pub footer_icon: String => templated(),
+        /// URL of an image in the attachment.
+        pub image_url: String => templated(),
+        /// URL of the sender's avatar.
+        pub icon_url: String => templated(),
+        /// Emoji used as the sender's avatar.
+        pub icon_emoji: String => templated(),
+        /// Attachments that replace the one formed by the keys above.
         pub attachments: Vec<MattermostAttachment>,
-        /// The type of the post; a template.
-        pub kind: String as "type",
-        /// The properties of the post.
+        /// Post type, for plugins.
+        pub kind: String as "type" => templated(),
+        /// Properties of the post.
         pub props: Option<MattermostProps>,
-        /// The priority of the post.
+        /// Priority of the post.
         pub priority: Option<MattermostPriority>,
     }
 }
 
 schema! {
-    /// A field of a table.
-    pub struct MattermostField check Self::check {
-        /// Its title; a template.
-        pub title: String,
-        /// Its value; a template.
-        pub value: String,
-        /// Whether it takes half of the width.
+    /// A table field of a Mattermost attachment.
+    pub struct MattermostField as "mattermost_field" check Self::check {
+        /// Heading of the field.
+        pub title: String => templated().required(),
+        /// Content of the field.
+        pub value: String => templated().required(),
+        /// Whether the field is narrow enough to share a row.
         pub short: Option<bool>,
     }
 }
 
 schema! {
-    /// An attachment. All strings are templates.
-    pub struct MattermostAttachment {
-        /// The text for clients that cannot show attachments.
-        pub fallback: String,
-        /// The colour of the border.
-        pub color: String,
-        /// The text above the attachment.
-        pub pretext: String,
-        /// The text.
-        pub text: String,
-        /// The author.
-        pub author_name: String,
-        /// The link of the author's name.
-        pub author_link: String,
-        /// The author's icon.
-        pub author_icon: String,
-        /// The title.
-        pub title: String,
-        /// The link of the title.
-        pub title_link: String,
-        /// The table.
+    /// An attachment of a Mattermost post.
+    pub struct MattermostAttachment as "mattermost_attachment" {
+        /// Plain text for clients that cannot show attachments.
+        pub fallback: String => templated(),
+        /// Color of the attachment's border.
+        pub color: String => templated(),
+        /// Text above the attachment.
+        pub pretext: String => templated(),
+        /// Body of the attachment.
+        pub text: String => templated(),
+        /// Author shown in the attachment.
+        pub author_name: String => templated(),
+        /// URL that the author's name links to.
+        pub author_link: String => templated(),
+        /// URL of the author's icon.
+        pub author_icon: String => templated(),
+        /// Title of the attachment.
+        pub title: String => templated(),
+        /// URL that the title links to.
+        pub title_link: String => templated(),
+        /// Table fields of the attachment.
         pub fields: Vec<MattermostField>,
-        /// The thumbnail URL.
-        pub thumb_url: String,
-        /// The footer.
-        pub footer: String,
-        /// The footer's icon.
-        pub footer_icon: String,
-        /// The image URL.
-        pub image_url: String,
+        /// URL of a thumbnail in the attachment.
+        pub thumb_url: String => templated(),
+        /// Footer of the attachment.
+        pub footer: String => templated(),
+        /// URL of the footer's icon.
+        pub footer_icon: String => templated(),
+        /// URL of an image in the attachment.
+        pub image_url: String => templated(),
     }
 }
 
 schema! {
-    /// The properties of a post.
-    pub struct MattermostProps {
-        /// The text of the card at the post's side; a template.
-        pub card: String,
+    /// The properties of a Mattermost post.
+    pub struct MattermostProps as "mattermost_props" {
+        /// Markdown shown in the side panel of the post.
+        pub card: String => templated(),
     }
 }
 
 schema! {
-    /// The priority of a post.
-    pub struct MattermostPriority {
-        /// `urgent`, `important` or `standard`; a template. Any other value counts as `standard`,
-        /// and an empty one as no priority.
-        pub priority: String,
-        /// Whether readers are asked to acknowledge; not at standard priority.
+    /// The priority of a Mattermost post.
+    pub struct MattermostPriority as "mattermost_priority" {
+        /// `urgent`, `important` or `standard`. Any other word counts as `standard`. An empty
+        /// string means no priority.
+        pub priority: String => templated(),
+        /// Whether readers are asked to acknowledge the post. Ignored at standard priority.
         pub requested_ack: bool,
-        /// Whether readers are reminded until they acknowledge; at urgent priority only.
+        /// Whether readers are reminded until they acknowledge. Only at urgent priority.
         pub persistent_notifications: bool,
     }
 }

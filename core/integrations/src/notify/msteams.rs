@@ -29,22 +29,25 @@ const TITLE_MAX: usize = 500;
 const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
 
 schema! {
-    /// The settings in `msteams_configs`.
-    pub struct MsTeamsConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a card to a Microsoft Teams connector. Microsoft has retired connectors; use
+    /// `msteamsv2_configs`. Either `webhook_url` or `webhook_url_file` is required.
+    pub struct MsTeamsConfig as "msteams_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The channel's webhook.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the connector's webhook.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The card's title; a template.
-        pub title: String = r#"{{ template "msteams.default.title" . }}"#.to_string(),
-        /// The summary that notifications in Teams show; a template.
-        pub summary: String = r#"{{ template "msteams.default.summary" . }}"#.to_string(),
-        /// The card's text; a template.
-        pub text: String = r#"{{ template "msteams.default.text" . }}"#.to_string(),
+        /// Title of the card.
+        pub title: String = r#"{{ template "msteams.default.title" . }}"#.to_string()
+            => templated(),
+        /// Preview text in Teams notifications.
+        pub summary: String = r#"{{ template "msteams.default.summary" . }}"#.to_string()
+            => templated(),
+        /// Body of the card.
+        pub text: String = r#"{{ template "msteams.default.text" . }}"#.to_string() => templated(),
     }
 }
 

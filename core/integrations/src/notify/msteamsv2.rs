@@ -36,20 +36,24 @@ const DELIVERY_FAILED: &str = "Webhook message delivery failed";
 const COLORS: [&str; 2] = ["Attention", "Good"];
 
 schema! {
-    /// The settings in `msteamsv2_configs`.
-    pub struct MsTeamsV2Config check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts an Adaptive Card to a Microsoft Teams workflow. Either `webhook_url` or
+    /// `webhook_url_file` is required.
+    pub struct MsTeamsV2Config as "msteamsv2_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The workflow's webhook.
+        /// HTTP client settings. They replace the global ones, except that `proxy_url` is
+        /// inherited.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the workflow's webhook.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The card's title; a template.
-        pub title: String = r#"{{ template "msteamsv2.default.title" . }}"#.to_string(),
-        /// The card's text; a template.
-        pub text: String = r#"{{ template "msteamsv2.default.text" . }}"#.to_string(),
+        /// Title of the card.
+        pub title: String = r#"{{ template "msteamsv2.default.title" . }}"#.to_string()
+            => templated(),
+        /// Body of the card.
+        pub text: String = r#"{{ template "msteamsv2.default.text" . }}"#.to_string()
+            => templated(),
     }
 }
 

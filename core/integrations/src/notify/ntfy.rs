@@ -38,34 +38,36 @@ const LINK: &[Constraint] = &[
 ];
 
 schema! {
-    /// The settings in `ntfy_configs`.
-    pub struct NtfyConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Publishes a push notification to an ntfy topic. Either `topic` or `topic_file` is required.
+    pub struct NtfyConfig as "ntfy_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The base URL of the server.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the server, without the topic.
         pub api_url: Url = Url::new("https://ntfy.sh/"),
-        /// The topic; a template. On a public server, whoever knows it can read and publish.
-        pub topic: Secret,
-        /// The file with the topic.
+        /// Name of the topic. On a public server, whoever knows it can read and publish.
+        pub topic: Secret => templated(),
+        /// File that contains the value of `topic`. Set only one of the two.
         pub topic_file: String,
-        /// The access token, if the topic is protected.
+        /// Access token for a protected topic. For a password, use `basic_auth` in `http_config`.
         pub access_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `access_token`. Set only one of the two.
         pub access_token_file: String,
-        /// The title; a template.
-        pub title: String = r#"{{ template "campana.title" . }}"#.to_string(),
-        /// The message, in plain text; a template.
-        pub message: String = r#"{{ template "campana.list" . }}"#.to_string(),
-        /// The priority from 1 to 5, or empty to derive it from the severity; a template.
-        pub priority: String,
-        /// The tags, separated by commas; a template.
-        pub tags: String,
-        /// The URL that a tap opens; a template.
-        pub click_url: String = r#"{{ template "__alertmanagerURL" . }}"#.to_string(); always,
-        /// The URL of the button that is shown while alerts fire; a template.
-        pub acknowledge_url: String = "{{ .AcknowledgeURL }}".to_string(); always,
+        /// Title of the notification.
+        pub title: String = r#"{{ template "campana.title" . }}"#.to_string() => templated(),
+        /// Text of the notification, in plain text.
+        pub message: String = r#"{{ template "campana.list" . }}"#.to_string() => templated(),
+        /// Priority, from 1 to 5.
+        pub priority: String => templated().or_derived("the label `severity`"),
+        /// Tags or emoji names, separated by commas.
+        pub tags: String => templated(),
+        /// URL that a tap on the notification opens. An empty string omits it.
+        pub click_url: String = r#"{{ template "__alertmanagerURL" . }}"#.to_string(); always
+            => templated(),
+        /// URL of the Acknowledge button, which is shown while alerts fire. An empty string omits
+        /// it.
+        pub acknowledge_url: String = "{{ .AcknowledgeURL }}".to_string(); always => templated(),
     }
 }
 

@@ -38,54 +38,58 @@ const TYPES: [&str; 5] = ["team", "teams", "user", "escalation", "schedule"];
 const BY_ALIAS: &[(&str, &str)] = &[("identifierType", "alias")];
 
 schema! {
-    /// The settings in `opsgenie_configs`.
-    pub struct OpsgenieConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Creates and closes one alert per group in Opsgenie or Jira Service Management. An API key is
+    /// required here or in `global`.
+    pub struct OpsgenieConfig as "opsgenie_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The key for the API; a template.
-        pub api_key: Secret,
-        /// The file with that key.
-        pub api_key_file: String,
-        /// The API URL.
-        pub api_url: Url,
-        /// The alert's message; a template.
-        pub message: String = r#"{{ template "opsgenie.default.message" . }}"#.to_string(),
-        /// The alert's description; a template.
-        pub description: String = r#"{{ template "opsgenie.default.description" . }}"#.to_string(),
-        /// The alert's source; a template.
-        pub source: String = r#"{{ template "opsgenie.default.source" . }}"#.to_string(),
-        /// Properties in addition to the common labels; the values are templates.
-        pub details: BTreeMap<String, String>,
-        /// The affected entity, for OpsGenie's rules; a template.
-        pub entity: String,
-        /// The responders to notify.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// API key.
+        pub api_key: Secret => templated().or_global("opsgenie_api_key"),
+        /// File that contains the value of `api_key`. Set only one of the two.
+        pub api_key_file: String => or_global("opsgenie_api_key_file"),
+        /// Base URL of the API.
+        pub api_url: Url => or_global("opsgenie_api_url"),
+        /// Title of the alert.
+        pub message: String = r#"{{ template "opsgenie.default.message" . }}"#.to_string()
+            => templated(),
+        /// Description of the alert.
+        pub description: String = r#"{{ template "opsgenie.default.description" . }}"#.to_string()
+            => templated(),
+        /// Origin of the alert, usually a link back to campana.
+        pub source: String = r#"{{ template "opsgenie.default.source" . }}"#.to_string()
+            => templated(),
+        /// Custom properties, in addition to the common labels of the group.
+        pub details: BTreeMap<String, String> => templated(),
+        /// The system that the alert is about.
+        pub entity: String => templated(),
+        /// Teams, users, escalations and schedules to notify.
         pub responders: Vec<Responder>,
-        /// Actions offered with the alert, separated by commas; a template.
-        pub actions: String,
-        /// Tags, separated by commas; a template.
-        pub tags: String,
-        /// A note added to the alert; a template.
-        pub note: String,
-        /// The priority, `P1` to `P5`; a template.
-        pub priority: String,
-        /// Whether to update the message and description of an alert that is already open.
+        /// Custom actions offered with the alert, separated by commas.
+        pub actions: String => templated(),
+        /// Tags, separated by commas.
+        pub tags: String => templated(),
+        /// Note added to the alert.
+        pub note: String => templated(),
+        /// Priority, from `P1` to `P5`.
+        pub priority: String => templated(),
+        /// Whether later notifications update the message and description of an open alert.
         pub update_alerts: bool,
     }
 }
 
 schema! {
-    /// A responder to notify of an alert. All fields are templates.
-    pub struct Responder check Self::check {
-        /// Its id.
-        pub id: String,
-        /// Its name; for the type `teams`, several names separated by commas.
-        pub name: String,
-        /// The name of a user.
-        pub username: String,
-        /// The responder's type.
-        pub kind: String as "type",
+    /// A responder of an Opsgenie alert. One of `id`, `name` and `username` is required.
+    pub struct Responder as "opsgenie_responder" check Self::check {
+        /// ID of the responder.
+        pub id: String => templated(),
+        /// Name of the responder. With the type `teams`, several names separated by commas.
+        pub name: String => templated(),
+        /// User name, for the type `user`.
+        pub username: String => templated(),
+        /// Kind of responder: `team`, `teams`, `user`, `escalation` or `schedule`.
+        pub kind: String as "type" => templated().required(),
     }
 }
 

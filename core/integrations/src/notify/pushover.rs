@@ -36,44 +36,47 @@ const MESSAGE_MAX: usize = 1024;
 const SECOND: i64 = 1_000_000_000;
 
 schema! {
-    /// The settings in `pushover_configs`.
-    pub struct PushoverConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends Pushover push notifications. A user key and a token are required.
+    pub struct PushoverConfig as "pushover_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The user's key; a template.
-        pub user_key: Secret,
-        /// The file with that key.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Key of the user or group to notify.
+        pub user_key: Secret => templated(),
+        /// File that contains the value of `user_key`. Set only one of the two.
         pub user_key_file: String,
-        /// The application's token; a template.
-        pub token: Secret,
-        /// The file with that token.
+        /// API token of the Pushover application.
+        pub token: Secret => templated(),
+        /// File that contains the value of `token`. Set only one of the two.
         pub token_file: String,
-        /// The title; a template.
-        pub title: String = r#"{{ template "pushover.default.title" . }}"#.to_string(),
-        /// The message; a template.
-        pub message: String = r#"{{ template "pushover.default.message" . }}"#.to_string(),
-        /// The link shown with the message; a template.
-        pub url: String = r#"{{ template "pushover.default.url" . }}"#.to_string(),
-        /// The link's title; a template.
-        pub url_title: String,
-        /// The device; empty means all of the user's. A template.
-        pub device: String,
-        /// The sound; a template.
-        pub sound: String,
-        /// The priority, from -2 to 2; a template.
+        /// Title of the notification.
+        pub title: String = r#"{{ template "pushover.default.title" . }}"#.to_string()
+            => templated(),
+        /// Body of the notification.
+        pub message: String = r#"{{ template "pushover.default.message" . }}"#.to_string()
+            => templated(),
+        /// Link shown below the message.
+        pub url: String = r#"{{ template "pushover.default.url" . }}"#.to_string() => templated(),
+        /// Text of that link.
+        pub url_title: String => templated(),
+        /// Device to notify.
+        pub device: String => templated().or_derived("all devices"),
+        /// Name of the notification sound.
+        pub sound: String => templated(),
+        /// Priority, from -2 (lowest) to 2 (emergency).
         pub priority: String =
-            r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#.to_string(),
-        /// The interval at which an emergency message repeats until acknowledged; whole seconds.
+            r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#.to_string() => templated(),
+        /// Interval at which Pushover repeats an emergency notification until it is acknowledged.
+        /// Whole seconds.
         pub retry: GoDurationString = GoDurationString(60 * SECOND),
-        /// How long an emergency message keeps repeating; whole seconds.
+        /// Time after which Pushover stops repeating an emergency notification. Whole seconds.
         pub expire: GoDurationString = GoDurationString(3600 * SECOND),
-        /// How long the message is kept; 0 means forever.
-        pub ttl: GoDurationString,
-        /// Whether the message is HTML.
+        /// Time after which the notification is deleted from devices. 0: never.
+        pub ttl: GoDurationString => or("0s"),
+        /// Whether the message is HTML. Excludes `monospace`.
         pub html: bool,
-        /// Whether the message is shown in a monospace font.
+        /// Whether the message is shown in a monospace font. Excludes `html`.
         pub monospace: bool,
     }
 }

@@ -41,87 +41,92 @@ const TITLE_CHARS_MAX: usize = 1024;
 const COLOR: &str = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
 
 schema! {
-    /// The settings in `rocketchat_configs`.
-    pub struct RocketchatConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a message with one attachment to Rocket.Chat. A token and its user ID are required
+    /// here or in `global`.
+    pub struct RocketchatConfig as "rocketchat_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The server's URL.
-        pub api_url: Url,
-        /// The id of the token's user.
-        pub token_id: Secret,
-        /// The file with that id.
-        pub token_id_file: String,
-        /// The token.
-        pub token: Secret,
-        /// The file with that token.
-        pub token_file: String,
-        /// The channel; a template.
-        pub channel: String,
-        /// The text of the message itself, which mobile and desktop notifications show; a template.
-        /// Rocket.Chat collapses the attachment below it.
-        pub message_text: String,
-        /// The attachment's colour; a template.
-        pub color: String = COLOR.to_string(),
-        /// The attachment's title; a template.
-        pub title: String = r#"{{ template "rocketchat.default.title" . }}"#.to_string(),
-        /// The link of the title; a template.
-        pub title_link: String = r#"{{ template "rocketchat.default.titlelink" . }}"#.to_string(),
-        /// The attachment's text; a template.
-        pub text: String = r#"{{ template "rocketchat.default.text" . }}"#.to_string(),
-        /// The attachment's table.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the server.
+        pub api_url: Url => or_global("rocketchat_api_url"),
+        /// ID of the user who owns the token.
+        pub token_id: Secret => or_global("rocketchat_token_id"),
+        /// File that contains the value of `token_id`. Set only one of the two.
+        pub token_id_file: String => or_global("rocketchat_token_id_file"),
+        /// Personal access token.
+        pub token: Secret => or_global("rocketchat_token"),
+        /// File that contains the value of `token`. Set only one of the two.
+        pub token_file: String => or_global("rocketchat_token_file"),
+        /// Channel or user to post to.
+        pub channel: String => templated(),
+        /// Text of the message itself, which desktop and push notifications show. Rocket.Chat
+        /// collapses the attachment below it.
+        pub message_text: String => templated(),
+        /// Color of the attachment's border.
+        pub color: String = COLOR.to_string() => templated(),
+        /// Title of the attachment.
+        pub title: String = r#"{{ template "rocketchat.default.title" . }}"#.to_string()
+            => templated(),
+        /// URL that the title links to.
+        pub title_link: String = r#"{{ template "rocketchat.default.titlelink" . }}"#.to_string()
+            => templated(),
+        /// Body of the attachment.
+        pub text: String = r#"{{ template "rocketchat.default.text" . }}"#.to_string()
+            => templated(),
+        /// Table fields of the attachment.
         pub fields: Vec<RocketchatField>,
-        /// The default for `short` in fields.
+        /// Default of `short` for all fields.
         pub short_fields: bool; always,
-        /// The sender's icon as an emoji; a template.
-        pub emoji: String = r#"{{ template "rocketchat.default.emoji" . }}"#.to_string(),
-        /// The URL of the sender's icon; a template.
-        pub icon_url: String = r#"{{ template "rocketchat.default.iconurl" . }}"#.to_string(),
-        /// The attachment's image URL; a template.
-        pub image_url: String,
-        /// The attachment's thumbnail URL; a template.
-        pub thumb_url: String,
-        /// Ignored, as in Alertmanager.
+        /// Emoji used as the sender's avatar.
+        pub emoji: String = r#"{{ template "rocketchat.default.emoji" . }}"#.to_string()
+            => templated(),
+        /// URL of the sender's avatar.
+        pub icon_url: String = r#"{{ template "rocketchat.default.iconurl" . }}"#.to_string()
+            => templated(),
+        /// URL of an image in the attachment.
+        pub image_url: String => templated(),
+        /// URL of a thumbnail in the attachment.
+        pub thumb_url: String => templated(),
+        /// Accepted, but has no effect.
         pub link_names: bool; always,
-        /// The attachment's buttons.
+        /// Buttons of the attachment.
         pub actions: Vec<RocketchatAction>,
     }
 }
 
 schema! {
-    /// A field of the attachment's table.
-    pub struct RocketchatField {
-        /// Whether it takes half of the width.
-        pub short: Option<bool>; always,
-        /// Its title; a template.
-        pub title: String; always,
-        /// Its value; a template.
-        pub value: String; always,
+    /// A table field of a Rocket.Chat attachment.
+    pub struct RocketchatField as "rocketchat_field" {
+        /// Whether the field is narrow enough to share a row.
+        pub short: Option<bool>; always => or_derived("`short_fields`"),
+        /// Heading of the field.
+        pub title: String; always => templated(),
+        /// Content of the field.
+        pub value: String; always => templated(),
     }
 }
 
 schema! {
-    /// A button. The keys are spelled as Alertmanager accepts them. Alertmanager does not send the
-    /// ignored ones either.
-    pub struct RocketchatAction {
-        /// Ignored; the type is always `button`.
+    /// A button of a Rocket.Chat attachment.
+    pub struct RocketchatAction as "rocketchat_action" {
+        /// Accepted, but has no effect: every action is a button.
         pub kind: String as "type"; always,
-        /// Its text; a template.
-        pub text: String; always,
-        /// The link target; a template.
-        pub url: String; always,
-        /// Ignored.
+        /// Label of the button.
+        pub text: String; always => templated(),
+        /// URL that the button opens.
+        pub url: String; always => templated(),
+        /// Accepted, but has no effect.
         pub image_url: String as "imageurl"; always,
-        /// Ignored.
+        /// Accepted, but has no effect.
         pub is_web_view: bool as "iswebview"; always,
-        /// Ignored.
+        /// Accepted, but has no effect.
         pub web_view_height_ratio: String as "webviewheightratio"; always,
-        /// The message that the button posts; a template.
-        pub msg: String; always,
-        /// Ignored.
+        /// Message that the button posts.
+        pub msg: String; always => templated(),
+        /// Accepted, but has no effect.
         pub msg_in_chat_window: bool as "msginchatwindow"; always,
-        /// Ignored.
+        /// Accepted, but has no effect.
         pub msg_processing_type: String as "msgprocessingtype"; always,
     }
 }

@@ -58,29 +58,32 @@ const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-e
 const STRING: &str = "String";
 
 schema! {
-    /// The settings in `sns_configs`.
-    pub struct SnsConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Publishes to Amazon SNS. Exactly one of `topic_arn`, `phone_number` and `target_arn` is
+    /// required.
+    pub struct SnsConfig as "sns_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The SNS endpoint, if not the AWS default; a template.
-        pub api_url: String,
-        /// The settings for signing requests.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of the SNS API.
+        pub api_url: String => templated().or_derived("the endpoint of the region"),
+        /// Region and credentials for signing requests.
         pub sigv4: Sigv4; always,
-        /// The topic; a template.
-        pub topic_arn: String,
-        /// The phone number; a template.
-        pub phone_number: String,
-        /// The endpoint; a template.
-        pub target_arn: String,
-        /// The subject, for mails; a template.
-        pub subject: String = r#"{{ template "sns.default.subject" . }}"#.to_string(),
-        /// The message; a template.
-        pub message: String = r#"{{ template "sns.default.message" . }}"#.to_string(),
-        /// The message's attributes; names and values are templates.
-        pub attributes: BTreeMap<String, String>,
-        /// Whether to ignore all of `http_config` except the TLS and proxy settings.
+        /// ARN of the topic to publish to.
+        pub topic_arn: String => templated(),
+        /// Phone number in E.164 format that gets an SMS.
+        pub phone_number: String => templated(),
+        /// ARN of a mobile platform endpoint.
+        pub target_arn: String => templated(),
+        /// Subject line for email subscriptions.
+        pub subject: String = r#"{{ template "sns.default.subject" . }}"#.to_string()
+            => templated(),
+        /// Message body.
+        pub message: String = r#"{{ template "sns.default.message" . }}"#.to_string()
+            => templated(),
+        /// SNS message attributes. Their names are templates too.
+        pub attributes: BTreeMap<String, String> => templated(),
+        /// Whether to ignore all of `http_config` except its TLS and proxy settings.
         pub use_aws_http_client: bool,
     }
 }

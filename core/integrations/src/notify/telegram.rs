@@ -40,32 +40,35 @@ const MESSAGE_CHARS_MAX: usize = 4096;
 const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
 
 schema! {
-    /// The settings in `telegram_configs`.
-    pub struct TelegramConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends a message through a Telegram bot. A bot token is required here or in `global`, and
+    /// either `chat_id` or `chat_id_file`.
+    pub struct TelegramConfig as "telegram_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The API URL.
-        pub api_url: Url; always,
-        /// The bot's token.
-        pub bot_token: Secret,
-        /// The file with that token.
-        pub bot_token_file: String,
-        /// The chat ID; 0 if it comes from the file.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the Bot API.
+        pub api_url: Url; always => or_global("telegram_api_url"),
+        /// Bot token.
+        pub bot_token: Secret => or_global("telegram_bot_token"),
+        /// File that contains the value of `bot_token`. Set only one of the two.
+        pub bot_token_file: String => or_global("telegram_bot_token_file"),
+        /// ID of the chat. The IDs of groups and channels are negative.
         pub chat_id: i64,
-        /// The file with that ID.
+        /// File that contains the value of `chat_id`. Set only one of the two.
         pub chat_id_file: String,
-        /// The topic in the chat; 0 for none.
+        /// ID of the forum topic in the chat. 0: none.
         pub message_thread_id: i64,
-        /// The message; a template, of HTML if `parse_mode` says so.
-        pub message: String = r#"{{ template "telegram.default.message" . }}"#.to_string(),
-        /// Whether the message arrives without a sound.
+        /// Text of the message. It is an HTML template if `parse_mode` is `HTML`.
+        pub message: String = r#"{{ template "telegram.default.message" . }}"#.to_string()
+            => templated(),
+        /// Whether the message is delivered without a sound.
         pub disable_notifications: bool,
-        /// How Telegram reads the message: `Markdown`, `MarkdownV2`, `HTML`, or empty for text.
-        pub parse_mode: String = "HTML".to_string(),
-        /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoDuration,
+        /// Markup of the message; an empty string means plain text.
+        pub parse_mode: String = "HTML".to_string()
+            => one_of(&["HTML", "Markdown", "MarkdownV2", ""]),
+        /// Timeout of one attempt. With 0, an attempt may run until its flush ends.
+        pub timeout: GoDuration => or("0s"),
     }
 }
 

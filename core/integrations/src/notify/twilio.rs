@@ -38,32 +38,35 @@ const SMS_UNITS_MAX: usize = 1600;
 const TWIML_UNITS_MAX: usize = 4000;
 
 schema! {
-    /// The settings in `twilio_configs`.
-    pub struct TwilioConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends an SMS or makes a phone call through Twilio. Either `auth_token` or `auth_token_file`
+    /// is required.
+    pub struct TwilioConfig as "twilio_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The base URL of the API.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Base URL of the API.
         pub api_url: Url = Url::new("https://api.twilio.com/"),
-        /// The account's SID.
-        pub account_sid: String,
-        /// The account's auth token.
+        /// SID of the account.
+        pub account_sid: String => required(),
+        /// Auth token of the account.
         pub auth_token: Secret,
-        /// The file with that token.
+        /// File that contains the value of `auth_token`. Set only one of the two.
         pub auth_token_file: String,
-        /// The sender's number or name.
-        pub from: String,
-        /// The numbers to notify. They are not templates, so that alerts cannot choose them.
-        pub to: Vec<String>,
-        /// `sms` or `call`.
-        pub mode: String = "sms".to_string(),
-        /// The text to send or to read aloud; a template whose default depends on the mode.
-        pub message: String,
-        /// The voice of a call.
-        pub voice: String,
-        /// The language of a call.
-        pub language: String,
+        /// Phone number of the sender, or a sender ID for SMS.
+        pub from: String => required(),
+        /// Up to 10 phone numbers in the E.164 format. They are not templates, so that alerts
+        /// cannot choose them.
+        pub to: Vec<String> => required(),
+        /// Whether to send an SMS or to call.
+        pub mode: String = "sms".to_string() => one_of(&["sms", "call"]),
+        /// Plain text that is sent, or read aloud twice.
+        pub message: String
+            => templated().or_derived("the template `campana.sms` or `campana.speech`"),
+        /// Twilio's name of the voice for a call.
+        pub voice: String => or_derived("the setting of the account"),
+        /// Language of a call, such as `de-DE`.
+        pub language: String => or_derived("the setting of the account"),
     }
 }
 

@@ -41,33 +41,37 @@ const RESERVED: [&str; 7] = [
 ];
 
 schema! {
-    /// The settings in `victorops_configs`.
-    pub struct VictoropsConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Opens and resolves incidents in Splunk On-Call (VictorOps). An API key is required here or
+    /// in `global`.
+    pub struct VictoropsConfig as "victorops_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The key for the API.
-        pub api_key: Secret,
-        /// The file with that key.
-        pub api_key_file: String,
-        /// The API URL.
-        pub api_url: Url; always,
-        /// The key by which VictorOps chooses a team; a template.
-        pub routing_key: String; always,
-        /// `INFO`, `WARNING` or `CRITICAL`; a template.
-        pub message_type: String = "CRITICAL".to_string(); always,
-        /// The detailed description; a template.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// API key.
+        pub api_key: Secret => or_global("victorops_api_key"),
+        /// File that contains the value of `api_key`. Set only one of the two.
+        pub api_key_file: String => or_global("victorops_api_key_file"),
+        /// Base URL of the REST endpoint.
+        pub api_url: Url; always => or_global("victorops_api_url"),
+        /// Routing key that selects the team.
+        pub routing_key: String; always => templated().required(),
+        /// Type of firing notifications: `CRITICAL`, `WARNING` or `INFO`.
+        pub message_type: String = "CRITICAL".to_string(); always => templated(),
+        /// Description of the incident.
         pub state_message: String =
-            r#"{{ template "victorops.default.state_message" . }}"#.to_string(); always,
-        /// The summary; a template.
+            r#"{{ template "victorops.default.state_message" . }}"#.to_string(); always
+            => templated(),
+        /// Title of the incident.
         pub entity_display_name: String =
-            r#"{{ template "victorops.default.entity_display_name" . }}"#.to_string(); always,
-        /// The monitoring tool that raised the alert; a template.
+            r#"{{ template "victorops.default.entity_display_name" . }}"#.to_string(); always
+            => templated(),
+        /// Name of the monitoring system.
         pub monitoring_tool: String =
-            r#"{{ template "victorops.default.monitoring_tool" . }}"#.to_string(); always,
-        /// Further fields; the values are templates.
-        pub custom_fields: BTreeMap<String, String>,
+            r#"{{ template "victorops.default.monitoring_tool" . }}"#.to_string(); always
+            => templated(),
+        /// Further fields of the request. They cannot have the name of a standard field.
+        pub custom_fields: BTreeMap<String, String> => templated(),
     }
 }
 

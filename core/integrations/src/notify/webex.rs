@@ -20,18 +20,19 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `webex_configs`.
-    pub struct WebexConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a message to a Webex room.
+    pub struct WebexConfig as "webex_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings, which contain the credentials.
-        pub http_config: Option<HttpConfig>,
-        /// The API URL.
-        pub api_url: Url,
-        /// The message, in Markdown; a template.
-        pub message: String = r#"{{ template "webex.default.message" . }}"#.to_string(),
-        /// The room; a template.
-        pub room_id: String; always,
+        /// HTTP client settings, with the bot's access token in `authorization`.
+        pub http_config: Option<HttpConfig> => required(),
+        /// URL of the messages API.
+        pub api_url: Url => or_global("webex_api_url"),
+        /// Text of the message, in Markdown.
+        pub message: String = r#"{{ template "webex.default.message" . }}"#.to_string()
+            => templated(),
+        /// ID of the room.
+        pub room_id: String; always => templated().required(),
     }
 }
 

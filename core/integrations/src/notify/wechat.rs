@@ -47,32 +47,38 @@ const EXPIRED: i64 = 42001;
 const UNKNOWN: i64 = 40014;
 
 schema! {
-    /// The settings in `wechat_configs`.
-    pub struct WechatConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Sends a message through a WeChat Work application. A secret and a corporation ID are
+    /// required here or in `global`.
+    pub struct WechatConfig as "wechat_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The application's secret; a template.
-        pub api_secret: Secret,
-        /// The file with that secret.
-        pub api_secret_file: String,
-        /// The corporation's id; a template.
-        pub corp_id: String,
-        /// The message; a template.
-        pub message: String = r#"{{ template "wechat.default.message" . }}"#.to_string(),
-        /// The API URL.
-        pub api_url: Url,
-        /// The users to notify; a template.
-        pub to_user: String = r#"{{ template "wechat.default.to_user" . }}"#.to_string(),
-        /// The parties to notify; a template.
-        pub to_party: String = r#"{{ template "wechat.default.to_party" . }}"#.to_string(),
-        /// The tags to notify; a template.
-        pub to_tag: String = r#"{{ template "wechat.default.to_tag" . }}"#.to_string(),
-        /// The application; a template.
-        pub agent_id: String = r#"{{ template "wechat.default.agent_id" . }}"#.to_string(),
-        /// `text` or `markdown`.
-        pub message_type: String = "text".to_string(),
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Secret of the application.
+        pub api_secret: Secret => templated().or_global("wechat_api_secret"),
+        /// File that contains the value of `api_secret`. Set only one of the two.
+        pub api_secret_file: String => or_global("wechat_api_secret_file"),
+        /// Corporation ID.
+        pub corp_id: String => templated().or_global("wechat_api_corp_id"),
+        /// Text of the message.
+        pub message: String = r#"{{ template "wechat.default.message" . }}"#.to_string()
+            => templated(),
+        /// Base URL of the API.
+        pub api_url: Url => or_global("wechat_api_url"),
+        /// IDs of the users to notify, separated by `|`.
+        pub to_user: String = r#"{{ template "wechat.default.to_user" . }}"#.to_string()
+            => templated(),
+        /// IDs of the departments to notify, separated by `|`.
+        pub to_party: String = r#"{{ template "wechat.default.to_party" . }}"#.to_string()
+            => templated(),
+        /// IDs of the tags to notify, separated by `|`.
+        pub to_tag: String = r#"{{ template "wechat.default.to_tag" . }}"#.to_string()
+            => templated(),
+        /// ID of the application.
+        pub agent_id: String = r#"{{ template "wechat.default.agent_id" . }}"#.to_string()
+            => templated(),
+        /// Format of the message.
+        pub message_type: String = "text".to_string() => one_of(&["text", "markdown", ""]),
     }
 }
 

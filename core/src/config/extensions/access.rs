@@ -9,14 +9,27 @@ use crate::{
     },
     client::{egress::Range, header::is_token},
     label::quote::quote,
-    schema::Context,
+    schema::{Context, keys},
     yaml::{Abort, Cursor},
 };
+
+keys! {
+    /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `acknowledge`,
+    /// `silence`, `reload` and `admin`.
+    pub(super) AccessKeys as "access_rules" {
+        /// A reverse proxy that is trusted to name the user.
+        "proxy": ProxyKeys,
+        /// Permissions of clients without an identity.
+        "anonymous": ["string"],
+        /// Permissions of users and groups.
+        "grants": [GrantKeys],
+    }
+}
 
 /// Reads the section.
 pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abort> {
     let mut rules = Rules::default();
-    at.fields(&["proxy", "anonymous", "grants"], |key, at| match key {
+    at.fields(AccessKeys::NAMES, |key, at| match key {
         "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy)),
         "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
         _ => at.items(|_, at| read_grant(&at, &mut rules)).map(drop),
@@ -54,9 +67,21 @@ fn each(
     at.items(|_, at| read(&at, at.text().unwrap_or_default())).map(drop)
 }
 
+keys! {
+    /// A reverse proxy that authenticates users.
+    ProxyKeys as "access_proxy" {
+        /// IP addresses and CIDR ranges that the proxy connects from.
+        "from": ["string"] => required(),
+        /// Header with the name of the user, such as `X-Forwarded-User`.
+        "user_header": "string" => required(),
+        /// Header with the user's groups, separated by commas.
+        "groups_header": "string",
+    }
+}
+
 fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
     let mut proxy = Proxy::default();
-    at.fields(&["from", "user_header", "groups_header"], |key, at| match key {
+    at.fields(ProxyKeys::NAMES, |key, at| match key {
         "from" => each(&at, |at, text| {
             proxy.from.push(Range::parse(text).ok_or_else(|| {
                 at.fail(format!(
@@ -99,10 +124,25 @@ fn read_permissions(at: &Cursor<'_>) -> Result<Permissions, Abort> {
     Ok(permissions)
 }
 
+keys! {
+    /// Permissions for some users or groups. It needs `users` or `groups`.
+    GrantKeys as "access_grant" {
+        /// Names of users.
+        "users": ["string"],
+        /// Names of groups. Requires `proxy.groups_header`.
+        "groups": ["string"],
+        /// The permissions.
+        "may": ["string"] => required(),
+        /// Labels and their values, such as `{team: [db]}`, to which `silence` and `acknowledge`
+        /// are limited.
+        "scope": {["string"]},
+    }
+}
+
 fn read_grant(at: &Cursor<'_>, rules: &mut Rules) -> Result<(), Abort> {
     let (mut users, mut groups) = (Vec::new(), Vec::new());
     let mut grant = Grant { may: Permissions::default(), scope: None };
-    at.fields(&["users", "groups", "may", "scope"], |key, at| match key {
+    at.fields(GrantKeys::NAMES, |key, at| match key {
         "users" => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
         "groups" => each(&at, |at, name| group_name(at, name).map(|name| groups.push(name))),
         "may" => read_permissions(&at).map(|may| grant.may = may),

@@ -7,14 +7,25 @@ use crate::{
         AcknowledgementSettings,
         settings::{ACKNOWLEDGEMENT_DURATION, ACKNOWLEDGEMENT_DURATION_MAX},
     },
-    schema::read_duration,
+    schema::{keys, read_duration},
     time::duration::format_prometheus,
     yaml::{Abort, Cursor},
 };
 
+keys! {
+    /// The durations of acknowledgements. If only one key is set, the default of the other gives
+    /// way to it.
+    pub(super) AcknowledgementKeys as "acknowledgement_settings" {
+        /// Duration of an acknowledgement that does not give one. Cannot be 0.
+        "duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION),
+        /// Longest duration that an acknowledgement may give. Cannot be 0.
+        "max_duration": "duration" => or_duration(ACKNOWLEDGEMENT_DURATION_MAX),
+    }
+}
+
 pub(super) fn read(at: &Cursor<'_>) -> Result<AcknowledgementSettings, Abort> {
     let (mut duration, mut max) = (None, None);
-    at.fields(&["duration", "max_duration"], |key, at| {
+    at.fields(AcknowledgementKeys::NAMES, |key, at| {
         let value = read_duration(&at)?;
         if value.is_some_and(|it| it.is_zero()) {
             return Err(at.fail(format!("{key} must not be zero; write for example 8h")));

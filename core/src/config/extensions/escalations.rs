@@ -7,7 +7,7 @@ use crate::{
     config::raw::fields::add_matchers,
     label::Matchers,
     on_call::{Escalation, EscalationStep},
-    schema::{Context, read_duration},
+    schema::{Context, keys, read_duration},
     time::duration::format_prometheus,
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
@@ -24,6 +24,20 @@ pub(super) struct Names {
     pub(super) steps: Vec<Name>,
 }
 
+keys! {
+    /// The steps that follow a notification. Acknowledged, muted and resolved alerts do not
+    /// escalate.
+    pub(super) EscalationKeys as "escalation" {
+        /// Receiver of a route. The steps count from the time when its first notification of an
+        /// alert was due.
+        "receiver": "string" => required(),
+        /// Matchers that select the alerts that escalate; all must match.
+        "matchers": ["matcher"] => or_derived("all alerts"),
+        /// The steps, from the earliest to the latest.
+        "steps": [StepKeys] => required(),
+    }
+}
+
 /// Reads the section, and adds the receivers that it refers to to `names`.
 pub(super) fn read(
     at: &Cursor<'_>,
@@ -34,7 +48,7 @@ pub(super) fn read(
     at.items(|_, at| {
         let (mut receiver, mut matchers, mut steps) = (None, Vec::new(), Vec::new());
         let before = at.complaints();
-        at.fields(&["receiver", "matchers", "steps"], |key, at| {
+        at.fields(EscalationKeys::NAMES, |key, at| {
             match key {
                 "receiver" => receiver = read_name(&at, &mut names.sources),
                 "matchers" => add_matchers(&mut matchers, &at, context)?,
@@ -64,6 +78,16 @@ fn read_name(at: &Cursor<'_>, names: &mut Vec<Name>) -> Option<Arc<str>> {
     Some(name.into())
 }
 
+keys! {
+    /// One step of an escalation.
+    StepKeys as "escalation_step" {
+        /// Time from the first notification to this step. Cannot be 0.
+        "after": "duration" => required(),
+        /// Name of the receiver that is notified.
+        "receiver": "string" => required(),
+    }
+}
+
 fn add_step(
     at: &Cursor<'_>,
     steps: &mut Vec<EscalationStep>,
@@ -71,7 +95,7 @@ fn add_step(
 ) -> Result<(), Abort> {
     let (mut after, mut receiver) = (None, None);
     let before = at.complaints();
-    at.fields(&["after", "receiver"], |key, at| {
+    at.fields(StepKeys::NAMES, |key, at| {
         match key {
             "after" => after = read_duration(&at)?,
             _ => receiver = read_name(&at, names),

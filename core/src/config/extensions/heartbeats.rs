@@ -10,7 +10,7 @@ use crate::{
         Heartbeat, Heartbeats,
         heartbeat::{ALERT_NAME, NAME_LABEL},
     },
-    schema::{Context, read_duration},
+    schema::{Context, keys, read_duration},
     yaml::{Abort, Cursor},
 };
 
@@ -24,6 +24,24 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Heartbeats,
     Ok(Heartbeats::new(all))
 }
 
+keys! {
+    /// A signal that must arrive regularly. A beat is `POST /api/v2/heartbeats/NAME`, or the post
+    /// of a matching firing alert.
+    pub(super) HeartbeatKeys as "heartbeat" {
+        /// Unique name, which is the value of the label `heartbeat` of the alert.
+        "name": "string" => required(),
+        /// Matchers that select the alerts whose posts are beats. Without them, no alert is a beat.
+        "matchers": ["matcher"],
+        /// Label sets, such as `{cluster: eu}`, of which each needs its own beats and has its own
+        /// alert.
+        "expect": [{"string"}],
+        /// Longest time between two beats. Cannot be 0.
+        "timeout": "duration" => required(),
+        /// Further labels of the alert, such as `severity`.
+        "labels": {"string"},
+    }
+}
+
 /// Adds the heartbeats of one entry, each with the matchers that its beats satisfy.
 fn add_entry(
     at: &Cursor<'_>,
@@ -34,7 +52,7 @@ fn add_entry(
     let (mut name, mut timeout, mut labels) = (None, None, Labels::empty());
     let (mut matchers, mut sets) = (Vec::new(), Vec::new());
     let before = at.complaints();
-    at.fields(&["name", "matchers", "expect", "timeout", "labels"], |key, at| {
+    at.fields(HeartbeatKeys::NAMES, |key, at| {
         match key {
             "name" => name = name::read(&at, "heartbeat", names)?,
             "matchers" => add_matchers(&mut matchers, &at, context)?,

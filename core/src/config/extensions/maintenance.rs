@@ -7,7 +7,7 @@ use crate::{
     config::raw::{self, fields::add_matchers},
     label::Matchers,
     on_call::{MaintenanceWindow, MaintenanceWindows},
-    schema::Context,
+    schema::{Context, keys},
     silence,
     time::{Timestamp, rfc3339::parse_rfc3339},
     yaml::{Abort, Cursor, Problem, decode::SourceLocation},
@@ -20,6 +20,22 @@ const MAINTENANCE_WINDOWS_MAX: usize = 1_000;
 /// The names of time intervals, with their locations.
 pub(super) type IntervalNames = Vec<(String, SourceLocation)>;
 
+keys! {
+    /// Mutes alerts like a silence, during time intervals of the main file.
+    pub(super) WindowKeys as "maintenance_window" {
+        /// Unique name.
+        "name": "string" => required(),
+        /// Matchers that select the muted alerts. At least one must not match the empty string.
+        "matchers": ["matcher"] => required(),
+        /// Names of the time intervals in which the window mutes.
+        "during": ["string"] => or_derived("always"),
+        /// RFC 3339 timestamp from which the window mutes nothing.
+        "until": "string" => or_derived("no end"),
+        /// Reason for the window, shown in the web UI.
+        "comment": "string",
+    }
+}
+
 /// Reads the section, and adds the time intervals that it refers to to `intervals`.
 pub(super) fn read(
     at: &Cursor<'_>,
@@ -31,7 +47,7 @@ pub(super) fn read(
         let (mut name, mut matchers, mut during) = (None, Vec::new(), Vec::new());
         let (mut until, mut comment) = (None, Arc::default());
         let before = at.complaints();
-        at.fields(&["name", "matchers", "during", "until", "comment"], |key, at| {
+        at.fields(WindowKeys::NAMES, |key, at| {
             match key {
                 "name" => name = name::read(&at, "maintenance window", &mut names)?,
                 "matchers" => add_matchers(&mut matchers, &at, context)?,

@@ -5,7 +5,7 @@ use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 use super::fields::{add_matchers, add_pairs, equal_map, label_names, regex_map};
 use crate::{
     label::Matcher,
-    schema::Context,
+    schema::{Context, keys},
     yaml::{Abort, Cursor},
 };
 
@@ -33,16 +33,29 @@ pub struct Side {
     pub matchers: Vec<Matcher>,
 }
 
-const KEYS: [&str; 8] = [
-    "name",
-    "source_match",
-    "source_match_re",
-    "source_matchers",
-    "target_match",
-    "target_match_re",
-    "target_matchers",
-    "equal",
-];
+keys! {
+    /// Mutes target alerts while a source alert fires. An alert that matches both sides is not
+    /// inhibited by an alert that also matches both sides.
+    pub(super) RuleKeys as "inhibit_rule" {
+        /// Name that identifies the rule in recorded events.
+        "name": "string",
+        /// Deprecated; use `source_matchers`. Labels that must have exactly these values.
+        "source_match": {"string"},
+        /// Deprecated; use `source_matchers`. Labels that must match these regular expressions.
+        "source_match_re": {"string"},
+        /// Matchers that select the inhibiting alerts; all must match.
+        "source_matchers": ["matcher"],
+        /// Deprecated; use `target_matchers`. Labels that must have exactly these values.
+        "target_match": {"string"},
+        /// Deprecated; use `target_matchers`. Labels that must match these regular expressions.
+        "target_match_re": {"string"},
+        /// Matchers that select the muted alerts; all must match.
+        "target_matchers": ["matcher"],
+        /// Labels that must have the same value in source and target. A label that both lack counts
+        /// as equal.
+        "equal": ["string"],
+    }
+}
 
 /// Reads one rule. Null gives the empty rule, as in Alertmanager.
 ///
@@ -50,7 +63,7 @@ const KEYS: [&str; 8] = [
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
     let mut rule = InhibitRule::default();
-    at.fields(&KEYS, |key, at| {
+    at.fields(RuleKeys::NAMES, |key, at| {
         match key {
             "name" => rule.name = at.text().unwrap_or_default().to_owned(),
             "source_match" => add_pairs(&mut rule.source.equal, equal_map(&at)?, &at),

@@ -12,7 +12,7 @@ use crate::{
         IntervalError, Spec, TimeRange, parse_day_of_month_range, parse_location,
         parse_month_range, parse_time_range, parse_weekday_range, parse_year_range,
     },
-    schema::Context,
+    schema::{Context, keys},
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
@@ -25,6 +25,16 @@ pub struct Interval {
     pub name: String,
     /// `time_intervals`: the calendar rules.
     pub specs: Vec<Spec>,
+}
+
+keys! {
+    /// A named schedule, such as business hours or a maintenance window.
+    pub(super) IntervalKeys as "time_interval" {
+        /// Unique name that routes refer to.
+        "name": "string" => required(),
+        /// The periods of the schedule. It is active during any of them.
+        "time_intervals": [PeriodKeys],
+    }
 }
 
 /// Reads a list of named intervals; `what` is the noun for one of them in messages.
@@ -41,7 +51,7 @@ pub fn read_all(
         let mut interval =
             Interval { spot: item.source_location(), name: String::new(), specs: Vec::new() };
         let before = item.complaints();
-        item.fields(&["name", "time_intervals"], |key, at| {
+        item.fields(IntervalKeys::NAMES, |key, at| {
             if key == "name" {
                 interval.name = at.text().unwrap_or_default().to_owned();
                 return Ok(());
@@ -62,14 +72,33 @@ pub fn read_all(
     Ok(intervals)
 }
 
+keys! {
+    /// A recurring period. A moment is inside it if it matches every key that is set. Ranges are
+    /// written `first:last` and include both ends.
+    PeriodKeys as "time_period" {
+        /// Times of day.
+        "times": [TimeRangeKeys],
+        /// English day names or ranges, such as `monday:friday`.
+        "weekdays": ["string"],
+        /// Days or ranges, such as `1:5`. Negative days count from the end of the month: `-1` is
+        /// the last day.
+        "days_of_month": ["string"],
+        /// English month names, numbers from 1 to 12, or ranges, such as `january:march`.
+        "months": ["string"],
+        /// Years or ranges, such as `2026:2028`.
+        "years": ["string"],
+        /// Time zone: an IANA name such as `Europe/Berlin`, or `Local` for the zone of the host.
+        "location": "string" => or("UTC"),
+    }
+}
+
 /// Reads one calendar rule.
 ///
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     let mut spec = Spec::default();
-    let keys = ["times", "weekdays", "days_of_month", "months", "years", "location"];
-    at.fields(&keys, |key, at| {
+    at.fields(PeriodKeys::NAMES, |key, at| {
         match key {
             "times" => {
                 let mut times = Vec::new();
@@ -107,6 +136,16 @@ pub fn read_spec(at: &Cursor<'_>, context: &Context<'_>) -> Result<Spec, Abort> 
     Ok(spec)
 }
 
+keys! {
+    /// A range of times within one day. A period that crosses midnight needs two ranges.
+    TimeRangeKeys as "time_range" {
+        /// Start as `HH:MM`, inclusive.
+        "start_time": "string" => required(),
+        /// End as `HH:MM`, exclusive, up to `24:00`.
+        "end_time": "string" => required(),
+    }
+}
+
 fn read_time(at: &Cursor<'_>) -> Result<Option<TimeRange>, Abort> {
     if at.node.is_unset() {
         return Ok(Some(TimeRange::default()));
@@ -114,7 +153,7 @@ fn read_time(at: &Cursor<'_>) -> Result<Option<TimeRange>, Abort> {
     let mut start = "";
     let mut end = "";
     let before = at.complaints();
-    at.fields(&["start_time", "end_time"], |key, at| {
+    at.fields(TimeRangeKeys::NAMES, |key, at| {
         let text = at.text().unwrap_or_default();
         *(if key == "start_time" { &mut start } else { &mut end }) = text;
         Ok(())

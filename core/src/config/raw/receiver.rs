@@ -10,8 +10,9 @@ use core::time::Duration;
 
 use super::fields::text_map;
 use crate::{
-    notify::{Kind, integration::LISTS},
-    schema::{Context, read_duration},
+    config::resolve::FALLBACK_AFTER,
+    notify::{Kind, integration::IntegrationKeys},
+    schema::{Context, keys, read_duration},
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
@@ -52,6 +53,24 @@ pub struct Entry {
     pub kind: Kind,
 }
 
+keys! {
+    /// A named destination. Each of its integrations gets every notification. A receiver without
+    /// integrations discards its alerts.
+    pub(crate) ReceiverKeys as "receiver" {
+        /// Unique name that routes refer to.
+        "name": "string" => required(),
+        /// Labels by which API clients can filter receivers. The label `name` is added
+        /// automatically.
+        "labels": {"string"},
+        ..IntegrationKeys,
+        /// Fallback receiver for alerts that this receiver cannot deliver.
+        "on_failure": OnFailureKeys => campana_only(),
+        /// Whether a delivered alert gets its resolved notification even if it is silenced,
+        /// inhibited or muted by then.
+        "resolve_muted": "boolean" => or(false).campana_only(),
+    }
+}
+
 /// Reads one receiver. Null gives a receiver without a name, as in Alertmanager.
 ///
 /// # Errors
@@ -63,10 +82,7 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
         return Ok(receiver);
     }
     let before = at.complaints();
-    let mut keys = Vec::from(["name", "labels"]);
-    keys.extend(LISTS);
-    keys.extend(["on_failure", "resolve_muted"]);
-    at.fields(&keys, |key, at| {
+    at.fields(ReceiverKeys::NAMES, |key, at| {
         match key {
             "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
             "labels" => receiver.labels = text_map(&at)?,
@@ -90,10 +106,21 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     Ok(receiver)
 }
 
+keys! {
+    /// Sends alerts to a fallback receiver if no integration of their own receiver has delivered
+    /// them in time.
+    OnFailureKeys as "on_failure" {
+        /// Name of the fallback receiver. Fallback receivers must not form a cycle.
+        "receiver": "string" => required().campana_only(),
+        /// How long an alert may stay undelivered before the fallback receiver gets it.
+        "after": "duration" => or_duration(FALLBACK_AFTER).campana_only(),
+    }
+}
+
 fn read_on_failure(at: &Cursor<'_>) -> Result<OnFailure, Abort> {
     let mut on_failure = OnFailure { spot: at.source_location(), ..OnFailure::default() };
     let before = at.complaints();
-    at.fields(&["receiver", "after"], |key, at| {
+    at.fields(OnFailureKeys::NAMES, |key, at| {
         if key == "receiver" {
             on_failure.receiver = at.text().unwrap_or_default().to_owned();
         } else {

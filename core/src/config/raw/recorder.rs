@@ -9,16 +9,15 @@ use crate::{
 };
 
 schema! {
-    /// The outputs of the event recorder.
-    ///
-    /// Alertmanager 0.35 added output names and changed the event format. A configuration with
-    /// named outputs therefore gets the new format, and any other the old one.
-    pub struct EventRecorder check Self::check {
-        /// File outputs.
+    /// Writes events as JSON. Requires `--enable-feature=event-recorder`. Either all outputs have a
+    /// `name` and get the format of Alertmanager 0.35, or none has and they get that of 0.33.
+    pub struct EventRecorder as "event_recorder" check Self::check {
+        /// Files to append events to.
         pub file_outputs: Vec<FileOutput>,
-        /// Webhook outputs.
+        /// URLs to post events to.
         pub webhook_outputs: Vec<WebhookOutput>,
-        /// Kafka outputs.
+        /// Not supported: rejected if the event recorder is enabled. Forward events with
+        /// `webhook_outputs`.
         pub kafka_outputs: Vec<KafkaOutput>,
         /// Outputs to standard output.
         pub stdout_outputs: Vec<StdoutOutput>,
@@ -26,71 +25,71 @@ schema! {
 }
 
 schema! {
-    /// A file that receives one event per line.
-    pub struct FileOutput check Self::check {
-        /// The name of the output in metrics.
+    /// Appends one event per line to a file.
+    pub struct FileOutput as "file_output" check Self::check {
+        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
         pub name: String,
-        /// Its path.
-        pub path: String; always,
+        /// Path of the file.
+        pub path: String; always => path().required(),
     }
 }
 
 schema! {
-    /// A URL that events are posted to.
-    pub struct WebhookOutput check Self::check {
-        /// The name of the output in metrics.
+    /// Posts events to a URL. The `batch_*` keys require `batch: true`.
+    pub struct WebhookOutput as "webhook_output" check Self::check {
+        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
         pub name: String,
-        /// The URL.
-        pub url: SecretUrl,
-        /// The HTTP client settings.
+        /// URL that receives the POST requests.
+        pub url: SecretUrl => required(),
+        /// HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// The timeout of one request.
-        pub timeout: PromDuration,
-        /// The maximum number of concurrent requests.
-        pub workers: i64,
-        /// The maximum number of attempts per request.
-        pub max_retries: i64,
-        /// The delay before the first retry.
-        pub retry_backoff: PromDuration,
-        /// Whether events are posted in batches.
+        /// Timeout of one request.
+        pub timeout: PromDuration => or("10s"),
+        /// Maximum number of concurrent requests.
+        pub workers: i64 => or(4),
+        /// Maximum number of attempts, after which the events are dropped.
+        pub max_retries: i64 => or(3),
+        /// Delay before the first retry. It doubles with each retry.
+        pub retry_backoff: PromDuration => or("500ms"),
+        /// Whether events are posted in batches, as a JSON array.
         pub batch: bool,
-        /// The maximum number of events per batch.
-        pub batch_max_events: i64,
-        /// The maximum size of a batch, in bytes.
-        pub batch_max_bytes: i64,
-        /// The maximum time that an event waits for its batch to fill.
-        pub batch_flush_interval: PromDuration,
+        /// Maximum number of events per batch.
+        pub batch_max_events: i64 => or(100),
+        /// Maximum size of a batch. A larger event is posted alone.
+        pub batch_max_bytes: i64 => or(1 << 20),
+        /// Maximum time that an event waits for its batch to fill.
+        pub batch_flush_interval: PromDuration => or("100ms"),
     }
 }
 
 schema! {
-    /// A Kafka topic.
-    pub struct KafkaOutput check Self::check {
-        /// The name of the output in metrics.
+    /// Alertmanager's Kafka output. campana checks these keys but cannot write to Kafka.
+    pub struct KafkaOutput as "kafka_output" check Self::check {
+        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
         pub name: String,
-        /// The addresses of the bootstrap brokers.
-        pub brokers: Vec<String>,
-        /// The topic.
-        pub topic: String,
-        /// The client ID.
+        /// Addresses of the bootstrap brokers.
+        pub brokers: Vec<String> => required(),
+        /// Topic to write to.
+        pub topic: String => required(),
+        /// Kafka client ID.
         pub client_id: String,
-        /// `json` or `protobuf`.
-        pub format: String,
-        /// The required acknowledgements: `none`, `leader` or `all`.
-        pub acks: String,
-        /// How messages are compressed.
-        pub compression: String,
-        /// The maximum number of queued events.
+        /// Encoding of events.
+        pub format: String => one_of(&["json", "protobuf", ""]),
+        /// Replicas that must acknowledge a write.
+        pub acks: String => one_of(&["none", "leader", "all", ""]),
+        /// Compression codec.
+        pub compression: String => one_of(&["none", "gzip", "snappy", "lz4", "zstd", ""]),
+        /// Maximum number of queued events.
         pub buffer_size: i64,
-        /// The TLS settings.
+        /// TLS settings of broker connections.
         pub tls_config: Option<TlsConfig>,
     }
 }
 
 schema! {
-    /// The standard output.
-    pub struct StdoutOutput {
-        /// The name of the output in metrics.
+    /// Prints one event per line to standard output.
+    pub struct StdoutOutput as "stdout_output" {
+        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
         pub name: String,
     }
 }

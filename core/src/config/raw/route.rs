@@ -12,7 +12,8 @@ use core::time::Duration;
 use super::fields::{add_matchers, add_pairs, equal_map, regex_map, text_map};
 use crate::{
     label::Matcher,
-    schema::{Context, read_duration},
+    route::{GROUP_INTERVAL, GROUP_WAIT, REPEAT_INTERVAL},
+    schema::{Context, keys, read_duration},
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
@@ -51,21 +52,47 @@ pub struct Route {
     pub labels: Vec<(String, String)>,
 }
 
-const KEYS: [&str; 13] = [
-    "receiver",
-    "group_by",
-    "match",
-    "match_re",
-    "matchers",
-    "mute_time_intervals",
-    "active_time_intervals",
-    "continue",
-    "routes",
-    "group_wait",
-    "group_interval",
-    "repeat_interval",
-    "labels",
-];
+keys! {
+    /// A node of the routing tree. An alert descends into the first child route that matches it,
+    /// and is handled by the current route if none does. A child inherits `receiver`, `group_by`,
+    /// the three timers and `labels`; the defaults below apply to the root. The root route needs a
+    /// `receiver` and cannot have matchers, time intervals or `continue`.
+    pub(super) RouteKeys as "route" {
+        /// Name of the receiver that is notified.
+        "receiver": "string",
+        /// Labels whose values define a group; each group gets its own notifications. `['...']`
+        /// groups by all labels, and `[]` puts all alerts into one group.
+        "group_by": ["string"],
+        /// Deprecated; use `matchers`. Labels that must have exactly these values.
+        "match": {"string"},
+        /// Deprecated; use `matchers`. Labels that must match these regular expressions.
+        "match_re": {"string"},
+        /// An alert enters this route if it satisfies all of these matchers.
+        "matchers": ["matcher"],
+        /// Names of time intervals during which this route sends no notifications. Not inherited.
+        "mute_time_intervals": ["string"],
+        /// Names of time intervals outside of which this route sends no notifications. Not
+        /// inherited.
+        "active_time_intervals": ["string"],
+        /// Whether an alert that matches this route is also tested against the following sibling
+        /// routes.
+        "continue": "boolean" => or(false),
+        /// Child routes, tested in order.
+        "routes": [RouteKeys],
+        /// Delay before the first notification of a new group, so that related and inhibiting
+        /// alerts can arrive.
+        "group_wait": "duration" => or_duration(GROUP_WAIT),
+        /// Interval at which a group is checked for new and resolved alerts after its first
+        /// notification. Cannot be 0.
+        "group_interval": "duration" => or_duration(GROUP_INTERVAL),
+        /// Time after which an unchanged notification is sent again, rounded up to a multiple of
+        /// `group_interval`. Cannot be 0.
+        "repeat_interval": "duration" => or_duration(REPEAT_INTERVAL),
+        /// Values that templates read as `.RouteLabels`, merged with those of the parent route.
+        /// They do not affect grouping.
+        "labels": {"string"} => templated(),
+    }
+}
 
 /// Reads a route and its descendants.
 ///
@@ -73,7 +100,7 @@ const KEYS: [&str; 13] = [
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Route, Abort> {
     let mut route = Route { spot: at.source_location(), ..Route::default() };
-    at.fields(&KEYS, |key, at| {
+    at.fields(RouteKeys::NAMES, |key, at| {
         match key {
             "receiver" => {
                 route.receiver = at.text().unwrap_or_default().to_owned();

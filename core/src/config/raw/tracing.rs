@@ -9,35 +9,35 @@ use crate::{
 };
 
 schema! {
-    /// How traces are exported.
-    pub struct Tracing check Self::check {
-        /// The protocol: `grpc` or `http`.
-        pub client_type: String = "grpc".to_string(),
-        /// The collector's address, as `host:port`.
-        pub endpoint: String,
-        /// The fraction of traces that are sampled.
+    /// Exports traces of API requests, flushes and notifications over OTLP.
+    pub struct Tracing as "tracing" check Self::check {
+        /// OTLP transport.
+        pub client_type: String = "grpc".to_string() => one_of(&["grpc", "http"]),
+        /// Address of the collector, as `host:port`.
+        pub endpoint: String => required(),
+        /// Fraction of traces that are sampled, from 0 to 1.
         pub sampling_fraction: f64,
         /// Whether to connect without TLS.
         pub insecure: bool,
-        /// The TLS settings.
+        /// TLS settings of the connection.
         pub tls_config: Option<TlsConfig>,
-        /// Request headers, by name.
+        /// Further request headers, by name.
         pub headers: Option<BTreeMap<String, TracingHeader>>,
-        /// `gzip`, or empty for no compression.
-        pub compression: String,
-        /// How long an export may take.
-        pub timeout: PromDuration,
+        /// Compression of export requests.
+        pub compression: String => one_of(&["gzip", ""]),
+        /// Timeout of one export request.
+        pub timeout: PromDuration => or("10s"),
     }
 }
 
 schema! {
-    /// The values of one request header.
-    pub struct TracingHeader {
+    /// The value of one header of trace exports. Only the first value is sent.
+    pub struct TracingHeader as "tracing_header" {
         /// Literal values.
         pub values: Vec<String>,
         /// Values that are hidden when the configuration is shown.
         pub secrets: Vec<Secret>,
-        /// Files that contain values; not supported for tracing.
+        /// Not supported: a value is rejected.
         pub files: Vec<String>,
     }
 }

@@ -1,12 +1,12 @@
 //! Sections as a JSON Schema. Draft 7 is the version that most editors support.
 
+use campana_core::{
+    schema::{DeclaredKey, Fallback, Section},
+    yaml::Out,
+};
 use serde_json::{Map, Value, json};
 
-use super::{
-    keys::reachable,
-    model::{Fallback, Key, Section},
-    types::{self, Form},
-};
+use super::types::{self, Form, reachable};
 
 /// Returns the schema of a file whose top level is the section `root`.
 pub(super) fn schema(sections: &[Section], root: &str) -> Value {
@@ -23,8 +23,8 @@ pub(super) fn schema(sections: &[Section], root: &str) -> Value {
 
 fn of_section(section: &Section) -> Value {
     let keys = section.keys.iter();
-    let properties: Map<_, _> = keys.clone().map(|key| (key.name.clone(), of_key(key))).collect();
-    let required = keys.filter(|key| key.default == Fallback::Required).map(|key| &*key.name);
+    let properties: Map<_, _> = keys.clone().map(|key| (key.name.into(), of_key(key))).collect();
+    let required = keys.filter(|key| key.fallback == Fallback::Required).map(|key| key.name);
     json!({
         "description": section.help,
         "type": ["object", "null"],
@@ -34,19 +34,19 @@ fn of_section(section: &Section) -> Value {
     })
 }
 
-fn of_key(key: &Key) -> Value {
+fn of_key(key: &DeclaredKey) -> Value {
     let mut schema = of_type(&key.type_name);
     // Draft 7 ignores every keyword next to `$ref`.
     if schema.get("$ref").is_some() {
         schema = json!({"allOf": [schema]});
     }
-    let mut help = key.help.clone();
+    let mut help = key.help.to_owned();
     if key.is_template {
         help += " Rendered as a template.";
     }
-    match &key.default {
+    match &key.fallback {
         Fallback::Unset | Fallback::Required => {}
-        Fallback::Value(value) => schema["default"] = value.clone(),
+        Fallback::Value(value) => schema["default"] = to_json(value),
         Fallback::Global(name) => help += &format!(" Default: `global.{name}`."),
         Fallback::Derived(source) => help += &format!(" Default: {source}."),
     }
@@ -73,5 +73,17 @@ fn of_type(name: &str) -> Value {
             json!({"anyOf": names.iter().map(|name| of_type(name)).collect::<Vec<_>>()})
         }
         None => json!({"$ref": format!("#/definitions/{name}")}),
+    }
+}
+
+/// Converts a default value.
+pub(super) fn to_json(value: &Out) -> Value {
+    match value {
+        Out::Bare(text) => text.parse().unwrap_or_else(|_| text.as_str().into()),
+        Out::Text(text) | Out::TextBeforeFlow(text) => text.as_str().into(),
+        Out::List(items) | Out::Flow(items) => items.iter().map(to_json).collect(),
+        Out::Map(entries) => {
+            entries.iter().map(|(key, value)| (key.as_str(), to_json(value))).collect()
+        }
     }
 }

@@ -1,11 +1,12 @@
 //! Sections as the page `docs/reference/configuration.md`.
 
+use campana_core::schema::{DeclaredKey, Fallback, Section};
 use serde_json::Value;
 
 use super::{
-    keys::{SERVER_FILES, reachable},
-    model::{Fallback, Key, Section, split_type},
-    types::{self, TYPES},
+    SERVER_FILES,
+    json::to_json,
+    types::{self, TYPES, reachable, split_type},
 };
 
 const INTRODUCTION: &str = "\
@@ -39,7 +40,9 @@ pub(super) fn page(sections: &[Section]) -> String {
     for section in sections {
         page += &format!("\n## `{}`\n\n{}\n\n", section.name, section.help);
         page += "| Key | Type | Default | Description |\n|---|---|---|---|\n";
-        page.extend(section.keys.iter().map(row));
+        let mut keys: Vec<_> = section.keys.iter().collect();
+        keys.sort_by_key(|key| key.help.starts_with("Deprecated"));
+        page.extend(keys.into_iter().map(row));
     }
     page
 }
@@ -48,21 +51,21 @@ fn link(section: &str) -> String {
     format!("[`{section}`](#{section})")
 }
 
-fn row(key: &Key) -> String {
+fn row(key: &DeclaredKey) -> String {
     let (containers, inner) = split_type(&key.type_name);
     let is_section = types::find(inner).is_none();
     let inner = if is_section { link(inner) } else { inner.to_owned() };
     let templated = if key.is_template { ", templated" } else { "" };
-    let default = match &key.default {
+    let default = match &key.fallback {
         Fallback::Unset => String::new(),
         Fallback::Required => "required".to_owned(),
         // The section's own table has its defaults.
         Fallback::Value(_) if is_section => String::new(),
-        Fallback::Value(value) => code(value),
+        Fallback::Value(value) => code(&to_json(value)),
         Fallback::Global(name) => format!("`global.{name}`"),
         Fallback::Derived(source) => (*source).to_owned(),
     };
-    let mut help = key.help.clone();
+    let mut help = key.help.to_owned();
     let choices = key.choices.iter().filter(|it| !it.is_empty()).map(|it| format!("`{it}`"));
     if !key.choices.is_empty() {
         help += &format!(" Allowed: {}.", choices.collect::<Vec<_>>().join(", "));

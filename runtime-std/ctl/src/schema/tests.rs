@@ -1,4 +1,4 @@
-//! The tables of keys against the loaders.
+//! The declared keys against the loaders.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,20 @@ use campana_core::{
     cli::Options,
     config::{self, Origin, declarations, raw},
     label::Mode,
+    limits,
     node::load_config,
-    schema::Context,
+    schema::{Context, Fallback, Section},
+    time::duration::format_prometheus,
     yaml::{self, Cursor, Log, Problem},
 };
 use campana_sim::scenario::notation;
 use serde_json::{Value, json};
 
 use super::{
-    keys::{
-        CONFIG_FILE, EXTENSIONS_FILE, SERVER_FILES, TEST_FILE, descriptions, reachable, sections,
-    },
-    model::{Fallback, Section, split_type},
-    types::{self, Form, TYPES},
+    CONFIG_FILE, EXTENSIONS_FILE, SERVER_FILES, TEST_FILE,
+    json::to_json,
+    sections,
+    types::{self, Form, TYPES, reachable, split_type},
 };
 
 fn roots() -> impl Iterator<Item = &'static str> {
@@ -37,31 +38,45 @@ fn every_key_has_a_description_of_one_line() {
         let bad = keys.filter(|key| !key.help.ends_with('.') || key.help.contains('\n'));
         problems.extend(bad.map(|key| format!("{}.{}", section.name, key.name)));
     }
-    assert_none("add a sentence for these keys in runtime-std/ctl/src/schema/keys", &problems);
+    assert_none("the doc comments of these keys must be sentences", &problems);
 }
 
 #[test]
-fn every_description_belongs_to_a_key() {
-    let declarations = declarations();
-    let sections = sections();
-    let global = &declarations["Global"];
-    let mut problems = Vec::new();
-    for (described, section) in descriptions().iter().zip(&sections) {
-        if described.declared_by.is_some_and(|by| !declarations.contains_key(by)) {
-            problems.push(format!("{}: no such struct", section.name));
-        }
-        for key in &described.keys {
-            if !section.keys.iter().any(|it| it.name == key.name) {
-                problems.push(format!("{}.{}: no such key", section.name, key.name));
-            }
-            if let Fallback::Global(name) = &key.default
-                && !global.iter().any(|it| it.name == name)
-            {
-                problems.push(format!("{}.{}: no such global key", section.name, key.name));
-            }
+fn every_inherited_key_is_in_global() {
+    let global = &declarations()["Global"];
+    for key in sections().iter().flat_map(|it| &it.keys) {
+        if let Fallback::Global(name) = key.fallback {
+            assert!(global.iter().any(|it| it.name == name), "global has no key {name}");
         }
     }
-    assert_none("descriptions refer to something that the loader does not have", &problems);
+}
+
+/// The recorder is in a higher layer than its settings, which therefore cannot name its constants.
+#[test]
+fn the_defaults_of_webhook_outputs_are_those_of_the_recorder() {
+    let keys = &declarations()["WebhookOutput"];
+    let described = keys.iter().filter_map(|key| match &key.fallback {
+        Fallback::Value(value) if key.name != "batch" => Some((key.name, to_json(value))),
+        _ => None,
+    });
+    let applied = json!({
+        "timeout": format_prometheus(limits::EVENT_POST_TIMEOUT),
+        "workers": limits::EVENT_WORKERS,
+        "max_retries": limits::EVENT_POST_TRIES,
+        "retry_backoff": format_prometheus(limits::EVENT_POST_WAIT),
+        "batch_max_events": limits::EVENT_BATCH_MAX,
+        "batch_max_bytes": limits::EVENT_BATCH_BYTES,
+        "batch_flush_interval": format_prometheus(limits::EVENT_BATCH_WAIT),
+    });
+    assert_eq!(described.collect::<Value>(), applied);
+}
+
+#[test]
+fn the_released_declarations_name_rust_types() {
+    let slack = &declarations()["SlackConfig"];
+    let type_of = |name| &slack.iter().find(|key| key.name == name).unwrap().type_name;
+    let types = ["fields", "api_url_file", "http_config"].map(type_of);
+    assert_eq!(types, ["list of SlackField", "string", "http_config"]);
 }
 
 #[test]
@@ -113,7 +128,7 @@ fn walk(
         visit(section, &embed);
         let parents = [parents, &[type_name]].concat();
         for key in &section.keys {
-            let embed = |value: Value| embed(json!({&key.name: value}));
+            let embed = |value: Value| embed(json!({key.name: value}));
             walk(sections, &key.type_name, &parents, &embed, visit);
         }
     }
@@ -158,7 +173,7 @@ fn the_loaders_know_exactly_the_described_keys() {
             // A broken rule can hide the unknown key at one place, but not at all of them.
             let Some(known) = errors.iter().find_map(|it| it.strip_prefix(prefix)) else { return };
             let known: BTreeSet<&str> = known.split(", ").collect();
-            let described: BTreeSet<&str> = section.keys.iter().map(|key| &*key.name).collect();
+            let described: BTreeSet<&str> = section.keys.iter().map(|key| key.name).collect();
             assert_eq!(known, described, "the loader's keys of {}, and the table's", section.name);
             unchecked.remove(section.name);
         });
@@ -191,9 +206,9 @@ fn the_loaders_read_the_described_types() {
     for root in roots() {
         walk(&sections, root, &[], &|value| value, &mut |section, embed| {
             // The loader itself declares the other types.
-            for key in section.keys.iter().filter(|_| section.declared_by.is_none()) {
+            for key in section.keys.iter().filter(|_| section.rust_name.is_none()) {
                 let is_mistyped = |value: Value| {
-                    let errors = errors(root, &embed(json!({&key.name: value})));
+                    let errors = errors(root, &embed(json!({key.name: value})));
                     errors.iter().any(|error| error.starts_with("cannot unmarshal"))
                 };
                 let is_strict = matches!(split_type(&key.type_name), ("", "boolean" | "unsigned"));

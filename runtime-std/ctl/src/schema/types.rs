@@ -1,5 +1,8 @@
-//! The types of values that are not sections.
+//! Type names, and the types of values that are not sections.
 
+use std::collections::BTreeSet;
+
+use campana_core::schema::Section;
 use serde_json::{Value, json};
 
 /// A named type.
@@ -21,6 +24,29 @@ pub(super) enum Form {
 /// Returns the type of a name.
 pub(super) fn find(name: &str) -> Option<&'static Type> {
     TYPES.iter().find(|it| it.name == name)
+}
+
+/// Splits a type name into its leading `list of ` and `map of `, and the rest.
+pub(super) fn split_type(type_name: &str) -> (&str, &str) {
+    type_name.split_at(type_name.rfind(' ').map_or(0, |space| space + 1))
+}
+
+/// Returns the names of the sections and types that can occur in `root`, including itself.
+pub(super) fn reachable(sections: &[Section], root: &str) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let mut pending = vec![root];
+    while let Some(type_name) = pending.pop() {
+        let (_, name) = split_type(type_name);
+        if !found.insert(name.to_owned()) {
+            continue;
+        }
+        if let Some(Form::Union(names)) = find(name).map(|it| &it.form) {
+            pending.extend(*names);
+        }
+        let keys = sections.iter().filter(|it| it.name == name).flat_map(|it| &it.keys);
+        pending.extend(keys.map(|key| key.type_name.as_str()));
+    }
+    found
 }
 
 const fn scalar(name: &'static str, schema: fn() -> Value, help: &'static str) -> Type {

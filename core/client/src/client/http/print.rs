@@ -9,12 +9,6 @@ use crate::{
     yaml::{Abort, Cursor, Out, emit::Fields},
 };
 
-crate::schema::type_names! {
-    HttpConfig => "http_config",
-    OAuth2 => "oauth2",
-    TlsConfig => "tls_config",
-}
-
 impl Field for HttpConfig {
     fn read(&mut self, at: &Cursor<'_>, context: &Context<'_>) -> Result<(), Abort> {
         *self = read::read(at, context)?;

@@ -11,31 +11,21 @@ use alloc::{boxed::Box, format, string::ToString as _, sync::Arc, vec::Vec};
 pub use self::tls::OLD_VERSIONS;
 pub use self::tls::{read_tls, version};
 use self::{
-    proxy::{check_proxy, read_proxy},
+    proxy::{ProxyKeys, check_proxy, read_proxy},
     value::{Pair, path, refuse_ref, value},
 };
-use super::{Auth, Header, OAuth2};
+use super::{Auth, Header, OAuth2, TlsConfig};
 use crate::{
     client::{HttpConfig, Secret},
-    schema::Context,
+    schema::{Context, keys, type_names},
     yaml::{Abort, Cursor},
 };
 
-const KEYS: [&str; 13] = [
-    "basic_auth",
-    "authorization",
-    "oauth2",
-    "bearer_token",
-    "bearer_token_file",
-    "tls_config",
-    "follow_redirects",
-    "enable_http2",
-    "proxy_url",
-    "no_proxy",
-    "proxy_from_environment",
-    "proxy_connect_header",
-    "http_headers",
-];
+type_names! {
+    HttpConfig => "http_config" with HttpKeys,
+    OAuth2 => "oauth2" with oauth2::OAuth2Keys,
+    TlsConfig => "tls_config" with tls::TlsKeys,
+}
 
 /// Headers that the client sets itself or derives from other settings.
 const RESERVED: [&str; 18] = [
@@ -75,6 +65,33 @@ pub fn read_oauth2(at: &Cursor<'_>, context: &Context<'_>) -> Result<OAuth2, Abo
     Ok(read)
 }
 
+keys! {
+    /// Settings of an HTTP client. At most one of `basic_auth`, `authorization`, `oauth2` and
+    /// `bearer_token` may be set.
+    HttpKeys as "http_config" {
+        /// HTTP basic authentication.
+        "basic_auth": BasicAuthKeys,
+        /// Credentials in the `Authorization` header, such as a bearer token.
+        "authorization": AuthorizationKeys,
+        /// OAuth 2.0 authentication.
+        "oauth2": OAuth2,
+        /// Deprecated; use `authorization`. Bearer token.
+        "bearer_token": "secret",
+        /// File that contains the value of `bearer_token`. Set only one of the two.
+        "bearer_token_file": "path",
+        /// TLS settings.
+        "tls_config": TlsConfig,
+        /// Whether HTTP redirects are followed.
+        "follow_redirects": "boolean" => or(HttpConfig::default().follow_redirects),
+        /// Whether the client may use HTTP/2. `campana-std` always uses HTTP/1.1.
+        "enable_http2": "boolean" => or(HttpConfig::default().enable_http2),
+        ..ProxyKeys,
+        /// Further request headers, by name. Headers that the client sets itself, such as
+        /// `Authorization` and `Content-Type`, are rejected.
+        "http_headers": {HeaderKeys},
+    }
+}
+
 /// Reads an `http_config`, defaults filled in.
 ///
 /// # Errors
@@ -89,7 +106,7 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort>
     let mut authorization = None;
     let mut bearer = Pair::default();
     let mut oauth2 = None;
-    at.fields(&KEYS, |key, at| {
+    at.fields(HttpKeys::NAMES, |key, at| {
         match key {
             "basic_auth" if !at.node.is_unset() => basic = Some(read_basic(&at, context)?),
             "authorization" if !at.node.is_unset() => {
@@ -175,12 +192,28 @@ fn auth(
     }
 }
 
+keys! {
+    /// Credentials for HTTP basic authentication.
+    BasicAuthKeys as "basic_auth" {
+        /// User name.
+        "username": "string",
+        /// File that contains the value of `username`. Set only one of the two.
+        "username_file": "path",
+        /// Not supported: a value is rejected. Use `username` or `username_file`.
+        "username_ref": "string",
+        /// Password.
+        "password": "secret",
+        /// File that contains the value of `password`. Set only one of the two.
+        "password_file": "path",
+        /// Not supported: a value is rejected. Use `password` or `password_file`.
+        "password_ref": "string",
+    }
+}
+
 fn read_basic(at: &Cursor<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Abort> {
     let mut username = Pair::default();
     let mut password = Pair::default();
-    let keys =
-        ["username", "username_file", "username_ref", "password", "password_file", "password_ref"];
-    at.fields(&keys, |key, at| {
+    at.fields(BasicAuthKeys::NAMES, |key, at| {
         match key {
             "username" => username.inline = value(&at),
             "username_file" => username.file = path(&at, context),
@@ -193,9 +226,23 @@ fn read_basic(at: &Cursor<'_>, context: &Context<'_>) -> Result<(Pair, Pair), Ab
     Ok((username, password))
 }
 
+keys! {
+    /// The `Authorization` header of each request.
+    AuthorizationKeys as "authorization" {
+        /// Authentication scheme. For `Basic`, use `basic_auth`.
+        "type": "string" => or("Bearer"),
+        /// The token or key that follows the scheme.
+        "credentials": "secret",
+        /// File that contains the value of `credentials`. Set only one of the two.
+        "credentials_file": "path",
+        /// Not supported: a value is rejected. Use `credentials` or `credentials_file`.
+        "credentials_ref": "string",
+    }
+}
+
 fn read_authorization(at: &Cursor<'_>, context: &Context<'_>) -> Result<Authorization, Abort> {
     let mut read = Authorization::default();
-    at.fields(&["type", "credentials", "credentials_file", "credentials_ref"], |key, at| {
+    at.fields(AuthorizationKeys::NAMES, |key, at| {
         match key {
             "type" => {
                 read.kind = at.text().map(str::trim).filter(|t| !t.is_empty()).map(Arc::from);
@@ -209,11 +256,23 @@ fn read_authorization(at: &Cursor<'_>, context: &Context<'_>) -> Result<Authoriz
     Ok(read)
 }
 
+keys! {
+    /// The values of one request header.
+    HeaderKeys as "http_header" {
+        /// Literal values.
+        "values": ["string"],
+        /// Values that are hidden when the configuration is shown.
+        "secrets": ["secret"],
+        /// Files that each contain one value.
+        "files": ["path"],
+    }
+}
+
 fn read_headers(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<(Arc<str>, Header)>, Abort> {
     let mut headers: Vec<(Arc<str>, Header)> = Vec::new();
     at.entries(|name, at| {
         let mut header = Header::default();
-        at.fields(&["values", "secrets", "files"], |key, at| {
+        at.fields(HeaderKeys::NAMES, |key, at| {
             for item in at.texts().unwrap_or_default() {
                 let text = item.text().unwrap_or_default().to_string();
                 match key {

@@ -7,7 +7,7 @@ use alloc::{
 
 use crate::{
     notify::render::Render,
-    schema::{Context, Field},
+    schema::{Context, Field, keys},
     template::truncate_chars,
     yaml::{Abort, Cursor, Out, Value, emit::Fields},
 };
@@ -39,7 +39,17 @@ impl JiraText {
 }
 
 crate::schema::type_names! {
-    JiraText => "jira_text",
+    JiraText => "jira_text" with FieldKeys,
+}
+
+keys! {
+    /// The long form of a Jira `summary` or `description`.
+    FieldKeys as "jira_field" {
+        /// Text of the field.
+        "template": "string" => templated(),
+        /// Whether later notifications overwrite the field of an existing issue.
+        "enable_update": "boolean" => or(true),
+    }
 }
 
 impl Field for JiraText {
@@ -50,7 +60,7 @@ impl Field for JiraText {
             }
             return Ok(());
         }
-        at.fields(&["template", "enable_update"], |key, at| match key {
+        at.fields(FieldKeys::NAMES, |key, at| match key {
             "template" => self.template.read(&at, context),
             _ => self.enable_update.read(&at, context),
         })

@@ -15,70 +15,72 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `pagerduty_configs`.
-    pub struct PagerdutyConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Triggers and resolves one PagerDuty incident per alert group. A routing key or a service key
+    /// is required.
+    pub struct PagerdutyConfig as "pagerduty_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The key of a service, for the events API 1; a template.
-        pub service_key: Secret,
-        /// The file with that key.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Integration key for the Events API v1.
+        pub service_key: Secret => templated(),
+        /// File that contains the value of `service_key`. Set only one of the two.
         pub service_key_file: String,
-        /// The key of an integration, for the events API 2; a template.
-        pub routing_key: Secret,
-        /// The file with that key.
+        /// Integration key for the Events API v2.
+        pub routing_key: Secret => templated(),
+        /// File that contains the value of `routing_key`. Set only one of the two.
         pub routing_key_file: String,
-        /// The events API 2.
-        pub url: Url,
-        /// The name of this server; a template.
-        pub client: String = r#"{{ template "pagerduty.default.client" . }}"#.to_string(),
-        /// The URL of this server; a template.
-        pub client_url: String = r#"{{ template "pagerduty.default.clientURL" . }}"#.to_string(),
-        /// The incident's description; a template.
+        /// URL of the Events API v2.
+        pub url: Url => or_global("pagerduty_url"),
+        /// Name of the monitoring system that PagerDuty shows.
+        pub client: String = r#"{{ template "pagerduty.default.client" . }}"#.to_string()
+            => templated(),
+        /// Link back to the monitoring system.
+        pub client_url: String = r#"{{ template "pagerduty.default.clientURL" . }}"#.to_string()
+            => templated(),
+        /// Summary of the incident.
         pub description: String =
-            r#"{{ template "pagerduty.default.description" .}}"#.to_string(),
-        /// The incident's details, a structure of templates.
-        pub details: BTreeMap<String, Any> = default_details(),
+            r#"{{ template "pagerduty.default.description" .}}"#.to_string() => templated(),
+        /// Custom details. They are merged with the default entries.
+        pub details: BTreeMap<String, Any> = default_details() => templated(),
         /// Images attached to the incident.
         pub images: Vec<Image>,
         /// Links attached to the incident.
         pub links: Vec<Link>,
-        /// The affected system; a template. Defaults to `client`.
-        pub source: String,
-        /// The severity, `error` unless set; a template.
-        pub severity: String,
-        /// The kind of event; a template.
-        pub class: String,
-        /// The affected component; a template.
-        pub component: String,
-        /// The affected group of components; a template.
-        pub group: String,
-        /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoDuration; always,
+        /// The affected system, such as a host name.
+        pub source: String => templated().or_derived("`client`"),
+        /// Severity of the event: `critical`, `error`, `warning` or `info`.
+        pub severity: String => templated().or("error"),
+        /// Type of the event, such as `disk full`.
+        pub class: String => templated(),
+        /// The affected component, such as `postgres`.
+        pub component: String => templated(),
+        /// The logical group of the component, such as `storage`.
+        pub group: String => templated(),
+        /// Timeout of one attempt. With 0, an attempt may run until its flush ends.
+        pub timeout: GoDuration; always => or("0s"),
     }
 }
 
 schema! {
-    /// An image attached to an incident. All fields are templates; an image without `src` is
-    /// omitted.
-    pub struct Image {
-        /// The image URL.
-        pub src: String,
-        /// The alternative text.
-        pub alt: String,
-        /// The link target.
-        pub href: String,
+    /// An image attached to a PagerDuty incident.
+    pub struct Image as "pagerduty_image" {
+        /// URL of the image. Without it, the image is omitted.
+        pub src: String => templated(),
+        /// Alternative text.
+        pub alt: String => templated(),
+        /// URL that the image links to.
+        pub href: String => templated(),
     }
 }
 
 schema! {
-    /// A link attached to an incident. All fields are templates; a link without `href` is omitted.
-    pub struct Link {
-        /// The link target.
-        pub href: String,
-        /// The link text.
-        pub text: String,
+    /// A link attached to a PagerDuty incident.
+    pub struct Link as "pagerduty_link" {
+        /// URL of the link. Without it, the link is omitted.
+        pub href: String => templated(),
+        /// Text of the link.
+        pub text: String => templated(),
     }
 }
 

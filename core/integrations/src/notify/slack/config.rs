@@ -17,114 +17,124 @@ use crate::{
 pub(super) const POST_MESSAGE: &str = "https://slack.com/api/chat.postMessage";
 
 schema! {
-    /// The settings in `slack_configs`.
-    pub struct SlackConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a message with one attachment to Slack. Either a webhook URL or a bot token is
+    /// required, here or in `global`.
+    pub struct SlackConfig as "slack_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The incoming webhook, or the endpoint for bots.
-        pub api_url: SecretUrl,
-        /// The file with that URL.
-        pub api_url_file: String,
-        /// The token of an app.
-        pub app_token: Secret,
-        /// The file with that token.
-        pub app_token_file: String,
-        /// The URL that the app posts to.
-        pub app_url: Url,
-        /// The channel or user; a template.
-        pub channel: String,
-        /// The user name to post as; a template.
-        pub username: String = r#"{{ template "slack.default.username" . }}"#.to_string(),
-        /// The colour of the attachment; a template.
-        pub color: String = r#"{{ template "slack.default.color" . }}"#.to_string(),
-        /// The title of the attachment; a template.
-        pub title: String = r#"{{ template "slack.default.title" . }}"#.to_string(),
-        /// The link of the title; a template.
-        pub title_link: String = r#"{{ template "slack.default.titlelink" . }}"#.to_string(),
-        /// The text above the attachment; a template.
-        pub pretext: String = r#"{{ template "slack.default.pretext" . }}"#.to_string(),
-        /// The text of the attachment; a template.
-        pub text: String = r#"{{ template "slack.default.text" . }}"#.to_string(),
-        /// The text of the message itself; a template.
-        pub message_text: String,
-        /// Columns of the attachment.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL of an incoming webhook, or of `chat.postMessage` with a token in `http_config`.
+        pub api_url: SecretUrl => or_global("slack_api_url"),
+        /// File that contains the value of `api_url`. Set only one of the two.
+        pub api_url_file: String => or_global("slack_api_url_file"),
+        /// Bot token of a Slack app. Excludes `api_url`.
+        pub app_token: Secret => or_global("slack_app_token"),
+        /// File that contains the value of `app_token`. Set only one of the two.
+        pub app_token_file: String => or_global("slack_app_token_file"),
+        /// API method that is called with the bot token.
+        pub app_url: Url => or_global("slack_app_url"),
+        /// Channel or user to post to. The webhook of a Slack app ignores it.
+        pub channel: String => templated(),
+        /// Display name of the sender.
+        pub username: String = r#"{{ template "slack.default.username" . }}"#.to_string()
+            => templated(),
+        /// Color of the attachment's border.
+        pub color: String = r#"{{ template "slack.default.color" . }}"#.to_string() => templated(),
+        /// Title of the attachment.
+        pub title: String = r#"{{ template "slack.default.title" . }}"#.to_string() => templated(),
+        /// URL that the title links to.
+        pub title_link: String = r#"{{ template "slack.default.titlelink" . }}"#.to_string()
+            => templated(),
+        /// Text above the attachment.
+        pub pretext: String = r#"{{ template "slack.default.pretext" . }}"#.to_string()
+            => templated(),
+        /// Body of the attachment.
+        pub text: String = r#"{{ template "slack.default.text" . }}"#.to_string() => templated(),
+        /// Text of the message itself, outside the attachment.
+        pub message_text: String => templated(),
+        /// Table fields of the attachment.
         pub fields: Vec<SlackField>,
-        /// The default for `short` in fields.
+        /// Default of `short` for all fields.
         pub short_fields: bool; always,
-        /// The footer; a template.
-        pub footer: String = r#"{{ template "slack.default.footer" . }}"#.to_string(),
-        /// The text for clients that cannot show attachments; a template.
-        pub fallback: String = r#"{{ template "slack.default.fallback" . }}"#.to_string(),
-        /// The id for the app's actions; a template.
-        pub callback_id: String = r#"{{ template "slack.default.callbackid" . }}"#.to_string(),
-        /// The sender's icon as an emoji; a template.
-        pub icon_emoji: String = r#"{{ template "slack.default.iconemoji" . }}"#.to_string(),
-        /// The URL of the sender's icon; a template.
-        pub icon_url: String = r#"{{ template "slack.default.iconurl" . }}"#.to_string(),
-        /// The attachment's image URL; a template.
-        pub image_url: String,
-        /// The attachment's thumbnail URL; a template.
-        pub thumb_url: String,
-        /// Whether names of users and channels become links.
+        /// Footer of the attachment.
+        pub footer: String = r#"{{ template "slack.default.footer" . }}"#.to_string()
+            => templated(),
+        /// Plain text for clients that cannot show attachments.
+        pub fallback: String = r#"{{ template "slack.default.fallback" . }}"#.to_string()
+            => templated(),
+        /// ID that Slack passes to the app when a button is clicked.
+        pub callback_id: String = r#"{{ template "slack.default.callbackid" . }}"#.to_string()
+            => templated(),
+        /// Emoji used as the sender's avatar.
+        pub icon_emoji: String = r#"{{ template "slack.default.iconemoji" . }}"#.to_string()
+            => templated(),
+        /// URL of the sender's avatar.
+        pub icon_url: String = r#"{{ template "slack.default.iconurl" . }}"#.to_string()
+            => templated(),
+        /// URL of an image in the attachment.
+        pub image_url: String => templated(),
+        /// URL of a thumbnail in the attachment.
+        pub thumb_url: String => templated(),
+        /// Whether `@user` and `#channel` become links.
         pub link_names: bool; always,
-        /// The parts of the attachment that are marked up.
-        pub mrkdwn_in: Vec<String>,
-        /// Buttons.
+        /// Attachment fields that Slack formats as mrkdwn.
+        pub mrkdwn_in: Vec<String> => or(r#"["fallback", "pretext", "text"]"#),
+        /// Buttons of the attachment.
         pub actions: Vec<SlackAction>,
-        /// Whether later notifications of a group replace its message.
+        /// Whether later notifications of a group edit its first message. Requires a bot token.
         pub update_message: bool; always,
-        /// Whether later notifications of a group are posted to the thread of its first message.
+        /// Whether later notifications of a group are replies to its first message. Requires a bot
+        /// token.
         pub post_updates_to_thread: bool,
-        /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoDuration; always,
+        /// Timeout of one attempt. With 0, an attempt may run until its flush ends.
+        pub timeout: GoDuration; always => or("0s"),
     }
 }
 
 schema! {
-    /// A column of an attachment.
-    pub struct SlackField check Self::check {
-        /// The title; a template.
-        pub title: String,
-        /// The content; a template.
-        pub value: String,
-        /// Whether the field is short enough to be shown next to others.
-        pub short: Option<bool>,
+    /// A table field of a Slack attachment.
+    pub struct SlackField as "slack_field" check Self::check {
+        /// Heading of the field.
+        pub title: String => templated().required(),
+        /// Content of the field.
+        pub value: String => templated().required(),
+        /// Whether the field is narrow enough to share a row.
+        pub short: Option<bool> => or_derived("`short_fields`"),
     }
 }
 
 schema! {
-    /// A button.
-    pub struct SlackAction check Self::check {
-        /// `button`; a template.
-        pub kind: String as "type",
-        /// The label; a template.
-        pub text: String,
-        /// The link target; a template.
-        pub url: String,
-        /// The button's style; a template.
-        pub style: String,
-        /// Its name, for the app; a template.
-        pub name: String,
-        /// Its value, for the app; a template.
-        pub value: String,
-        /// The confirmation dialog.
+    /// A button of a Slack attachment. Either `url` or `name` is required.
+    pub struct SlackAction as "slack_action" check Self::check {
+        /// Kind of action, normally `button`.
+        pub kind: String as "type" => templated().required(),
+        /// Label of the button.
+        pub text: String => templated().required(),
+        /// URL that the button opens. With it, `name`, `value` and `confirm` are ignored.
+        pub url: String => templated(),
+        /// Style of the button: `default`, `primary` or `danger`.
+        pub style: String => templated(),
+        /// Action name that Slack passes to the app.
+        pub name: String => templated(),
+        /// Value that Slack passes to the app.
+        pub value: String => templated(),
+        /// Confirmation dialog shown before the action runs.
         pub confirm: Option<SlackConfirmation>,
     }
 }
 
 schema! {
-    /// The confirmation dialog of a button. All fields are templates.
-    pub struct SlackConfirmation check Self::check {
-        /// The question.
-        pub text: String,
-        /// Its title.
-        pub title: String,
-        /// The label of the confirm button.
-        pub ok_text: String,
-        /// The label of the dismiss button.
-        pub dismiss_text: String,
+    /// The confirmation dialog of a Slack button.
+    pub struct SlackConfirmation as "slack_confirmation" check Self::check {
+        /// Question in the dialog.
+        pub text: String => templated().required(),
+        /// Title of the dialog.
+        pub title: String => templated(),
+        /// Label of the button that confirms.
+        pub ok_text: String => templated(),
+        /// Label of the button that cancels.
+        pub dismiss_text: String => templated(),
     }
 }
 

@@ -9,23 +9,24 @@ use crate::{
 };
 
 schema! {
-    /// The settings for signing AWS requests with Signature Version 4.
-    pub struct Sigv4 check Self::check {
-        /// The region; if empty, it comes from the environment or the profile.
-        pub region: String,
-        /// The access key ID; if empty, it comes from the environment or the profile.
+    /// AWS Signature Version 4. Without keys or a profile, credentials come from the environment, a
+    /// web identity token, the shared AWS files, the container or the EC2 instance, in this order.
+    pub struct Sigv4 as "sigv4" check Self::check {
+        /// AWS region.
+        pub region: String => or_derived("from the environment or the profile"),
+        /// Access key ID. Requires `secret_key`.
         pub access_key: String,
-        /// The secret access key.
+        /// Secret access key. Requires `access_key`.
         pub secret_key: Secret,
-        /// The profile in the shared AWS configuration files.
+        /// Profile in the shared AWS config and credentials files.
         pub profile: String,
-        /// The role to assume.
+        /// ARN of an IAM role to assume.
         pub role_arn: String,
-        /// The external ID that the role's owner requires.
+        /// External ID that the role's trust policy requires. Requires `role_arn`.
         pub external_id: String,
-        /// Whether to use the FIPS 140 endpoint of STS.
+        /// Whether the role is assumed through the FIPS endpoint of STS.
         pub use_fips_sts_endpoint: bool,
-        /// Ignored, as in Alertmanager.
+        /// Accepted, but has no effect.
         pub service_name: String,
     }
 }

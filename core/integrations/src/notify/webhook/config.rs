@@ -16,22 +16,22 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `webhook_configs`.
-    pub struct WebhookConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts each notification as JSON. Either `url` or `url_file` is required.
+    pub struct WebhookConfig as "webhook_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The URL to post to; a template.
-        pub url: TemplateUrl,
-        /// The file with that URL.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// URL that receives the POST request.
+        pub url: TemplateUrl => templated(),
+        /// File that contains the value of `url`. Set only one of the two.
         pub url_file: String; always,
-        /// The maximum number of alerts in one notification; 0 means no limit.
+        /// Maximum number of alerts per request; the rest are omitted. 0: no limit.
         pub max_alerts: u64; always,
-        /// The timeout of one attempt; with 0, only the notification's deadline applies.
-        pub timeout: GoDuration; always,
-        /// A custom payload that replaces the standard body; a structure of templates.
-        pub payload: Option<Any>,
+        /// Timeout of one attempt. With 0, an attempt may run until its flush ends.
+        pub timeout: GoDuration; always => or("0s"),
+        /// Custom JSON body that replaces the standard one.
+        pub payload: Option<Any> => templated(),
     }
 }
 

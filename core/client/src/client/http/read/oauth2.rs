@@ -3,41 +3,62 @@
 use alloc::{sync::Arc, vec::Vec};
 
 use super::{
-    proxy::{check_proxy, read_proxy},
+    proxy::{ProxyKeys, check_proxy, read_proxy},
     tls::read_tls,
     value::{Pair, path, refuse_ref, value},
 };
 use crate::{
-    client::http::{JWT_BEARER, OAuth2},
-    schema::{Context, Field as _},
+    client::http::{JWT_BEARER, OAuth2, TlsConfig},
+    schema::{Context, Field as _, keys},
     yaml::{Abort, Cursor},
 };
 
-const KEYS: [&str; 23] = [
-    "client_id",
-    "client_secret",
-    "client_secret_file",
-    "client_secret_ref",
-    "client_certificate_key_id",
-    "client_certificate_key",
-    "client_certificate_key_file",
-    "client_certificate_key_ref",
-    "grant_type",
-    "signature_algorithm",
-    "iss",
-    "audience",
-    "claims",
-    "refresh_token",
-    "refresh_token_file",
-    "scopes",
-    "token_url",
-    "endpoint_params",
-    "tls_config",
-    "proxy_url",
-    "no_proxy",
-    "proxy_from_environment",
-    "proxy_connect_header",
-];
+keys! {
+    /// Fetches OAuth 2.0 access tokens and renews them before they expire.
+    pub(super) OAuth2Keys as "oauth2" {
+        /// Client ID.
+        "client_id": "string" => required(),
+        /// Client secret.
+        "client_secret": "secret",
+        /// File that contains the value of `client_secret`. Set only one of the two.
+        "client_secret_file": "path",
+        /// Not supported: a value is rejected. Use `client_secret` or `client_secret_file`.
+        "client_secret_ref": "string",
+        /// Key ID (`kid`) in the JWT header.
+        "client_certificate_key_id": "string",
+        /// RSA private key in PEM format that signs the JWT.
+        "client_certificate_key": "secret",
+        /// File that contains the value of `client_certificate_key`. Set only one of the two.
+        "client_certificate_key_file": "path",
+        /// Not supported: a value is rejected. Use `client_certificate_key` or
+        /// `client_certificate_key_file`.
+        "client_certificate_key_ref": "string",
+        /// `client_credentials`, or `urn:ietf:params:oauth:grant-type:jwt-bearer` for the JWT
+        /// bearer grant.
+        "grant_type": "string" => or("client_credentials"),
+        /// Algorithm that signs the JWT: `RS256`, `RS384` or `RS512`.
+        "signature_algorithm": "string" => or("RS256"),
+        /// Issuer claim of the JWT.
+        "iss": "string" => or_derived("`client_id`"),
+        /// Audience claim of the JWT.
+        "audience": "string" => or_derived("`token_url`"),
+        /// Further claims of the JWT.
+        "claims": {"any"},
+        /// Refresh token. With it, the refresh token grant is used.
+        "refresh_token": "secret" => campana_only(),
+        /// File that contains the value of `refresh_token`. Set only one of the two.
+        "refresh_token_file": "path" => campana_only(),
+        /// Scopes to request.
+        "scopes": ["string"],
+        /// URL of the token endpoint.
+        "token_url": "string" => required(),
+        /// Further form parameters of the token request.
+        "endpoint_params": {"string"},
+        /// TLS settings of the token request.
+        "tls_config": TlsConfig,
+        ..ProxyKeys,
+    }
+}
 
 /// Reads the settings. For [`check`], also returns whether the secret and the key are each given
 /// both inline and as a file.
@@ -49,7 +70,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<(OAuth2, [b
     let mut secret = Pair::default();
     let mut key = Pair::default();
     let mut refresh = Pair::default();
-    at.fields(&KEYS, |name, at| {
+    at.fields(OAuth2Keys::NAMES, |name, at| {
         let text = |at: &Cursor<'_>| -> Arc<str> { at.text().unwrap_or_default().into() };
         match name {
             "client_id" => read.client_id = text(&at),

@@ -2,9 +2,25 @@
 
 use crate::{
     client::{Secret, http::ProxyConfig},
-    schema::url,
+    schema::{keys, url},
     yaml::{Abort, Cursor},
 };
+
+keys! {
+    /// The proxy keys of `http_config` and `oauth2`.
+    pub(super) ProxyKeys as "proxy" {
+        /// URL of an `http`, `https` or `socks5` proxy.
+        "proxy_url": "string",
+        /// Hosts, domains, IP addresses and CIDR ranges that bypass the proxy, separated by commas.
+        /// Requires `proxy_url`.
+        "no_proxy": "string",
+        /// Whether to use `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`. Excludes `proxy_url` and
+        /// `no_proxy`.
+        "proxy_from_environment": "boolean" => or(false),
+        /// Headers sent to the proxy in CONNECT requests.
+        "proxy_connect_header": {["secret"]},
+    }
+}
 
 /// Reads `key` if it is a proxy setting, and ignores it otherwise.
 pub(super) fn read_proxy(key: &str, at: &Cursor<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {

@@ -5,13 +5,45 @@ use alloc::format;
 use super::value::{Pair, path, refuse_ref, value};
 use crate::{
     client::http::{TlsConfig, TlsVersion},
-    schema::Context,
+    schema::{Context, keys},
     yaml::{Abort, Cursor},
 };
 
 /// The start of every message about a configured version below TLS 1.2.
 #[doc(hidden)]
 pub const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
+
+keys! {
+    /// TLS settings of a client. A client certificate and its key must be set together.
+    pub(super) TlsKeys as "tls_config" {
+        /// CA certificates in PEM format that verify the server.
+        "ca": "string" => or_derived("the system's CAs"),
+        /// File that contains the value of `ca`. Set only one of the two.
+        "ca_file": "path",
+        /// Not supported: a value is rejected. Use `ca` or `ca_file`.
+        "ca_ref": "string",
+        /// Client certificate in PEM format, for mutual TLS.
+        "cert": "string",
+        /// File that contains the value of `cert`. Set only one of the two.
+        "cert_file": "path",
+        /// Not supported: a value is rejected. Use `cert` or `cert_file`.
+        "cert_ref": "string",
+        /// Private key of the client certificate, in PEM format.
+        "key": "secret",
+        /// File that contains the value of `key`. Set only one of the two.
+        "key_file": "path",
+        /// Not supported: a value is rejected. Use `key` or `key_file`.
+        "key_ref": "string",
+        /// Name sent in SNI and expected in the server's certificate.
+        "server_name": "string" => or_derived("the host connected to"),
+        /// Whether to accept any server certificate without verification.
+        "insecure_skip_verify": "boolean" => or(false),
+        /// Minimum TLS version. campana never uses a version below 1.2.
+        "min_version": "string" => or("TLS12").one_of(TlsVersion::NAMES),
+        /// Maximum TLS version. Below 1.2, every connection fails.
+        "max_version": "string" => or("TLS13").one_of(TlsVersion::NAMES),
+    }
+}
 
 /// Reads a client's `tls_config`.
 ///
@@ -22,22 +54,7 @@ pub fn read_tls(at: &Cursor<'_>, context: &Context<'_>) -> Result<TlsConfig, Abo
     let mut cert = Pair::default();
     let mut key = Pair::default();
     let mut tls = TlsConfig::default();
-    let keys = [
-        "ca",
-        "ca_file",
-        "ca_ref",
-        "cert",
-        "cert_file",
-        "cert_ref",
-        "key",
-        "key_file",
-        "key_ref",
-        "server_name",
-        "insecure_skip_verify",
-        "min_version",
-        "max_version",
-    ];
-    at.fields(&keys, |name, at| {
+    at.fields(TlsKeys::NAMES, |name, at| {
         match name {
             "ca" => ca.inline = value(&at),
             "ca_file" => ca.file = path(&at, context),

@@ -1,12 +1,13 @@
-//! The files of `campanactl test`.
+//! The files of `campanactl test`. The tests compare these keys with the simulator's reader.
 
-use crate::schema::model::{Section, typed};
+use campana_core::schema::{DeclaredKey, Section};
 
 /// The top-level section of a test file.
-pub(crate) const TEST_FILE: &str = "test_file";
+pub(super) const TEST_FILE: &str = "test_file";
 
 #[rustfmt::skip]
 pub(super) fn sections() -> Vec<Section> {
+    let typed = DeclaredKey::typed;
     vec![
         Section::new(TEST_FILE, "Tests of a configuration, run by `campanactl test`.", vec![
             typed("config", "test_config", "The configuration under test: a path relative to this file, or the configuration itself."),
