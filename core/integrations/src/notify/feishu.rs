@@ -9,13 +9,11 @@ use alloc::{
 use serde_json::Value as Json;
 
 use super::{
-    chat_bot::{self, Verdict, disable_mentions},
+    chat_bot::{self, TITLE_CHARS_MAX, Verdict, disable_mentions},
     constraint::{
         Constraint::{Chars, OneLine, Required},
         Rule,
     },
-    destination::Identity,
-    fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
     pair::{at_most_one, exactly_one},
     service::{AttemptContext, NextAction, Service},
@@ -27,33 +25,29 @@ use crate::{
     yaml::{Abort, Cursor},
 };
 
-/// Feishu's limit for the request body is "20 KB".
-const BODY_BYTES_MAX: usize = 20_000;
-/// The length of a title that leaves room for the message.
-const TITLE_CHARS_MAX: usize = 200;
-
 schema! {
-    /// The settings in `feishu_configs`.
-    pub struct FeishuConfig check Self::check {
-        /// Whether to notify about resolved alerts.
+    /// Posts a card to a Feishu or Lark group through a custom bot. Either `webhook_url` or
+    /// `webhook_url_file` is required.
+    pub struct FeishuConfig as "feishu_config" check Self::check {
+        /// Whether resolved notifications are sent.
         pub send_resolved: bool = true; always,
-        /// The HTTP client settings.
-        pub http_config: Option<HttpConfig>,
-        /// The bot's webhook, at Feishu or Lark.
+        /// HTTP client settings. They replace the global ones as a whole.
+        pub http_config: Option<HttpConfig> => or_global("http_config"),
+        /// Webhook of the bot.
         pub webhook_url: SecretUrl,
-        /// The file with that URL.
+        /// File that contains the value of `webhook_url`. Set only one of the two.
         pub webhook_url_file: String,
-        /// The secret that signs requests, if the bot requires signatures.
+        /// Secret that signs requests. Required if the bot checks signatures.
         pub secret: Secret,
-        /// The file with that secret.
+        /// File that contains the value of `secret`. Set only one of the two.
         pub secret_file: String,
-        /// The card's title, in plain text; a template.
-        pub title: String = r#"{{ template "campana.title" . }}"#.to_string(),
-        /// The card's body, in Markdown; a template.
-        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string(),
-        /// The open IDs or user IDs of the members to mention while alerts fire.
+        /// Title of the card, in plain text.
+        pub title: String = r#"{{ template "campana.title" . }}"#.to_string() => templated(),
+        /// Body of the card, in Markdown.
+        pub message: String = r#"{{ template "campana.markdown" . }}"#.to_string() => templated(),
+        /// Open IDs or user IDs of the members to mention while alerts fire.
         pub mention_user_ids: Vec<String>,
-        /// Whether to mention everybody while alerts fire.
+        /// Whether everybody is mentioned while alerts fire. The group must allow it.
         pub mention_all: bool,
     }
 }
@@ -95,18 +89,10 @@ impl FeishuConfig {
 impl Service for FeishuConfig {
     const NAME: &'static str = "feishu";
 
-    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
-
     const CONSTRAINTS: &'static [Rule] =
         &[("title", &[OneLine, Chars(TITLE_CHARS_MAX)]), ("message", &[Required])];
 
-    fn files(&self) -> Vec<(&'static str, &str)> {
-        [("webhook_url_file", &*self.webhook_url_file), ("secret_file", &self.secret_file)].into()
-    }
-
-    fn identify_address(&self, id: &mut Identity<'_>) {
-        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
-    }
+    chat_bot::signed_webhook!();
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
@@ -117,25 +103,17 @@ impl Service for FeishuConfig {
         // Unlike DingTalk, Feishu uses the time and the secret as the key, and signs nothing.
         let sign = (!secret.is_empty()).then(|| hmac_base64(&format!("{seconds}\n{secret}"), ""));
 
-        let mut render = context.render(0).with_character_references();
-        let form = FieldFormat::line(Markup::Plain, TITLE_CHARS_MAX);
-        let title = render.message("title", &self.title, &form);
-        let body = |message: &str| {
+        let body = chat_bot::render_body(context, &self.title, &self.message, |title, message| {
             let mut body = Object::new();
             if let Some(sign) = &sign {
                 body.text("timestamp", &seconds).text("sign", sign);
             }
-            let card = self.card(&title, message, context.is_firing());
+            let card = self.card(title, message, context.is_firing());
             body.text("msg_type", "interactive").raw("card", &card).done()
-        };
-        let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
-        let fits = |message: &str| body(message).len() < BODY_BYTES_MAX;
-        let message = render.message_within("message", &self.message, &form, &fits);
-        render.finish()?;
-
+        })?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         // For an hour, a signature is as good as the secret.
-        let request = Request::post_json(url, body(&message)).secret(sign.unwrap_or_default());
+        let request = Request::post_json(url, body).secret(sign.unwrap_or_default());
         Ok(Request { reads_answer: true, ..request }.into())
     }
 }
