@@ -42,8 +42,8 @@ use campana_host::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::BufferPool, connections::Connections, dialer::Dialer, engine::Runtime, exchange::Client,
-    gossip::Gossip, listen::Listeners, mailbox::Mailbox, mailer::Mailer, resolver::Resolver,
+    body::BufferPool, connections::Connections, dialer::Dialer, exchange::Client, gossip::Gossip,
+    listen::Listeners, mailbox::Mailbox, mailer::Mailer, node::Runtime, resolver::Resolver,
     serve::Server, stream_protocol::Driver,
 };
 

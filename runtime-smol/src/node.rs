@@ -1,9 +1,6 @@
 //! Runs the event loop, with tasks on smol's executors for the node's outputs.
 
-use std::{
-    net::SocketAddr,
-    sync::{Arc, atomic::Ordering::Relaxed},
-};
+use std::{net::SocketAddr, sync::atomic::Ordering::Relaxed};
 
 use campana_core::{
     client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},

@@ -33,7 +33,7 @@ use campana_host::{
 use socket2::SockRef;
 
 use crate::{
-    engine::Runtime, front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox,
+    front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox, node::Runtime,
     serve::Server,
 };
 

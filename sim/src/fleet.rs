@@ -151,7 +151,7 @@ impl Fleet {
     /// Returns, for each running host, how many members it sees and whether it is ready to notify.
     pub fn views(&self) -> impl Iterator<Item = (HostId, usize, bool)> {
         self.hosts.iter().filter_map(|&id| {
-            let view = self.world.node(id)?.view();
+            let view = self.world.node(id)?.snapshot().view();
             let cluster = view.cluster.as_ref()?;
             Some((id, cluster.peers.len(), cluster.status == Status::Ready))
         })

@@ -8,7 +8,25 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{api::Site, cli::{ExternalUrl, Settings}, config::Config, engine::{Capability, Engine, Input, Output, RequestResult, Start, Work, WorkResult, gossip_settings, load_config, Execute}, event::Event, history, id::{AppendId, CallId, SendId}, metrics::Traffic, nflog, persist::{self, Saved, Step}, rng::Seed, silence::Id, simulation::unsendable::{self, Unsendable}, time::{Instant, Now, Reason, Timestamp, zone::LocalZone}};
+use campana_core::{
+    api::Site,
+    cli::{ExternalUrl, Settings},
+    config::Config,
+    engine::{
+        Capability, Engine, Execute, Input, Output, RequestResult, Start, Work, WorkResult,
+        gossip_settings, load_config,
+    },
+    event::Event,
+    history,
+    id::{AppendId, CallId, SendId},
+    metrics::Traffic,
+    nflog,
+    persist::{self, Saved, Step},
+    rng::Seed,
+    silence::Id,
+    simulation::unsendable::{self, Unsendable},
+    time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
+};
 
 use crate::{clock::Clock, disk::Disk};
 

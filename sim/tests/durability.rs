@@ -35,7 +35,7 @@ fn nothing_that_was_confirmed_is_lost_when_the_power_fails() {
             fleet.world.cut_power(host);
             fleet.run(rng.unit() * 2.0);
             fleet.world.start(host).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-            let view = fleet.world.node(host).expect("it runs").view();
+            let view = fleet.world.node(host).expect("it runs").snapshot().view();
             let known: Vec<&str> = view
                 .alerts
                 .iter()

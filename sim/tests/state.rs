@@ -32,7 +32,7 @@ fn fleet(seed: u64) -> Fleet {
 }
 
 fn count(fleet: &Fleet, number: usize) -> usize {
-    fleet.world.node(fleet.host(number)).expect("it runs").view().silences.len()
+    fleet.world.node(fleet.host(number)).expect("it runs").snapshot().view().silences.len()
 }
 
 /// Joins a new host and fires the silenced alert on every host. Returns how long the host took to

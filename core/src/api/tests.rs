@@ -11,7 +11,11 @@ use core::time::Duration;
 use proptest::prelude::*;
 
 use super::{history::Resource, mount::Mount, *};
-use crate::{cli::{Features, Options, resolve_external_url}, label::Mode, silence::{NotFound, SetError}};
+use crate::{
+    cli::{Features, Options, resolve_external_url},
+    label::Mode,
+    silence::{NotFound, SetError},
+};
 
 const JSON: (&str, &str) = ("Content-Type", "application/json");
 

@@ -44,6 +44,9 @@ pub const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
 /// under load would take the event loop milliseconds to hand over.
 pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
 
+/// Routine records are written once they have this many bytes.
+const ROUTINE_BYTES_MAX: usize = 8 << 10;
+
 /// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
 /// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second.
 pub const JOURNAL_REPETITIONS: usize = 4096;
@@ -237,10 +240,10 @@ impl Journal {
     }
 
     /// Notes a change that a restart can do without. It goes with the next append, or with the
-    /// routine resends, unless so many have gathered that their checksum would hold up the loop.
+    /// routine resends, unless many have gathered.
     pub(crate) fn note_routine(&mut self, now: Instant, record: &Record<'_>) {
-        let is_large = self.pending.len() >= JOURNAL_APPEND_BYTES / 4;
-        let delay = if is_large { Duration::ZERO } else { RESEND_WRITE_DELAY };
+        let is_large = self.pending.len() >= ROUTINE_BYTES_MAX;
+        let delay = if is_large { JOURNAL_SYNC_INTERVAL } else { RESEND_WRITE_DELAY };
         self.note_record(record, Urgency::Later, now + delay);
     }
 

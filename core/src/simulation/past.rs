@@ -3,7 +3,13 @@
 
 mod world;
 
-use alloc::{collections::{BTreeSet, VecDeque}, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeSet, VecDeque},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 pub(super) use self::world::Slot;

@@ -8,7 +8,11 @@ use std::sync::{
     },
 };
 
-use campana_core::{access::{Actor, Peer, RefusalLimit, Rules}, api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site}, engine::Input};
+use campana_core::{
+    access::{Actor, Peer, RefusalLimit, Rules},
+    api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site},
+    engine::Input,
+};
 
 use crate::{clock::Clock, web::WebConfig};
 

@@ -5,7 +5,17 @@
 
 use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
-use campana_core::{access::Actor, client::{Exchange, smtp::Session, stream_protocol::StreamProtocol}, cluster::StreamCommand, engine::{Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work, WorkResult}, id::{CallId, ResolveId, SendId, StreamId}, time::Instant};
+use campana_core::{
+    access::Actor,
+    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
+    cluster::StreamCommand,
+    engine::{
+        Engine, Execute, Input, Output, Request, RequestResult, Response, Snapshot, Work,
+        WorkResult,
+    },
+    id::{CallId, ResolveId, SendId, StreamId},
+    time::Instant,
+};
 
 use crate::{
     access::AccessControl,

@@ -150,7 +150,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
         texts.filter_map(|it| it["name"].as_str().or(it.as_str())).map(str::to_owned).collect()
     };
     let receivers = names(&alert["receivers"]);
-    let view = target.world.node(target.host())?.view();
+    let view = target.world.node(target.host())?.snapshot().view();
     let (labels, now) = (labels_of(alert), target.wall());
     let (id, entry) = view.alerts.iter().find(|(_, it)| it.alert.labels == labels)?;
     if let Some(window) = view.config.muting_windows(&labels, now).next() {

@@ -145,7 +145,7 @@ fn a_removed_window_ends_at_once_and_does_not_return() {
     test.assert_delivered("pager", &[(100, "+A/db"), (400, "+B/db")]);
     // Nothing was gossiped, so an Alertmanager in the cluster does not mute either.
     let node = |it| test.fleet.world.node(it).expect("it runs");
-    assert!(test.fleet.hosts().iter().all(|it| node(*it).view().silences.is_empty()));
+    assert!(test.fleet.hosts().iter().all(|it| node(*it).snapshot().view().silences.is_empty()));
 }
 
 #[test]

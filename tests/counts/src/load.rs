@@ -176,7 +176,7 @@ impl Host {
         .with_address(Arc::from("http://am"), Arc::from("am"))
         .with_saved(saved);
         let now = Now { instant: Instant::from_nanos(0), wall: START };
-        let mut run = Run::begin(now, start, Receivers::default());
+        let run = Run::begin(now, start, Receivers::default());
 
         Self(run)
     }
@@ -206,7 +206,7 @@ impl Host {
     /// Passes an input to the node and discards its outputs, except that journal appends are
     /// completed. Expired deadlines are not processed.
     pub fn handle(&mut self, input: Input) {
-        let Run { node, now, .. } = &mut self.0;
+        let Run { engine: node, now, .. } = &mut self.0;
         node.handle(*now, input);
         while let Some(output) = node.poll() {
             if let Output::Append(append) = output {

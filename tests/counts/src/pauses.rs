@@ -11,7 +11,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use campana_core::{
     cli::Settings,
-    cluster::Settings,
+    cluster,
     engine::{
         Capability, Engine, Execute, Input, Output, Request, Response, Start, Work, WorkResult,
         load_config,
@@ -168,14 +168,14 @@ impl LargeNode {
     /// As [`new`](Self::new), for a member of a cluster.
     fn member(size: Size, number: usize, worker: Worker) -> Self {
         let own = peers::address(number);
-        let mut settings = Settings::new(format!("01HF0000000000000000{number:06}"), own);
+        let mut settings = cluster::Settings::new(format!("01HF0000000000000000{number:06}"), own);
         if number > 0 {
             settings.peers = vec![peers::address(0).to_string()];
         }
         Self::make(size, Some(settings), worker)
     }
 
-    fn make(size: Size, gossip: Option<Settings>, worker: Worker) -> Self {
+    fn make(size: Size, gossip: Option<cluster::Settings>, worker: Worker) -> Self {
         let until = START + RETENTION;
         let entry = |n: usize| {
             let at = if n < size.stale { START - Duration::from_secs(3600) } else { START };

@@ -186,7 +186,8 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.chunks.partition_point(|chunk| chunk[0].0.borrow() <= key).saturating_sub(1)
+        let later = self.chunks.get(1..).unwrap_or_default();
+later.partition_point(|chunk| chunk[0].0.borrow().cmp(key).is_le())
     }
 }
 

@@ -162,10 +162,10 @@ proptest! {
                 _ => Request::ExpireAcknowledgement(acknowledgement.unwrap_or_default()),
             };
             if is_admin {
-                rig.call_as("sam", call);
+                _ = rig.call_as("sam", call);
             } else {
                 let before = covering(&rig);
-                rig.call_as("ann", call);
+                _ = rig.call_as("ann", call);
                 prop_assert_eq!(before, covering(&rig));
             }
         }
@@ -183,10 +183,10 @@ fn a_user_acts_within_the_scope_under_the_own_name() {
     else {
         panic!("each set is within a scope")
     };
-    rig.call_as("ann", put(Some(id.0.clone()), vec![ops(), db]));
-    rig.call_as("ann", Request::ExpireSilence(id));
-    rig.call_as("bob", Request::PutSilences(vec![Ok(draft(None, vec![ops()]))]));
-    rig.call_as("sam", Request::PutSilences(vec![Ok(draft(None, vec![ops()]))]));
+    _ = rig.call_as("ann", put(Some(id.0.clone()), vec![ops(), db]));
+    _ = rig.call_as("ann", Request::ExpireSilence(id));
+    _ = rig.call_as("bob", Request::PutSilences(vec![Ok(draft(None, vec![ops()]))]));
+    _ = rig.call_as("sam", Request::PutSilences(vec![Ok(draft(None, vec![ops()]))]));
     let silences = rig.engine.state.silences().table();
     let mut authors: Vec<&str> = silences.iter().map(|it| &*it.created_by).collect();
     authors.sort_unstable();
@@ -202,7 +202,7 @@ fn a_user_acts_within_the_scope_under_the_own_name() {
     };
     assert_eq!(&*rig.engine.records.acknowledgements().get(&id).expect("stored").created_by, "ann");
     for user in ["bob", "ann", "ann"] {
-        rig.call_as(user, Request::ExpireAcknowledgement(id.clone()));
+        _ = rig.call_as(user, Request::ExpireAcknowledgement(id.clone()));
     }
     let expected = [
         "ann silence.create",
