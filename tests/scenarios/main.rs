@@ -2,10 +2,7 @@
 //! `campana-std::name`, `oracle::name`. `backoff::name` simulates a scenario with failing receivers
 //! with many seeds.
 //!
-//! The arguments are those of libtest: name filters, `--exact` and `--list`. `--test-threads=N`
-//! sets the number of concurrent scenarios, which mostly sleep. The oracle needs the environment
-//! variable `CAMPANA_PEERS`, the directory of the real Alertmanager.
-#![allow(clippy::print_stdout, reason = "it reports as test programs do")]
+//! The oracle is the real Alertmanager; its tests run only with `--ignored` or `--include-ignored`.
 
 mod api;
 mod failures;
@@ -23,10 +20,11 @@ mod timing;
 use std::{ops::Range, process::ExitCode};
 
 use campana_tests::{
-    drivers::{EXACT, PEERS, built_program, peer, process},
-    runner::{self, Outcome, Test},
+    drivers::{EXACT, built_program, process},
     scenario::{Scenario, check::Tolerance, simulated},
+    trials,
 };
+use libtest_mimic::{Failed, Trial};
 
 /// Names each scenario by its function.
 macro_rules! list {
@@ -36,10 +34,7 @@ macro_rules! list {
 }
 use list;
 
-/// Enough threads to overlap the waits, and few enough for two cores to keep up.
-const THREADS: usize = 24;
 const BACKOFF_SEEDS: Range<u64> = 2..102;
-const DRIVERS: [&str; 4] = ["sim", "campana", "campana-std", "oracle"];
 
 fn all() -> Vec<Scenario> {
     let files = [
@@ -59,28 +54,6 @@ fn all() -> Vec<Scenario> {
     files.into_iter().flatten().collect()
 }
 
-/// Runs a scenario on a driver.
-fn play(driver: &str, scenario: &Scenario) -> Outcome {
-    let is_oracle = driver == "oracle";
-    let skipped = match driver {
-        "sim" => None,
-        "oracle" => scenario.skipped_on_oracle.or(scenario.simulated_only),
-        _ => scenario.simulated_only,
-    };
-    if skipped.is_some() {
-        return Ok(skipped);
-    }
-    let played = match driver {
-        "sim" => simulated::run(&with_exact_timing(scenario)),
-        "oracle" => {
-            let executable = peer("alertmanager").expect("looked for before");
-            process::run(scenario, &executable, is_oracle)
-        }
-        program => process::run(scenario, &built_program(program), is_oracle),
-    };
-    played.map(|()| None)
-}
-
 fn with_exact_timing(scenario: &Scenario) -> Scenario {
     let mut scenario = scenario.clone();
     scenario.flags.splice(..0, EXACT.map(str::to_owned));
@@ -88,28 +61,39 @@ fn with_exact_timing(scenario: &Scenario) -> Scenario {
 }
 
 /// Checks that a scenario holds whatever the retry backoff, which is random on a real server.
-fn play_with_any_backoff(scenario: &Scenario) -> Outcome {
+fn play_with_any_backoff(scenario: &Scenario) -> Result<(), Failed> {
     let tolerances = [Tolerance::NONE, process::TOLERANCE];
     simulated::run_with_seeds(&with_exact_timing(scenario), BACKOFF_SEEDS, &tolerances)?;
-    Ok(None)
+    Ok(())
 }
 
 fn main() -> ExitCode {
-    let mut drivers = DRIVERS.to_vec();
-    if peer("alertmanager").is_none() {
-        println!("the oracle is skipped: {PEERS} does not name the folder of the real programs");
-        drivers.retain(|driver| *driver != "oracle");
-    }
+    let arguments = trials::arguments();
     let mut tests = Vec::new();
-    for driver in drivers {
+    for scenario in all().iter().map(with_exact_timing) {
+        let name = format!("sim::{}", scenario.name);
+        tests.push(Trial::test(name, move || Ok(simulated::run(&scenario)?)));
+    }
+    for program in ["campana", "campana-std"] {
         for scenario in all() {
-            let name = format!("{driver}::{}", scenario.name);
-            tests.push(Test::new(name, move || play(driver, &scenario)));
+            let (name, reason) = (format!("{program}::{}", scenario.name), scenario.simulated_only);
+            let run = move || Ok(process::run(&scenario, &built_program(program), false)?);
+            tests.push(match reason {
+                Some(reason) => trials::not_applicable(name, reason),
+                None => Trial::test(name, run),
+            });
         }
+    }
+    for scenario in all() {
+        let name = scenario.name.clone();
+        let differs = scenario.skipped_on_oracle.or(scenario.simulated_only);
+        tests.push(trials::on_oracle(&arguments, &name, differs, move |alertmanager| {
+            Ok(process::run(&scenario, alertmanager, true)?)
+        }));
     }
     for scenario in failures::all().into_iter().filter(|it| it.simulated_only.is_none()) {
         let name = format!("backoff::{}", scenario.name);
-        tests.push(Test::new(name, move || play_with_any_backoff(&scenario)));
+        tests.push(Trial::test(name, move || play_with_any_backoff(&scenario)));
     }
-    runner::run(tests, THREADS)
+    libtest_mimic::run(&arguments, tests).exit_code()
 }

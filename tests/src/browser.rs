@@ -3,10 +3,7 @@
 use std::{
     env,
     path::{Path, PathBuf},
-    process::Command,
 };
-
-use crate::nginx;
 
 /// The environment variable that overrides the path of Chromium.
 pub const CHROMIUM: &str = "CAMPANA_CHROMIUM";
@@ -21,29 +18,12 @@ pub fn directory() -> PathBuf {
 
 /// Returns the path of Chromium.
 ///
-/// # Errors
-/// A prerequisite is missing.
-pub fn chromium() -> Result<PathBuf, String> {
-    let named = env::var_os(CHROMIUM).map(PathBuf::from);
-    let mut places =
-        named.map_or_else(|| CHROMIUM_PATHS.map(PathBuf::from).to_vec(), |named| vec![named]);
-    places.retain(|place| place.is_file());
-    let Some(chromium) = places.into_iter().next() else {
-        return Err("there is no Chromium at a place of Debian's or at CAMPANA_CHROMIUM".into());
-    };
-    let node = Command::new("node").arg("--version").output();
-    let node = node.map_err(|why| format!("there is no node: {why}"))?;
-    let version = String::from_utf8_lossy(&node.stdout).trim().to_owned();
-    let major = version.trim_start_matches('v').split('.').next().and_then(|it| it.parse().ok());
-    if major.is_none_or(|major: u32| major < 20) {
-        return Err(format!("node is {version}, and the packages of tests/browser need v20"));
-    }
+/// # Panics
+/// If Chromium or the packages of `tests/browser` are missing.
+pub fn chromium() -> PathBuf {
     let packages = directory().join("node_modules/playwright-core");
-    if !packages.is_dir() {
-        return Err("the packages of tests/browser are not installed; run npm ci there".into());
-    }
-    if !Path::new(nginx::EXECUTABLE).is_file() {
-        return Err(format!("there is no {}", nginx::EXECUTABLE));
-    }
-    Ok(chromium)
+    assert!(packages.is_dir(), "the packages of tests/browser are missing; run .ci/setup");
+    let installed = CHROMIUM_PATHS.map(PathBuf::from).into_iter().find(|path| path.is_file());
+    let chromium = env::var_os(CHROMIUM).map(PathBuf::from).or(installed);
+    chromium.unwrap_or_else(|| panic!("Chromium is missing; run .ci/setup, or set {CHROMIUM}"))
 }

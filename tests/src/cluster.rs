@@ -1,12 +1,11 @@
 //! Clusters of real processes on loopback, in which each member has its own webhook receiver.
-#![allow(clippy::print_stderr, reason = "a failed or skipped test says what it saw")]
+#![allow(clippy::print_stderr, reason = "a failed wait prints the state of each member")]
 
 use std::{
-    fs,
     net::{SocketAddr, TcpListener, UdpSocket},
     ops::Range,
-    path::{Path, PathBuf},
-    process::{self, Command},
+    path::Path,
+    process::{self},
     sync::atomic::{AtomicU32, Ordering},
     thread,
     time::{Duration, Instant},
@@ -17,7 +16,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    drivers::{EXACT, PEERS, Program, peer},
+    drivers::{EXACT, Launcher, Program, launcher::with_defaults},
     sink::Sink,
 };
 
@@ -69,7 +68,7 @@ pub struct Member {
     /// The sink that receives this member's notifications.
     pub sink: Sink,
     flags: Vec<String>,
-    _directory: TempDir,
+    directory: TempDir,
 }
 
 impl Member {
@@ -88,12 +87,8 @@ impl Member {
         let Setup { executable, name, gossip, .. } = setup;
         let directory = tempfile::tempdir().expect("a directory");
         let sink = Sink::open().expect("a free port");
-        let config = directory.path().join("config.yml");
-        fs::write(&config, setup.config.replace("{{sink}}", &sink.url())).expect("it is ours");
+        let config = setup.config.replace("{{sink}}", &sink.url());
         let mut all = vec![
-            format!("--config.file={}", config.display()),
-            format!("--storage.path={}", directory.path().join("data").display()),
-            "--web.listen-address=127.0.0.1:0".into(),
             format!("--log.level={}", setup.log),
             format!("--cluster.listen-address={gossip}"),
             format!("--cluster.peer-name={name}"),
@@ -103,11 +98,10 @@ impl Member {
             // Notify old alerts immediately, as Alertmanager does.
             all.extend(EXACT.iter().map(|&flag| flag.to_owned()));
         }
-        all.retain(|own| !flags.iter().any(|given| flag_name(given) == flag_name(own)));
+        let mut all = with_defaults(all, flags);
         all.extend(peers.iter().map(|peer| format!("--cluster.peer={}", peer.gossip)));
-        all.extend(flags.iter().map(|&flag| flag.to_owned()));
-        let program = spawn(executable, &all);
-        Self { name: name.into(), program, gossip, sink, flags: all, _directory: directory }
+        let program = Launcher::new(executable, &directory).config(&config).flags(&all).start();
+        Self { name: name.into(), program, gossip, sink, flags: all, directory }
     }
 
     /// Stops the member with SIGTERM, and starts another binary with the same name, gossip address
@@ -118,7 +112,7 @@ impl Member {
     pub fn replace(&mut self, executable: &Path) {
         self.program.signal(Signal::TERM);
         assert_eq!(self.program.wait(), Ok(0), "{}", self.name);
-        self.program = spawn(executable, &self.flags);
+        self.program = Launcher::new(executable, &self.directory).flags(&self.flags).start();
     }
 
     /// Returns the response body of a GET request, or null if it is not JSON.
@@ -269,24 +263,4 @@ pub fn wait_ready(members: &[&Member]) {
             member.peers() == names
         });
     }
-}
-
-/// Returns the part of a flag before the `=`.
-fn flag_name(flag: &str) -> &str {
-    flag.split_once('=').map_or(flag, |(name, _)| name)
-}
-
-fn spawn(executable: &Path, flags: &[String]) -> Program {
-    let mut command = Command::new(executable);
-    command.args(flags);
-    Program::spawn(command, "msg=\"Listening on\"").expect("it runs")
-}
-
-/// Returns the path of Alertmanager, or prints a skip notice if it is not available.
-pub fn alertmanager(name: &str) -> Option<PathBuf> {
-    let found = peer("alertmanager");
-    if found.is_none() {
-        eprintln!("skipped for {name}: {PEERS} names no folder with alertmanager");
-    }
-    found
 }

@@ -4,8 +4,7 @@ use std::{
     collections::BTreeMap,
     fmt::Write as _,
     fs,
-    path::{Path, PathBuf},
-    process::Command,
+    path::Path,
     thread,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
@@ -15,7 +14,10 @@ use campana_sim::scenario::{AlertSpec, Behaviour, Scenario, alerts_of, check::No
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{drivers::Program, sink::Sink};
+use crate::{
+    drivers::{Launcher, Program},
+    sink::Sink,
+};
 
 /// The polling interval of waits.
 const POLL: Duration = Duration::from_millis(20);
@@ -25,8 +27,7 @@ const LOG_SHOWN_MAX: usize = 200;
 /// A server process with its own directory and webhook sinks.
 #[derive(Debug)]
 pub struct Host {
-    executable: PathBuf,
-    flags: Vec<String>,
+    launcher: Launcher,
     /// Declared before the sinks so that it is dropped first.
     program: Program,
     directory: TempDir,
@@ -45,10 +46,10 @@ impl Host {
         let directory = tempfile::tempdir().map_err(|error| error.to_string())?;
         let mut sinks = BTreeMap::new();
         write_config(directory.path(), &mut sinks, config)?;
-        let program = spawn(executable, directory.path(), flags)?;
+        let launcher = Launcher::new(executable, &directory).flags(flags);
+        let program = launcher.try_start()?;
         Ok(Self {
-            executable: executable.to_owned(),
-            flags: flags.to_vec(),
+            launcher,
             directory,
             sinks,
             program,
@@ -119,7 +120,7 @@ impl Host {
     /// As [`Self::start`].
     pub fn start_again(&mut self) -> Result<(), String> {
         self.earlier_log.extend(self.program.log());
-        self.program = spawn(&self.executable, self.directory.path(), &self.flags)?;
+        self.program = self.launcher.try_start()?;
         Ok(())
     }
 
@@ -215,16 +216,6 @@ impl Host {
         let response = self.program.request("POST", path, body.as_bytes()).expect("a response");
         assert_eq!(response.status, 200, "{path}: {}", response.text());
     }
-}
-
-fn spawn(executable: &Path, directory: &Path, flags: &[String]) -> Result<Program, String> {
-    let mut command = Command::new(executable);
-    command
-        .arg(format!("--config.file={}", directory.join("config.yml").display()))
-        .arg(format!("--storage.path={}", directory.join("data").display()))
-        .arg("--web.listen-address=127.0.0.1:0")
-        .args(flags);
-    Program::spawn(command, "msg=\"Listening on\"")
 }
 
 /// Writes a configuration, and opens a sink for each of its placeholders.

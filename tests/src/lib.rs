@@ -15,8 +15,8 @@ pub mod mail_sink;
 pub mod nginx;
 pub mod probe;
 pub mod relay;
-pub mod runner;
 pub mod shim;
 pub mod sink;
+pub mod trials;
 
 pub use campana_sim::scenario;

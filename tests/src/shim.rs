@@ -2,7 +2,7 @@
 //! the disk fail, controlled by the test while the process runs.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{self, Write as _},
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
@@ -13,6 +13,8 @@ use std::{
 
 use tempfile::TempDir;
 
+use crate::drivers::{Launcher, Output};
+
 /// The controller of the faults that are injected into a process.
 #[derive(Debug)]
 pub struct Shim {
@@ -21,30 +23,23 @@ pub struct Shim {
 }
 
 impl Shim {
-    /// Creates a shim with no active faults. Prints a notice and returns `None` if there is no C
-    /// compiler.
+    /// Creates a shim with no active faults.
     ///
     /// # Errors
     /// If the directory or the control file cannot be written.
-    pub fn new() -> io::Result<Option<Self>> {
-        if library().is_none() {
-            return Ok(None);
-        }
+    pub fn new() -> io::Result<Self> {
         let directory = tempfile::tempdir()?;
         let mut control = File::create(directory.path().join("orders"))?;
         control.write_all(&[0; 32])?;
-        Ok(Some(Self { control, directory }))
+        Ok(Self { control, directory })
     }
 
-    /// Preloads the shim into a command. Disk faults apply to the directory `disk`.
-    ///
-    /// # Panics
-    /// If the library was not built because there is no C compiler.
-    pub fn apply(&self, command: &mut Command, disk: &Path) {
-        command
-            .env("LD_PRELOAD", library().expect("it was built before"))
+    /// Preloads the shim into a server. Disk faults apply to the directory `disk`.
+    pub fn apply(&self, launcher: Launcher, disk: &Path) -> Launcher {
+        launcher
+            .env("LD_PRELOAD", library())
             .env("SHIM_ORDERS", self.directory.path().join("orders"))
-            .env("SHIM_FOLDER", disk);
+            .env("SHIM_FOLDER", disk)
     }
 
     /// Sets the wall clock that many seconds ahead of the real one, from now on.
@@ -70,27 +65,14 @@ impl Shim {
 }
 
 /// Builds the library once.
-#[allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
-fn library() -> Option<&'static Path> {
-    static LIBRARY: OnceLock<Option<(TempDir, PathBuf)>> = OnceLock::new();
-    let built = LIBRARY.get_or_init(|| {
-        let directory = tempfile::tempdir().ok()?;
-        let source = directory.path().join("shim.c");
-        fs::write(&source, include_str!("../testdata/shim.c")).ok()?;
-        let to = directory.path().join("shim.so");
-        let mut cc = Command::new("cc");
-        cc.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&to).arg(&source).arg("-ldl");
-        match cc.output() {
-            Err(error) => {
-                eprintln!("skipped: there is no C compiler here: {error}");
-                None
-            }
-            Ok(output) => {
-                let stderr = String::from_utf8_lossy(&output.stderr);
-                assert!(output.status.success(), "the shim does not build: {stderr}");
-                Some((directory, to))
-            }
-        }
+fn library() -> PathBuf {
+    static DIRECTORY: OnceLock<TempDir> = OnceLock::new();
+    let directory = DIRECTORY.get_or_init(|| {
+        let directory = tempfile::tempdir().expect("a directory");
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/shim.c");
+        let args = ["-shared", "-fPIC", "-O1", "-o", "shim.so", source, "-ldl"];
+        Output::of(Command::new("cc").current_dir(&directory).args(args)).success();
+        directory
     });
-    built.as_ref().map(|(_, path)| &**path)
+    directory.path().join("shim.so")
 }

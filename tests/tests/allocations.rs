@@ -1,13 +1,13 @@
 //! Checks with a counting allocator how much memory alerts take, and that refreshing them allocates
 //! nothing.
-
-//! The counts are process-wide, so the checks run sequentially and without a harness, whose threads
-//! would be counted too.
+//!
+//! The counts are process-wide, so the checks run sequentially on the main thread.
 
 use std::{alloc::System, io::Write as _, time::Duration};
 
 use campana_core::{api::Call, id::CallId, node::Input};
 use campana_counts::load::{self, CONFIG, FLUSH_ONCE, Host};
+use libtest_mimic::{Arguments, Trial};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
 #[global_allocator]
@@ -35,11 +35,14 @@ fn main() {
         ("memory_is_proportional_to_alert_strings", memory_is_proportional_to_alert_strings),
         ("a_notified_group_costs_one_nflog_entry", a_notified_group_costs_one_nflog_entry),
     ];
-    for (name, check) in checks {
-        say(&format!("test {name} ..."));
-        check();
-    }
-    say(&format!("\n{} passed, 0 failed", checks.len()));
+    let tests = checks.map(|(name, check)| {
+        Trial::test(name, move || {
+            check();
+            Ok(())
+        })
+    });
+    let arguments = Arguments { test_threads: Some(1), ..Arguments::from_args() };
+    libtest_mimic::run(&arguments, tests.into()).exit_if_failed();
 }
 
 fn say(text: &str) {

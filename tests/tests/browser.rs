@@ -2,15 +2,14 @@
 //! runs them against servers that are started here.
 //!
 //! This needs `node`, `chromium`, `nginx`, and the packages of `tests/browser/` (`npm ci`).
-//! `.ci/run` installs them. `CAMPANA_BROWSER_ONLY` selects tests with a regular expression, such as
+//! `.ci/setup` installs them. `CAMPANA_BROWSER_ONLY` selects tests by a regular expression, such as
 //! `campana narrow:.*silence`.
-#![allow(clippy::print_stderr, clippy::print_stdout, reason = "a skipped test says so")]
 
 use std::{collections::BTreeSet, env, fs, net::TcpListener, path::Path, process::Command};
 
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program, built_program},
     nginx,
 };
 use serde_json::json;
@@ -28,12 +27,12 @@ const PROXY_PREFIX: &str = "/alerts";
 
 /// Starts a server with the configuration of the browser tests.
 fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
-    let extensions =
-        format!("--config.extensions-file={}", directory().join("extensions.yml").display());
-    let mut all = vec!["--dispatch.warm-up=0s".to_owned(), extensions];
-    all.extend_from_slice(flags);
-    Program::start(&built_program(name), &directory().join("config.yml"), data, &all)
-        .unwrap_or_else(|why| panic!("{name}: {why}"))
+    let extensions = ["--dispatch.warm-up=0s", "--config.extensions-file=extensions.yml"];
+    launcher(name, data).flags(extensions).flags(flags).start()
+}
+
+fn launcher(name: &str, data: &Path) -> Launcher {
+    Launcher::new(&built_program(name), directory()).path("--storage.path", data)
 }
 
 /// Starts a server behind nginx. Returns its external URL, and both processes.
@@ -57,26 +56,15 @@ fn cluster(data: &Path) -> [Program; 2] {
         vec!["--cluster.listen-address=127.0.0.1:0".into(), format!("--cluster.peer={port}")],
     ];
     [("campana", &flags[0]), ("campana-std", &flags[1])].map(|(name, flags)| {
-        let mut command = Command::new(built_program(name));
-        command
-            .arg(format!("--config.file={}", directory().join("config.yml").display()))
-            .arg(format!("--storage.path={}", data.join(format!("{name}-clustered")).display()))
-            .args(["--web.listen-address=127.0.0.1:0", "--cluster.settle-timeout=2s"])
-            .args(flags);
-        Program::spawn(command, "msg=\"Listening on\"")
-            .unwrap_or_else(|why| panic!("{name}: {why}"))
+        let data = data.join(format!("{name}-clustered"));
+        launcher(name, &data).flags(["--cluster.settle-timeout=2s"]).flags(flags).start()
     })
 }
 
 #[test]
+#[ignore = "needs Chromium, Node.js and nginx"]
 fn both_servers_pass_the_browser_tests() {
-    let chromium = match chromium() {
-        Ok(chromium) => chromium,
-        Err(missing) => {
-            eprintln!("skipped: {missing}");
-            return;
-        }
-    };
+    let chromium = chromium();
     let data = tempfile::tempdir().expect("a data directory");
     let clustered = cluster(data.path());
     let mut programs = Vec::new();

@@ -2,7 +2,7 @@
 //! and a rolling replacement of Alertmanager.
 //!
 //! Timeouts are generous, because the machine may be loaded; counts are exact.
-#![allow(clippy::print_stderr, reason = "results are printed; a skipped test says so")]
+#![allow(clippy::print_stderr, reason = "results are printed")]
 
 use std::{
     collections::BTreeMap,
@@ -20,8 +20,8 @@ use std::{
 
 use campana_core::limits::INTEGRATION_SENDS_MAX;
 use campana_tests::{
-    cluster::{Member, PEER_TIMEOUT, Setup, alertmanager, free_address, wait_ready},
-    drivers::built_program,
+    cluster::{Member, PEER_TIMEOUT, Setup, free_address, wait_ready},
+    drivers::{built_program, tool},
     http,
     scenario::Behaviour,
 };
@@ -364,21 +364,24 @@ fn killed_campana_std_loses_nothing() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_peers_send_no_duplicates_in_a_storm() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+    let alertmanager = tool("alertmanager");
     assert_storm_without_duplicates([&built_program("campana"), &alertmanager, &alertmanager]);
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_replaces_alertmanager() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+    let alertmanager = tool("alertmanager");
     let doubled = replace_one_by_one(&alertmanager, &built_program("campana"));
     assert!(doubled <= DUPLICATES_MAX, "{doubled}");
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_replaces_alertmanager() {
-    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    let alertmanager = tool("alertmanager");
     let doubled = replace_one_by_one(&alertmanager, &built_program("campana-std"));
     assert!(doubled <= DUPLICATES_MAX, "{doubled}");
 }
@@ -390,15 +393,15 @@ fn campana_replaces_campana_std() {
 
 /// Measures Alertmanager in the same storm, for comparison only.
 #[test]
-#[ignore = "says something about Alertmanager, and nothing about us"]
-fn alertmanagers_in_a_storm() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+#[ignore = "measures Alertmanager, for comparison"]
+fn measurement_of_alertmanagers_in_a_storm() {
+    let alertmanager = tool("alertmanager");
     storm([&alertmanager; 3]);
 }
 
 #[test]
-#[ignore = "says something about Alertmanager, and nothing about us"]
-fn alertmanager_replaces_alertmanager() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+#[ignore = "measures Alertmanager, for comparison"]
+fn measurement_of_alertmanager_replacing_alertmanager() {
+    let alertmanager = tool("alertmanager");
     replace_one_by_one(&alertmanager, &alertmanager);
 }

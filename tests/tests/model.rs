@@ -10,7 +10,6 @@ use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
-    process::Command,
     sync::{Arc, Mutex},
     thread,
     time::{Duration, Instant, SystemTime},
@@ -25,8 +24,8 @@ use campana_sim::{
     },
 };
 use campana_tests::{
-    cluster::{alertmanager, free_address},
-    drivers::program::Program,
+    cluster::free_address,
+    drivers::{Launcher, Program, tool},
 };
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -81,8 +80,9 @@ type Content = (usize, Vec<usize>, Vec<usize>, bool);
 type Requests = BTreeMap<usize, Vec<(Content, Span)>>;
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn the_model_predicts_alertmanager() {
-    let Some(executable) = alertmanager("the reference model") else { return };
+    let executable = tool("alertmanager");
     let cases = FEATURES.iter().zip(0..).flat_map(|(&(name, members, feature), number)| {
         (0..SCHEDULES_PER_FEATURE).map(move |variant| {
             let mut random = SimRng::new(number, variant);
@@ -316,11 +316,11 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
         let config = directory.path().join(format!("{member}.yml"));
         let text = schedule.main_file(&schedule.config, |_| format!("http://{address}/{member}"));
         fs::write(&config, text).expect("a writable directory");
-        let mut command = Command::new(executable);
-        command.arg(format!("--config.file={}", config.display()));
-        command.arg(format!("--storage.path={}", data(member).display()));
-        command.args(flags(schedule.settings, member, &gossip));
-        Program::spawn(command, "msg=\"Listening on\"").expect("Alertmanager starts")
+        Launcher::new(executable, &directory)
+            .path("--config.file", &config)
+            .path("--storage.path", &data(member))
+            .flags(flags(schedule.settings, member, &gossip))
+            .start()
     };
     let mut programs: Vec<Program> = thread::scope(|scope| {
         let starts: Vec<_> =
@@ -382,12 +382,8 @@ fn play(executable: &Path, schedule: &Schedule) -> Vec<Attempt> {
 }
 
 fn flags(settings: Settings, member: usize, gossip: &[SocketAddr]) -> Vec<String> {
-    let mut flags = vec![
-        "--web.listen-address=127.0.0.1:0".to_owned(),
-        format!("--dispatch.start-delay={}s", settings.start_delay),
-    ];
+    let mut flags = vec![format!("--dispatch.start-delay={}s", settings.start_delay)];
     if gossip.len() == 1 {
-        flags.push("--cluster.listen-address=".to_owned());
         return flags;
     }
     flags.extend([

@@ -20,12 +20,11 @@ use std::{
 
 use campana_tests::{
     cluster::{Member, Setup, free_address, wait_ready},
-    drivers::built_program,
     http,
     scenario::Behaviour,
     sink::Sink,
 };
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Resource, getrlimit};
 use serde_json::{Value, json};
 
 /// The timeouts under load for a post and for a silence to reach the other member, on a loaded
@@ -181,17 +180,6 @@ fn memory(pid: u32, name: &str) -> f64 {
     line.trim().trim_end_matches(" kB").parse::<f64>().expect("a number") / 1024.0
 }
 
-/// Raises the open file limit of this process and its children, and returns how many connections it
-/// allows.
-fn raise_files(wanted: usize) -> usize {
-    let now = getrlimit(Resource::Nofile);
-    let most = now.maximum.unwrap_or(u64::MAX).min(wanted as u64 + 2000);
-    let raised = Rlimit { current: Some(most), maximum: now.maximum };
-    let _ = setrlimit(Resource::Nofile, raised);
-    let now = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    usize::try_from(now).unwrap_or(usize::MAX).saturating_sub(2000)
-}
-
 fn open(to: SocketAddr, bytes: &[u8]) -> Option<TcpStream> {
     let mut stream = TcpStream::connect_timeout(&to, Duration::from_secs(10)).ok()?;
     // A connection that the connection limit rejected may fail here.
@@ -200,11 +188,9 @@ fn open(to: SocketAddr, bytes: &[u8]) -> Option<TcpStream> {
 }
 
 fn idle_and_slow_clients(executable: &Path) {
-    let wanted = size(10_000, 1500);
-    let count = wanted.min(raise_files(wanted));
-    if count < wanted {
-        eprintln!("notice: only {count} of {wanted} connections may be opened here");
-    }
+    let count = size(10_000, 1500);
+    let (needed, limit) = (count as u64 + 2000, getrlimit(Resource::Nofile).maximum);
+    assert!(limit.is_none_or(|it| it >= needed), "raise `ulimit -Hn` to {needed} open files");
     let pair = Pair::start(executable);
     let name = executable.file_name().unwrap_or_default().to_string_lossy().into_owned();
     pair.under(&format!("{name}, {count} idle and half-open connections"), 400.0, || {

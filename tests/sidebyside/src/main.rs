@@ -15,7 +15,7 @@ use campana_sidebyside::{
     Bench, Figures, Implementation, Origin, Plan, Row, dictionary, draw, draw_growth, find, floor,
     names, write_page,
 };
-use campana_tests::drivers::{PEERS, built_program, peer};
+use campana_tests::drivers::{PEERS, built_program, find_tool};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 
@@ -178,7 +178,7 @@ fn programs(arguments: &Arguments) -> Result<BTreeMap<Implementation, PathBuf>, 
     let mut programs = BTreeMap::new();
     for which in Implementation::ALL.into_iter().filter(wanted) {
         let path = match which {
-            Implementation::Alertmanager => peer(which.name()).ok_or(format!(
+            Implementation::Alertmanager => find_tool(which.name()).ok_or(format!(
                 "set {PEERS} to a directory with alertmanager; see CONTRIBUTING.md"
             ))?,
             _ => built_program(which.name()),

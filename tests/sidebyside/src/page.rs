@@ -131,7 +131,7 @@ to 5 duplicates, depending on the run.
 | 3 Alertmanagers | `campana-std` | 245 | 5 | 0 |
 | 3 `campana-std` | `campana` | 250 | 0 | 0 |
 
-During a network partition of two members from one, or one from one (`--test processes cut`), both
+During a network partition of two members from one, or one from one (`--test processes heals`), both
 sides notify. With a reconnect interval of 1 s, the state converges 0.1 to 0.9 s after the partition
 heals, and no notification is repeated.
 

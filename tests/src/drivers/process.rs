@@ -26,8 +26,8 @@ pub const TOLERANCE: Tolerance = Tolerance { early: 0.05, late: 0.4 };
 pub fn run(scenario: &Scenario, executable: &Path, oracle: bool) -> Result<(), String> {
     let is_campana = !executable.ends_with("alertmanager");
     let exact = super::EXACT.iter().filter(|_| is_campana).copied();
-    let flags = ["--cluster.listen-address="].into_iter().chain(exact).map(str::to_owned);
-    let flags: Vec<String> = flags.chain(scenario.flags.iter().cloned()).collect();
+    let flags: Vec<String> =
+        exact.map(str::to_owned).chain(scenario.flags.iter().cloned()).collect();
     let mut target = Process(Host::start(executable, &scenario.config, &flags)?);
     play(scenario, &mut target, oracle, TOLERANCE)
         .map_err(|timeline| format!("{}\nlog:\n{}\n", show(&timeline), target.0.log().join("\n")))

@@ -4,7 +4,7 @@ use std::{
     env,
     io::{self, BufRead as _, BufReader},
     net::SocketAddr,
-    path::{Path, PathBuf},
+    path::{self, PathBuf},
     process::{Child, Command, Stdio},
     sync::{Arc, Mutex, OnceLock},
     thread,
@@ -29,31 +29,11 @@ pub struct Program {
 }
 
 impl Program {
-    /// Starts a server with a configuration file and a data directory on a free port, and waits
-    /// until it listens.
-    ///
-    /// # Errors
-    /// The reason why the server did not start, with its log.
-    pub fn start(
-        executable: &Path,
-        config: &Path,
-        data: &Path,
-        flags: &[String],
-    ) -> Result<Self, String> {
-        let mut command = Command::new(executable);
-        command
-            .arg(format!("--config.file={}", config.display()))
-            .arg(format!("--storage.path={}", data.display()))
-            .args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="])
-            .args(flags);
-        Self::spawn(command, "msg=\"Listening on\"")
-    }
-
     /// Starts a process and waits for a log line that contains `listening`, followed by ` address=`
     /// and the listen address.
     ///
     /// # Errors
-    /// As [`Self::start`].
+    /// The reason why the process did not start, with its log.
     pub fn spawn(command: Command, listening: &str) -> Result<Self, String> {
         Self::spawn_with(command, Stdio::null(), listening)
     }
@@ -61,7 +41,7 @@ impl Program {
     /// Like [`Self::spawn`], with a standard input.
     ///
     /// # Errors
-    /// As [`Self::start`].
+    /// As [`Self::spawn`].
     pub fn spawn_with(
         command: Command,
         standard_input: Stdio,
@@ -246,7 +226,7 @@ impl Drop for Program {
 pub fn built_program(name: &str) -> PathBuf {
     static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
     let directory = DIRECTORY.get_or_init(|| match env::var_os("CAMPANA_BIN") {
-        Some(directory) => directory.into(),
+        Some(directory) => path::absolute(directory).expect("CAMPANA_BIN is not empty"),
         None => build(),
     });
     let path = directory.join(name);

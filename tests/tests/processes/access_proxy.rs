@@ -1,6 +1,5 @@
 //! Access control from end to end: both servers behind nginx, configured as docs/ACCESS.md says,
 //! with Prometheus, amtool and a browser as clients.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
     fs,
@@ -14,7 +13,7 @@ use std::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
-    drivers::{PEERS, Program, built_program, peer},
+    drivers::{Ctl, Launcher, Program, built_program, ctl, start_prometheus, tool},
     http, nginx,
 };
 use serde_json::{Value, json};
@@ -45,11 +44,11 @@ impl Deployment {
         let users = ["ann", "bob", "sam", "prometheus"].map(|it| format!("{it}:{{PLAIN}}secret\n"));
         fs::write(root.join("htpasswd"), users.concat()).expect("written");
         let data = root.join("data");
-        let config = root.join("config.yml");
         let text = "{route: {receiver: team}, receivers: [{name: team, log_configs: [{}]}]}";
-        fs::write(&config, text).expect("written");
-        let flags = [format!("--config.extensions-file={}", rules.display())];
-        let server = Program::start(&built_program(name), &config, &data, &flags).expect("it runs");
+        let server = Launcher::new(&built_program(name), &root)
+            .config(text)
+            .path("--config.extensions-file", &rules)
+            .start();
         let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
         let address = address.expect("a port");
         let http = recipe("nginx")
@@ -87,7 +86,7 @@ fn send(to: SocketAddr, line: &str, headers: &str, body: &Value) -> (u16, Value)
     (response.status, serde_json::from_slice(&response.body).unwrap_or_default())
 }
 
-fn start_prometheus(executable: &Path, root: &Path, targets: &[Deployment]) -> Program {
+fn prometheus_for(root: &Path, targets: &[Deployment]) -> Program {
     let rule = |team| json!({"alert": "Down", "expr": "vector(1)", "labels": {"team": team}});
     let rules = json!({"groups": [{"name": "g", "rules": [rule("db"), rule("web")]}]});
     let targets: Vec<String> = targets.iter().map(|it| it.proxy.address().to_string()).collect();
@@ -101,16 +100,7 @@ fn start_prometheus(executable: &Path, root: &Path, targets: &[Deployment]) -> P
     });
     fs::write(root.join("rules.yml"), rules.to_string()).expect("written");
     fs::write(root.join("prometheus.yml"), config.to_string()).expect("written");
-    let mut command = Command::new(executable);
-    command.current_dir(root).arg("--config.file=prometheus.yml").arg("--storage.tsdb.path=tsdb");
-    command.args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
-    Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs")
-}
-
-fn output(executable: &Path, home: &Path, words: &[&str]) -> String {
-    let output = Command::new(executable).env("HOME", home).args(words).output().expect("it runs");
-    assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    start_prometheus(root, "1s")
 }
 
 fn silence(id: &str, value: &str, (is_regex, is_equal): (bool, bool)) -> Value {
@@ -159,7 +149,7 @@ fn try_the_other_team(deployment: &Deployment, theirs: &str) {
 
 /// Checks the audit trail of a stopped server, in history and in the log.
 fn check_the_trail(deployment: &Deployment, home: &Path) {
-    let (campanactl, log) = (built_program("campanactl"), deployment.server.log());
+    let log = deployment.server.log();
     let history = format!("--history={}", deployment.data.display());
     let refused = |action: &str, count| vec![format!("{action} refused"); count];
     let attempts = [refused("silence.create", 3), refused("silence.update", 2)].concat();
@@ -177,35 +167,31 @@ fn check_the_trail(deployment: &Deployment, home: &Path) {
         ("sam", vec!["receiver.test".to_owned(), "reload".to_owned()]),
     ] {
         let flag = format!("--user={user}");
-        let lines = output(&campanactl, home, &["history", "export", &history, &flag]);
+        let lines = ctl(home, &["history", "export", &history, &flag]).success();
         let describe = |line: &str| {
             let record: Value = serde_json::from_str(line).expect("JSON");
             let suffix = if record["refusal"].is_null() { "" } else { " refused" };
             format!("{}{suffix}", record["action"].as_str().expect("an action"))
         };
         assert_eq!(lines.lines().map(describe).collect::<Vec<_>>(), expected, "{lines}");
-        let timeline = output(&campanactl, home, &["history", &history, &flag]);
+        let timeline = ctl(home, &["history", &history, &flag]).success();
         assert_eq!(timeline.matches(&format!(" {user} from 127.0.0.2")).count(), expected.len());
         let logged = log.iter().filter(|line| line.contains(&format!("audit user={user} ")));
         assert_eq!(logged.count(), expected.len(), "{log:#?}");
     }
-    let timeline = output(&campanactl, home, &["history", &history]);
+    let timeline = ctl(home, &["history", &history]).success();
     assert!(timeline.contains("FIRING") && timeline.contains("anonymous from 127.0.0.1"));
 }
 
 #[test]
+#[ignore = "needs Prometheus, amtool, Chromium, Node.js and nginx"]
 fn a_team_behind_nginx_silences_only_its_own_alerts() {
-    let (Some(prometheus), Some(amtool)) = (peer("prometheus"), peer("amtool")) else {
-        return eprintln!("skipped: {PEERS} does not name the directory of the real programs");
-    };
-    let chromium = match chromium() {
-        Ok(chromium) => chromium,
-        Err(missing) => return eprintln!("skipped: {missing}"),
-    };
+    let amtool = tool("amtool");
+    let chromium = chromium();
     let root = tempfile::tempdir().expect("a directory");
     let root = root.path();
     let deployments = ["campana", "campana-std"].map(|name| Deployment::start(name, root));
-    let prometheus = start_prometheus(&prometheus, root, &deployments);
+    let prometheus = prometheus_for(root, &deployments);
     let began = Instant::now();
     for deployment in &deployments {
         for to in [deployment.proxy.address(), deployment.server.address()] {
@@ -229,9 +215,9 @@ fn a_team_behind_nginx_silences_only_its_own_alerts() {
     for mut deployment in deployments {
         let url = format!("--alertmanager.url=http://bob:secret@{}", deployment.proxy.address());
         let add = [&*url, "silence", "add", "-a", "me", "-c", "c", "team=web", "instance=other"];
-        let theirs = output(&amtool, root, &add);
+        let theirs = Ctl::of(&amtool, root).run(&add).success();
         try_the_other_team(&deployment, theirs.trim());
-        output(&amtool, root, &[&url, "silence", "expire", theirs.trim()]);
+        Ctl::of(&amtool, root).run(&[&url, "silence", "expire", theirs.trim()]).success();
         for line in ["POST /api/v2/receivers/test?receiver=team", "POST /-/reload"] {
             assert_eq!(deployment.call("sam", line, &Value::Null).0, 200, "{line}");
         }

@@ -1,8 +1,8 @@
 //! Acknowledgements on both servers, as `campanactl ack` makes them.
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{fs, path::Path, time::Duration};
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::{Ctl, Launcher, Program};
 use serde_json::Value;
 
 campana_tests::on_both! {
@@ -15,32 +15,17 @@ receivers: [{name: chat, log_configs: [{}]}, {name: phone, log_configs: [{}]}]
 ";
 const EXTENSIONS: &str = "escalations: [{receiver: chat, steps: [{after: 1s, receiver: phone}]}]";
 
-/// Runs `campanactl`, and returns its standard output, or its standard error if it fails.
-fn ctl(home: &Path, server: &Program, words: &[&str]) -> Result<String, String> {
-    let mut command = Command::new(built_program("campanactl"));
-    command.env("HOME", home).arg(format!("--alertmanager.url={}", server.url())).args(words);
-    let output = command.output().expect("it runs");
-    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
-    if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
-}
-
 fn an_acknowledgement_survives_a_kill_and_is_expired(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let home = directory.path();
-    let [config, extensions] = [("c.yml", CONFIG), ("e.yml", EXTENSIONS)].map(|(name, text)| {
-        fs::write(home.join(name), text).expect("the directory is writable");
-        home.join(name)
-    });
-    let flags = [
-        format!("--config.extensions-file={}", extensions.display()),
-        "--dispatch.warm-up=0s".into(),
-    ];
-    let start =
-        || Program::start(executable, &config, &home.join("data"), &flags).expect("it starts");
+    fs::write(home.join("e.yml"), EXTENSIONS).expect("the directory is writable");
+    let flags = ["--config.extensions-file=e.yml", "--dispatch.warm-up=0s"];
+    let launcher = Launcher::new(executable, home).config(CONFIG).flags(flags);
+    let client = |server: &Program| Ctl::new(home).server(&server.url());
     let get = |server: &Program, path| server.request("GET", path, b"").expect("a response").text();
 
-    let mut server = start();
-    ctl(home, &server, &["alert", "add", "DiskFull", "team=db"]).expect("it is posted");
+    let mut server = launcher.start();
+    client(&server).run(&["alert", "add", "DiskFull", "team=db"]).success();
     assert!(
         server.wait_log("Escalation step delivered", Duration::from_secs(60)),
         "{:?}",
@@ -56,16 +41,16 @@ fn an_acknowledgement_survives_a_kill_and_is_expired(executable: &Path) {
         (&["ack", "add", "DiskFull", "-c", "x", "-d", "5d"], "at most 4d"),
         (&["ack", "expire", "00000000-0000-4000-8000-000000000000"], "does not exist"),
     ] {
-        let error = ctl(home, &server, words).expect_err(reason);
+        let error = client(&server).run(words).failure();
         assert!(error.contains(reason), "{error}");
     }
     let comment = "--comment=on\nit \x1b[2J";
     let add = ["ack", "add", "DiskFull", "team=db", "--author=ann", comment, "--duration=2h"];
-    let id = ctl(home, &server, &add).expect("it is acknowledged");
+    let id = client(&server).run(&add).success();
     server.kill();
 
-    let server = start();
-    let run = |words: &[&str]| ctl(home, &server, words).expect("it succeeds");
+    let server = launcher.start();
+    let run = |words: &[&str]| client(&server).run(words).success();
     assert_eq!(run(&["ack", "query", "-q", "team=db"]), id);
     assert_eq!(run(&["ack", "query", "-q", "--created-by=ben"]), "");
     let table = run(&["ack"]);

@@ -7,13 +7,12 @@ use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{TcpListener, TcpStream},
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_core::cli::ENVIRONMENT;
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::{Launcher, Program};
 
 campana_tests::on_both! {
     credentials_come_from_the_endpoint_that_the_environment_names,
@@ -71,20 +70,14 @@ impl Setup {
         mock.set_nonblocking(true).expect("a socket option");
         let url = format!("http://{}", mock.local_addr().expect("it is bound"));
         let directory = tempfile::tempdir().expect("a directory");
-        fs::write(directory.path().join("c.yml"), CONFIG.replace("MOCK", &url)).expect("written");
         fs::write(directory.path().join("token"), "file-token").expect("written");
-        let mut command = Command::new(executable);
-        command.current_dir(directory.path()).env_clear();
-        command.envs(variables.iter().map(|(name, value)| (name, value.replace("MOCK", &url))));
-        command.args([
-            "--config.file=c.yml",
-            "--storage.path=data",
-            "--cluster.listen-address=",
-            "--web.listen-address=127.0.0.1:0",
-            // A regression must not make this test contact the host's metadata service.
-            "--notify.deny-egress=metadata",
-        ]);
-        let server = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
+        let mut launcher =
+            Launcher::new(executable, &directory).config(&CONFIG.replace("MOCK", &url)).env_clear();
+        for (name, value) in variables {
+            launcher = launcher.env(name, value.replace("MOCK", &url));
+        }
+        // A regression must not make this test contact the host's metadata service.
+        let server = launcher.flags(["--notify.deny-egress=metadata"]).start();
         let alerts = br#"[{"labels":{"alertname":"A"}}]"#;
         let response = server.request("POST", "/api/v2/alerts", alerts).expect("it responds");
         assert_eq!(response.status, 200);

@@ -25,7 +25,7 @@ use std::{
 
 use campana_core::persist::{DataFile, Saved, is_state, recover};
 use campana_tests::{
-    drivers::{Program, built_program, peer},
+    drivers::{Launcher, Program, built_program, tool},
     http,
     sink::Sink,
 };
@@ -48,12 +48,9 @@ fn campana_std_keeps_acknowledged_writes() {
 
 /// Asserts nothing: this is the baseline for the other measurements.
 #[test]
-#[ignore = "a measurement of another program"]
-fn alertmanager_for_comparison() {
-    match peer("alertmanager") {
-        Some(executable) => drop(run(&executable, 3)),
-        None => eprintln!("skipped: there is no Alertmanager here"),
-    }
+#[ignore = "measures Alertmanager, for comparison"]
+fn measurement_of_alertmanager_for_comparison() {
+    run(&tool("alertmanager"), 3);
 }
 
 /// Returns whether another kill is due.
@@ -207,8 +204,7 @@ impl CrashTest {
             all.extend(flags.iter().map(|flag| (*flag).to_owned()));
         }
         self.runs.push(Instant::now());
-        let config = self.directory.path().join("config.yml");
-        Program::start(&self.executable, &config, &self.data(), &all).expect("it starts")
+        Launcher::new(&self.executable, &self.directory).flags(all).start()
     }
 
     /// Runs one round: start, load, kill, and check the files on disk.

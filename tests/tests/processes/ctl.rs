@@ -1,6 +1,6 @@
 //! campanactl: every command compared with the real amtool on the same server and files, the
 //! features that amtool lacks, and the handling of misbehaving servers.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
+#![allow(clippy::print_stderr, reason = "the comparison is printed as a table")]
 
 mod import;
 mod ordinary;
@@ -10,27 +10,17 @@ mod server;
 
 use std::{
     fs,
-    io::Write as _,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
 };
 
-use campana_tests::drivers::built_program;
+use campana_tests::drivers::{Ctl, Launcher, Output, Program, built_program};
 use tempfile::TempDir;
 
 /// A working directory in which campanactl is linked as `amtool`.
 struct Workdir {
     directory: TempDir,
     ours: PathBuf,
-}
-
-/// The exit code and output of a command.
-#[derive(Debug)]
-struct RunResult {
-    code: i32,
-    out: String,
-    err: String,
 }
 
 /// The expected agreement between campanactl and amtool.
@@ -52,31 +42,16 @@ impl Workdir {
         Self { directory, ours }
     }
 
-    fn run(&self, program: &Path, args: &[&str], input: &str) -> RunResult {
-        let mut child = Command::new(program)
-            .args(args)
-            .current_dir(self.directory.path())
-            .env("HOME", self.directory.path())
-            .env_remove("NO_COLOR")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap_or_else(|e| panic!("{}: {e}", program.display()));
-        let mut stdin = child.stdin.take().expect("it is piped");
-        // A process that does not read its input may already have exited.
-        stdin.write_all(input.as_bytes()).ok();
-        drop(stdin);
-        let output = child.wait_with_output().expect("it runs");
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
-        RunResult {
-            code: output.status.code().unwrap_or(-1),
-            out: text(output.stdout),
-            err: text(output.stderr),
-        }
+    fn run(&self, program: &Path, args: &[&str], input: &str) -> Output {
+        Ctl::of(program, &self.directory).run_with_input(args, input)
     }
 
-    fn ours(&self, args: &[&str]) -> RunResult {
+    /// Starts a server with one of the [`FILES`] as its configuration.
+    fn serve(&self, executable: &Path, config: &str) -> Program {
+        Launcher::new(executable, &self.directory).path("--config.file", config.as_ref()).start()
+    }
+
+    fn ours(&self, args: &[&str]) -> Output {
         self.run(&self.ours, args, "")
     }
 

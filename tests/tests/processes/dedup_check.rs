@@ -4,9 +4,9 @@
 use std::path::Path;
 
 use campana_tests::{
-    cluster::{Member, Setup, alertmanager, free_address, wait_ready},
+    cluster::{Member, Setup, free_address, wait_ready},
     dedup_check::{CONFIG, Processes, Simulated, dedup_check},
-    drivers::built_program,
+    drivers::{built_program, tool},
 };
 
 fn processes(executables: [&Path; 3]) {
@@ -41,19 +41,22 @@ fn campana_std() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn mixed() {
-    let Some(alertmanager) = alertmanager("mixed") else { return };
+    let alertmanager = tool("alertmanager");
     processes([&built_program("campana"), &alertmanager, &built_program("campana-std")]);
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn mixed_behind_alertmanager() {
-    let Some(alertmanager) = alertmanager("mixed") else { return };
+    let alertmanager = tool("alertmanager");
     processes([&alertmanager, &built_program("campana-std"), &built_program("campana")]);
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn mixed_before_two_alertmanagers() {
-    let Some(alertmanager) = alertmanager("mixed") else { return };
+    let alertmanager = tool("alertmanager");
     processes([&built_program("campana"), &alertmanager, &alertmanager]);
 }

@@ -3,12 +3,11 @@
 use std::{
     fs,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::{drivers::built_program, host::Host};
+use campana_tests::{drivers::ctl, host::Host};
 use serde_json::{Value, json};
 
 campana_tests::on_both! {
@@ -28,12 +27,9 @@ escalations: [{receiver: chat, steps: [{after: 12m, receiver: phone}]}]
 const KEPT: &str = "the server's extensions are kept";
 
 /// Runs `campanactl` in a directory. Returns whether it succeeded, and all of its output.
-fn ctl(directory: &Path, line: &str) -> (bool, String) {
-    let mut command = Command::new(built_program("campanactl"));
-    command.current_dir(directory).env("HOME", directory).args(line.split(' '));
-    let output = command.output().expect("it runs");
-    let text = [output.stdout, output.stderr].concat();
-    (output.status.success(), String::from_utf8_lossy(&text).into_owned())
+fn run_line(directory: &Path, line: &str) -> (bool, String) {
+    let output = ctl(directory, &line.split(' ').collect::<Vec<_>>());
+    (output.code == 0, output.text())
 }
 
 fn files() -> tempfile::TempDir {
@@ -70,10 +66,7 @@ fn what_if(host: &Host, body: &Value) -> String {
 fn both_files_are_reloaded_together_or_not_at_all(executable: &Path) {
     let directory = files();
     let (home, path) = (directory.path(), directory.path().join("more.yml"));
-    let flags = [
-        format!("--config.extensions-file={}", path.display()),
-        "--cluster.listen-address=".into(),
-    ];
+    let flags = [format!("--config.extensions-file={}", path.display())];
     let mut host = Host::start(executable, MAIN, &flags).expect("it starts");
     let request = |host: &Host, method, path| {
         let response = host.program().request(method, path, b"").expect("a response");
@@ -91,14 +84,14 @@ fn both_files_are_reloaded_together_or_not_at_all(executable: &Path) {
     assert!(what_if(&host, &json!({"config": MAIN})).contains(KEPT));
     assert!(!what_if(&host, &json!({"config": MAIN, "extensions": ""})).contains(KEPT));
     let url = format!("--alertmanager.url=http://{}", host.program().address());
-    let (_, out) = ctl(home, &format!("{url} what-if main.yml"));
+    let (_, out) = run_line(home, &format!("{url} what-if main.yml"));
     assert!(out.contains(KEPT), "{out}");
     let (is_ok, out) =
-        ctl(home, &format!("{url} what-if main.yml --config.extensions-file=empty.yml"));
+        run_line(home, &format!("{url} what-if main.yml --config.extensions-file=empty.yml"));
     assert!(is_ok && !out.contains(KEPT), "{out}");
     for (command, expected) in [("timeline a=b", "receiver phone: "), ("config show", "after: 12m")]
     {
-        let (_, out) = ctl(home, &format!("{url} {command}"));
+        let (_, out) = run_line(home, &format!("{url} {command}"));
         assert!(out.contains(expected), "{out}");
     }
 
@@ -126,8 +119,9 @@ fn history_commands_know_the_on_call_features() {
     let sample =
         concat!(env!("CARGO_MANIFEST_DIR"), "/../sim/tests/history/on-call-sample.campana");
     fs::copy(sample, home.join("sample")).expect("the directory is writable");
-    let run =
-        |line: &str| ctl(home, &format!("{line} --history=sample --since=2000-01-01T00:00:00Z"));
+    let run = |line: &str| {
+        run_line(home, &format!("{line} --history=sample --since=2000-01-01T00:00:00Z"))
+    };
     let (_, out) = run("history show A");
     for text in [
         "phone webhook[0]: firing A (escalation step)",
@@ -143,7 +137,7 @@ fn history_commands_know_the_on_call_features() {
     assert!(!["Not covered", "<b>", "wiki"].iter().any(|it| test.contains(it)), "{test}");
     assert_eq!(test.matches("  receiver: phone\n    firing:").count(), 2, "{test}");
     fs::write(home.join("t.yml"), &test).expect("the directory is writable");
-    let (is_ok, out) = ctl(home, "test t.yml");
+    let (is_ok, out) = run_line(home, "test t.yml");
     assert!(is_ok, "{out}");
 
     let main = "{route: {receiver: chat}, receivers: [{name: chat, webhook_configs: &a [{url: 'http://a/'}]}, \
@@ -170,7 +164,8 @@ fn commands_that_take_a_configuration_take_the_extensions() {
         ("timeline a=b --config.file=main.yml", "+12m10s"),
         ("receiver test phone --config.file=main.yml", "log[0]"),
     ] {
-        let run = |file| ctl(directory.path(), &format!("{line} --config.extensions-file={file}"));
+        let run =
+            |file| run_line(directory.path(), &format!("{line} --config.extensions-file={file}"));
         let (is_ok, out) = run("more.yml");
         assert!(is_ok && out.contains(expected), "{line}: {out}");
         for (file, error) in [("bad.yml", "bad.yml:3:"), ("none.yml", "'none.yml' does not exist")]

@@ -1,7 +1,6 @@
 //! Host faults under real processes: disks that are full, failing or slow and then recover, and
 //! wall clocks that step by an hour. Acknowledged writes survive, no duplicates are sent, and the
 //! server reports the fault.
-#![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 mod space;
 
@@ -10,13 +9,12 @@ use std::{
     io::Write as _,
     net::TcpStream,
     path::{Path, PathBuf},
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program},
     shim::Shim,
     sink::Sink,
 };
@@ -40,7 +38,7 @@ receivers: [{name: hook, webhook_configs: [{url: '{{sink}}'}]}]
 campana_tests::on_both! {
     a_full_disk_that_recovers,
     a_disk_that_fails_and_recovers,
-    a_small_file_system_that_fills_up,
+    a_small_file_system_that_fills_up: "needs user namespaces",
     a_slow_disk_delays_neither_posts_nor_notifications,
     slow_history_reads_delay_no_post,
     clocks_that_step_by_an_hour,
@@ -58,42 +56,31 @@ struct Test {
 }
 
 impl Test {
-    /// Starts a server with the shim, or returns `None` if the shim is not available.
-    fn with_shim(executable: &Path) -> Option<Self> {
+    /// Starts a server with the shim.
+    fn with_shim(executable: &Path) -> Self {
         Self::with_flags(executable, &[])
     }
 
-    fn with_flags(executable: &Path, flags: &[&str]) -> Option<Self> {
-        let shim = Shim::new().expect("a directory")?;
+    fn with_flags(executable: &Path, flags: &[&str]) -> Self {
+        let shim = Shim::new().expect("a directory");
         let (directory, sink) = prepare();
-        let mut command = command(executable, directory.path(), &directory.path().join("data"));
-        shim.apply(command.args(flags), directory.path());
-        let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+        let program =
+            shim.apply(launcher(executable, &directory), directory.path()).flags(flags).start();
         let executable = executable.to_owned();
-        Some(Self { executable, directory, sink, shim: Some(shim), program, confirmed: Vec::new() })
+        Self { executable, directory, sink, shim: Some(shim), program, confirmed: Vec::new() }
     }
 
     /// Starts a server on a file system of this many bytes, in a private mount namespace. It gets
     /// as much as fits of the files that `fill` writes to a directory.
-    fn on_volume(executable: &Path, size: usize, fill: impl FnOnce(&Path)) -> Option<Self> {
-        let may_mount = Command::new("unshare").args(["-m", "true"]).output();
-        if !may_mount.is_ok_and(|output| output.status.success()) {
-            eprintln!("skipped: no file system can be mounted here");
-            return None;
-        }
+    fn on_volume(executable: &Path, size: usize, fill: impl FnOnce(&Path)) -> Self {
         let (directory, sink) = prepare();
-        let [data, old] = ["data", "old"].map(|it| directory.path().join(it));
+        let old = directory.path().join("old");
         fs::create_dir(&old).expect("the directory is writable");
         fill(&old);
-        let mut command = Command::new("unshare");
-        let script = format!(
-            r#"mount -t tmpfs -o size={size} tmpfs data || exit; cp old/* data; exec "$@""#
-        );
-        command.current_dir(&directory).args(["-m", "sh", "-c", &script, "sh"]).arg(executable);
-        command.args(arguments(directory.path(), &data));
-        let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+        let setup = format!("mount -t tmpfs -o size={size} tmpfs data && (cp old/* data || true)");
+        let program = launcher(executable, &directory).in_namespace(&setup).start();
         let executable = executable.to_owned();
-        Some(Self { executable, directory, sink, shim: None, program, confirmed: Vec::new() })
+        Self { executable, directory, sink, shim: None, program, confirmed: Vec::new() }
     }
 
     /// Returns the data directory as seen from outside the server's namespace.
@@ -112,11 +99,11 @@ impl Test {
     /// Kills the server and restarts it on `data`, keeping the current clock offset.
     fn restart(&mut self, data: &Path) {
         self.program.kill();
-        let mut command = command(&self.executable, self.directory.path(), data);
+        let mut launcher = launcher(&self.executable, &self.directory).path("--storage.path", data);
         if let Some(shim) = &self.shim {
-            shim.apply(&mut command, self.directory.path());
+            launcher = shim.apply(launcher, self.directory.path());
         }
-        self.program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs again");
+        self.program = launcher.start();
     }
 
     /// Posts alerts that do not end soon, and returns the status.
@@ -235,25 +222,13 @@ fn prepare() -> (TempDir, Sink) {
     (directory, sink)
 }
 
-fn command(executable: &Path, directory: &Path, data: &Path) -> Command {
-    let mut command = Command::new(executable);
-    command.args(arguments(directory, data));
-    command
-}
-
-fn arguments(directory: &Path, data: &Path) -> Vec<String> {
-    vec![
-        format!("--config.file={}", directory.join("config.yml").display()),
-        format!("--storage.path={}", data.display()),
-        "--web.listen-address=127.0.0.1:0".into(),
-        "--cluster.listen-address=".into(),
-        "--dispatch.warm-up=0s".into(),
-    ]
+fn launcher(executable: &Path, directory: &TempDir) -> Launcher {
+    Launcher::new(executable, directory).flags(["--dispatch.warm-up=0s"])
 }
 
 /// Tests recovery from writes that fail partway, from failing syncs, or from both.
 fn disk(executable: &Path, (writes, syncs): (i32, i32), error: &str) {
-    let Some(mut test) = Test::with_shim(executable) else { return };
+    let mut test = Test::with_shim(executable);
     assert_eq!((test.silence("Before"), test.post(&["A"])), (200, 200));
     test.wait("it notifies", |test| test.notification_count("A") == 1);
     test.shim().fail(writes, syncs);
@@ -289,7 +264,7 @@ fn a_slow_disk_delays_neither_posts_nor_notifications(executable: &Path) {
         let sync = format!("--storage.sync={sync}");
         // Checkpoints and log lines are written all the time.
         let flags = [&*sync, "--data.maintenance-interval=200ms", "--log.level=debug"];
-        let Some(mut test) = Test::with_flags(executable, &flags) else { return };
+        let mut test = Test::with_flags(executable, &flags);
         test.wait("a post is acknowledged", |test| test.post(&["Before"]) == 200);
         test.shim().slow_down(STALL);
         let begun = Instant::now();
@@ -316,7 +291,7 @@ fn a_slow_disk_delays_neither_posts_nor_notifications(executable: &Path) {
 
 /// Large posts are parsed on the threads that also render notifications.
 fn slow_history_reads_delay_no_post(executable: &Path) {
-    let Some(test) = Test::with_shim(executable) else { return };
+    let test = Test::with_shim(executable);
     test.post(&["Before"]);
     test.wait("history is written", |test| {
         let mut files = fs::read_dir(test.data()).expect("it is there").flatten();
@@ -351,7 +326,7 @@ fn copy_all(from: &Path, to: &Path) {
 
 /// Uses a real file system of 512 KiB in a private mount namespace.
 fn a_small_file_system_that_fills_up(executable: &Path) {
-    let Some(mut test) = Test::on_volume(executable, 512 << 10, |_| {}) else { return };
+    let mut test = Test::on_volume(executable, 512 << 10, |_| {});
     assert_eq!((test.silence("Before"), test.post(&["A"])), (200, 200));
     test.wait("it notifies", |test| test.notification_count("A") == 1);
     // Fill the file system from outside the namespace, as another process would.
@@ -376,7 +351,7 @@ fn a_small_file_system_that_fills_up(executable: &Path) {
 
 fn clocks_that_step_by_an_hour(executable: &Path) {
     const HOUR: i64 = 3600;
-    let Some(mut test) = Test::with_shim(executable) else { return };
+    let mut test = Test::with_shim(executable);
     // A silence's start comes from the wall clock, so create it early enough to be active at every
     // later offset.
     test.shim().step_clock(-2 * HOUR);

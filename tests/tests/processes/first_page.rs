@@ -19,7 +19,7 @@ use std::{
 
 use campana_core::time::{Stamp, Timestamp, rfc3339};
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program, built_program},
     http,
 };
 use serde_json::{Value, json};
@@ -184,16 +184,16 @@ fn shown(took: Took) -> String {
 fn measure(count: usize, sizes: &mut String, kinds: &mut String) -> Vec<String> {
     let mut wrong = Vec::new();
     let data = tempfile::tempdir().expect("a data directory");
-    let config = data.path().join("config.yml");
-    fs::write(&config, CONFIG).expect("it can be written");
     let mut firsts = Vec::new();
     let mut rows = vec![Vec::new(); PAGES.len()];
     let mut size = 0;
     let mut whole = 0;
     let mut packed = 0;
     for name in ["campana", "campana-std"] {
-        let program = Program::start(&built_program(name), &config, &data.path().join(name), &[])
-            .expect("it starts");
+        let program = Launcher::new(&built_program(name), &data)
+            .config(CONFIG)
+            .path("--storage.path", name.as_ref())
+            .start();
         let to = program.address();
         fill(to, count);
         let page = fetch(to, "/", false).text();
@@ -231,8 +231,8 @@ fn measure(count: usize, sizes: &mut String, kinds: &mut String) -> Vec<String> 
 }
 
 #[test]
-#[ignore = "measures for a minute, and only release builds are worth it"]
-fn first_page() {
+#[ignore = "measures for a minute; use release builds"]
+fn measurement_of_first_page() {
     let mut sizes = String::from(
         "| alerts | `campana` | `campana-std` | page | everything | everything, packed by gzip |\n\
          |--:|--:|--:|--:|--:|--:|\n",

@@ -3,16 +3,20 @@
 use std::{
     fs,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::{drivers::built_program, host::Host, http};
+use campana_tests::{
+    drivers::{Ctl, tool},
+    host::Host,
+    http,
+};
 use serde_json::{Value, json};
 
 campana_tests::on_both! {
     a_beat_survives_a_kill_and_a_window_mutes_the_alert,
+    amtool_lists_the_alert_that_a_window_mutes: "needs amtool",
 }
 
 const MAIN: &str = "
@@ -56,17 +60,28 @@ fn beat(host: &Host, name: &str, headers: &str, body: &str) -> u16 {
     http::raw(to, request.as_bytes()).expect("a response").status
 }
 
+/// Starts a server with its extensions file at `path`, and waits until the heartbeats are missed.
+fn start(executable: &Path, path: &Path) -> Host {
+    fs::write(path, EXTENSIONS).expect("the directory is writable");
+    let flags =
+        [format!("--config.extensions-file={}", path.display()), "--dispatch.warm-up=0s".into()];
+    let host = Host::start(executable, MAIN, &flags).expect("it starts");
+    wait_notified(&host, &["job firing"]);
+    host
+}
+
+fn amtool_lists_the_alert_that_a_window_mutes(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let host = start(executable, &directory.path().join("extensions.yml"));
+    let amtool = Ctl::of(&tool("amtool"), &directory).server(&host.program().url());
+    let text = amtool.run(&["alert", "query", "--silenced"]).success();
+    assert!(text.contains("Heartbeat muted is missing") && text.contains("suppressed"), "{text}");
+}
+
 fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("extensions.yml");
-    fs::write(&path, EXTENSIONS).expect("the directory is writable");
-    let flags = [
-        format!("--config.extensions-file={}", path.display()),
-        "--cluster.listen-address=".into(),
-        "--dispatch.warm-up=0s".into(),
-    ];
-    let mut host = Host::start(executable, MAIN, &flags).expect("it starts");
-    wait_notified(&host, &["job firing"]);
+    let mut host = start(executable, &path);
 
     assert_eq!(beat(&host, "job", "Origin: http://example.com\r\n", ""), 403);
     assert_eq!(beat(&host, "job", "Sec-Fetch-Site: cross-site\r\n", ""), 403);
@@ -74,16 +89,6 @@ fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
     assert_eq!(get(&host, "/api/v2/heartbeats")[0]["lastBeatAt"], Value::Null);
     let muted = get(&host, "/api/v2/alerts?active=false");
     assert_eq!(muted[0]["status"]["silencedBy"], json!(["maintenance-window:work"]));
-    if let Some(peers) = std::env::var_os("CAMPANA_PEERS") {
-        let url = format!("--alertmanager.url=http://{}", host.program().address());
-        let mut amtool = Command::new(Path::new(&peers).join("amtool"));
-        let output = amtool.args([&url, "alert", "query", "--silenced"]).output().expect("it runs");
-        let text = String::from_utf8_lossy(&output.stdout);
-        assert!(
-            text.contains("Heartbeat muted is missing") && text.contains("suppressed"),
-            "{output:?}"
-        );
-    }
 
     // A longer timeout resolves the alert, and makes the next beat last for the rest of the test.
     let longer = EXTENSIONS.replace("job, timeout: 1s", "job, timeout: 1h");

@@ -12,7 +12,6 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    process::Command,
     sync::Arc,
     thread,
     time::{Duration, Instant},
@@ -26,14 +25,14 @@ use campana_core::{
     id::CallId,
     label::Labels,
     limits::REPLAY_TOLERANCE,
-    node::{Input, Output, Start, load_config},
+    node::{self, Input, Start, load_config},
     persist::Saved,
     rng::Seed,
     simulation::{Run, World, successful_result, with_logging_integrations},
     time::{Now, Stamp, Timestamp},
 };
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Output, ctl},
     sink::Sink,
 };
 use serde_json::{Value, json};
@@ -45,14 +44,6 @@ campana_tests::on_both! {
 /// The timeout for history to reach the disk.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs `campanactl`, and returns its exit code, standard output and standard error.
-fn ctl(home: &Path, words: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.env("HOME", home).args(words).output().expect("it runs");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    (output.status.code(), text(&output.stdout), text(&output.stderr))
-}
-
 fn json_of(body: &[u8]) -> Value {
     serde_json::from_slice(body).expect("JSON")
 }
@@ -60,20 +51,13 @@ fn json_of(body: &[u8]) -> Value {
 fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let home = directory.path();
-    let config = home.join("c.yml");
     let sink = Sink::open().expect("a port");
     let text = format!(
         "route: {{receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 1h}}\n\
          receivers: [{{name: team, webhook_configs: [{{url: '{}'}}]}}]\n",
         sink.url()
     );
-    fs::write(&config, text).expect("the directory is writable");
-    let mut command = Command::new(executable);
-    command
-        .arg(format!("--config.file={}", config.display()))
-        .arg(format!("--storage.path={}", home.join("data").display()))
-        .args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="]);
-    let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
+    let program = Launcher::new(executable, home).config(&text).start();
     let ask = |method: &str, path: &str, body: &Value| {
         let body = if body.is_null() { Vec::new() } else { body.to_string().into_bytes() };
         let response = program.request(method, path, &body).expect("a response");
@@ -131,9 +115,9 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     assert!(!repeats.is_empty(), "{forecast}");
     assert!(repeats.iter().all(|reason| reason == "repeat interval elapsed"), "{forecast}");
     let url = format!("--alertmanager.url=http://{}", program.address());
-    let (code, out, err) =
+    let Output { code, out, err } =
         ctl(home, &[&url, "silence", "add", "team=db", "-d9h", "-cx", "--dry-run"]);
-    assert_eq!(code, Some(0), "{out}{err}");
+    assert_eq!(code, 0, "{out}{err}");
     assert!(out.starts_with("1 alert would be silenced until "), "{out}");
     assert!(out.contains("These notifications would be suppressed:"), "{out}");
     assert_eq!(json_of(&ask("GET", "/api/v2/silences", &Value::Null).1), json!([]));
@@ -161,18 +145,19 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     let new = home.join("new.yml");
     fs::write(&new, changed).expect("the directory is writable");
     let new = new.to_str().expect("a plain path");
-    let (code, out, err) = ctl(home, &[&url, "what-if", new, "--since=1h", "--fail-if=lost"]);
-    assert!(code == Some(1) && out.contains("1 OF THEM WOULD REACH NOBODY"), "{out}{err}");
+    let Output { code, out, err } =
+        ctl(home, &[&url, "what-if", new, "--since=1h", "--fail-if=lost"]);
+    assert!(code == 1 && out.contains("1 OF THEM WOULD REACH NOBODY"), "{out}{err}");
     thread::sleep(REPLAY_TOLERANCE);
-    let (code, _, err) = ctl(home, &[&url, "silence", "add", "team=other", "-cx"]);
-    assert_eq!(code, Some(0), "{err}");
+    let Output { code, err, .. } = ctl(home, &[&url, "silence", "add", "team=other", "-cx"]);
+    assert_eq!(code, 0, "{err}");
     recorded("silence");
     let bundle = home.join("b.campana");
     let bundle = bundle.to_str().expect("a plain path");
-    let (code, _, err) = ctl(home, &[&url, "bundle", bundle]);
-    assert_eq!(code, Some(0), "{err}");
-    let (code, out, err) = ctl(home, &["replay", &format!("--history={bundle}")]);
-    assert_eq!(code, Some(0), "{out}{err}");
+    let Output { code, err, .. } = ctl(home, &[&url, "bundle", bundle]);
+    assert_eq!(code, 0, "{err}");
+    let Output { code, out, err } = ctl(home, &["replay", &format!("--history={bundle}")]);
+    assert_eq!(code, 0, "{out}{err}");
     assert!(out.starts_with("1 notification in history, 1 identical"), "{out}");
 }
 
@@ -181,7 +166,8 @@ fn a_period_before_the_first_record_is_a_gap() {
     let config = "route: {receiver: a}\nreceivers: [{name: a}]";
     let directory = recording::Recording::begin(config, 60).stop();
     let history = format!("--history={}", directory.path().display());
-    let (_, out, _) = ctl(directory.path(), &["history", &history, "--since=7d", "--until=1d"]);
+    let Output { out, .. } =
+        ctl(directory.path(), &["history", &history, "--since=7d", "--until=1d"]);
     assert!(
         out.contains("GAP  no history until 2") && out.ends_with("no matching event is recorded\n"),
         "{out}"
@@ -207,25 +193,25 @@ fn a_real_recording_is_replayed_compared_and_tested() {
             fs::read_to_string(afternoon(&format!("{program}.replay.txt"))).expect("it is there");
         let history = format!("--history={}", afternoon(program).display());
         let all = ["--since=2000-01-01T00:00:00Z", &history];
-        let (code, out, err) =
+        let Output { code, out, err } =
             ctl(home, &[&["history", "show", "severity=page"], &all[..]].concat());
-        assert_eq!((code, &*err), (Some(0), ""));
+        assert_eq!((code, &*err), (0, ""));
         assert!(out.contains("FIRING") && out.contains("UTC  delivered  duty webhook[0]"), "{out}");
-        let (code, out, err) = ctl(home, &[&["replay"], &all[..]].concat());
-        assert_eq!((code, out), (Some(1), differences), "{err}");
+        let Output { code, out, err } = ctl(home, &[&["replay"], &all[..]].concat());
+        assert_eq!((code, out), (1, differences), "{err}");
 
         // This configuration has a route that diverts pages from the on-call receiver.
         let changed = afternoon("changed.yml");
         let changed = changed.to_str().expect("a plain path");
-        let (code, out, err) =
+        let Output { code, out, err } =
             ctl(home, &[&["what-if", changed, "--fail-if=lost"], &all[..]].concat());
-        assert_eq!(code, Some(1), "{out}{err}");
+        assert_eq!(code, 1, "{out}{err}");
         assert!(err.contains("would reach no receiver"), "{err}");
         assert!(out.contains("differ from history: "), "{out}");
 
-        let (code, test, err) =
+        let Output { code, out: test, err } =
             ctl(home, &[&["history", "test", "team=db", "severity=page"], &all[..]].concat());
-        assert_eq!((code, &*err), (Some(0), ""));
+        assert_eq!((code, &*err), (0, ""));
         let file = home.join("incident.test.yml");
         fs::write(&file, test).expect("the directory is writable");
         let file = file.to_str().expect("a plain path");
@@ -233,10 +219,10 @@ fn a_real_recording_is_replayed_compared_and_tested() {
             let config = format!("--config.file={}", afternoon(config).display());
             ctl(home, &["test", file, &config])
         };
-        let (code, out, err) = on("alertmanager.yml");
-        assert_eq!(code, Some(0), "{out}{err}");
-        let (code, out, _) = on("changed.yml");
-        assert!(code == Some(1) && out.contains("<-- MISSING"), "{out}");
+        let Output { code, out, err } = on("alertmanager.yml");
+        assert_eq!(code, 0, "{out}{err}");
+        let Output { code, out, .. } = on("changed.yml");
+        assert!(code == 1 && out.contains("<-- MISSING"), "{out}");
     }
 }
 
@@ -248,15 +234,15 @@ struct Files(BTreeMap<String, Vec<u8>>);
 const DOWN: &str = "http://down.invalid/";
 
 impl World for Files {
-    fn carry_out(&mut self, _: Now, output: Output) -> Option<Input> {
+    fn carry_out(&mut self, _: Now, output: node::Output) -> Option<Input> {
         match output {
-            Output::Record(id, path, bytes) => {
+            node::Output::Record(id, path, bytes) => {
                 let name = path.expect("history has files");
                 let name = name.rsplit('/').next().expect("there is a last part").to_owned();
                 self.0.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
-            Output::Send(id, request, _) if request.url.expose() == DOWN => {
+            node::Output::Send(id, request, _) if request.url.expose() == DOWN => {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
             }
             output => successful_result(output),
@@ -266,9 +252,9 @@ impl World for Files {
 
 /// A week of 5,000 alerts a day, each of which is posted every minute for half an hour.
 #[test]
-#[ignore = "writes the history that BENCHMARKS.md measures"]
+#[ignore = "measures the size of a week of history, and writes it for BENCHMARKS.md"]
 #[allow(clippy::print_stdout, reason = "it measures")]
-fn a_week_of_history() {
+fn measurement_of_a_week_of_history() {
     const DAYS: u64 = 7;
     const BEGINS: i64 = 1_767_571_200;
     // Replace the short intervals of the recording with realistic ones.

@@ -1,18 +1,18 @@
 //! Bad input, clients, files and timing: both servers stay up, report the problem and keep working.
-#![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
+#![allow(clippy::print_stderr, reason = "resource use is printed")]
 
 use std::{
     fs,
     io::{Read as _, Write as _},
     net::{Shutdown, TcpListener, TcpStream},
     path::{Path, PathBuf},
-    process::{Command, Output, Stdio},
+    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Output, Program},
     http,
     scenario::Behaviour,
     sink::Sink,
@@ -34,7 +34,7 @@ campana_tests::on_both! {
     a_bad_reload_is_explained_and_changes_nothing,
     signals_reload_and_stop_the_server,
     a_lost_data_directory_is_logged_and_survived,
-    a_full_disk_is_logged_and_survived,
+    a_full_disk_is_logged_and_survived: "needs user namespaces",
     a_corrupt_checkpoint_prevents_startup,
 }
 
@@ -52,8 +52,10 @@ struct Test {
 impl Test {
     fn start(executable: &Path, flags: &[&str]) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        fs::write(directory.path().join("config.yml"), CONFIG).expect("the directory is writable");
-        Self { program: run(executable, directory.path(), flags).expect("it runs"), directory }
+        Self {
+            program: Launcher::new(executable, &directory).config(CONFIG).flags(flags).start(),
+            directory,
+        }
     }
 
     fn config(&self) -> PathBuf {
@@ -99,11 +101,6 @@ impl Test {
         let found = self.program.wait_log(text, Duration::from_secs(10));
         assert!(found, "{text:?} is missing in {:#?}", self.program.log());
     }
-}
-
-fn run(executable: &Path, directory: &Path, flags: &[&str]) -> Result<Program, String> {
-    let flags: Vec<String> = flags.iter().map(|flag| (*flag).to_owned()).collect();
-    Program::start(executable, &directory.join("config.yml"), &directory.join("data"), &flags)
 }
 
 fn invalid_alert_bodies_are_rejected(executable: &Path) {
@@ -398,7 +395,7 @@ fn hanging_receivers_do_not_delay_others(executable: &Path) {
     fs::write(path("config.yml"), config).expect("the directory is writable");
     let flags = ["--dispatch.warm-up=0s"];
     let test =
-        Test { program: run(executable, directory.path(), &flags).expect("it runs"), directory };
+        Test { program: Launcher::new(executable, &directory).flags(flags).start(), directory };
     fs::remove_file(test.directory.path().join("pipe")).expect("it is ours");
     let made = Command::new("mkfifo").arg(test.directory.path().join("pipe")).status();
     assert!(made.expect("it is there").success());
@@ -433,28 +430,6 @@ fn hanging_receivers_do_not_delay_others(executable: &Path) {
     test.assert_healthy();
 }
 
-/// Runs a process that must exit by itself.
-fn output(executable: &Path, arguments: &[&str]) -> (i32, String, String) {
-    let mut child = Command::new(executable)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("it is there");
-    let end = Instant::now() + Duration::from_secs(20);
-    while child.try_wait().expect("it is ours").is_none() {
-        if Instant::now() > end {
-            child.kill().expect("it is ours");
-            panic!("{arguments:?}: it does not end: {:?}", child.wait_with_output());
-        }
-        thread::sleep(Duration::from_millis(10));
-    }
-    let Output { status, stdout, stderr } = child.wait_with_output().expect("it is ours");
-    let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-    (status.code().unwrap_or(-1), text(stdout), text(stderr))
-}
-
 fn startup_errors_are_explained(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let path = |name: &str| directory.path().join(name).display().to_string();
@@ -465,22 +440,6 @@ fn startup_errors_are_explained(executable: &Path) {
     fs::write(path("file"), "").expect("ours");
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port");
     let taken = taken.local_addr().expect("a port").to_string();
-    let with = |config: &str, more: &[&str]| {
-        let mut arguments = vec![
-            format!("--config.file={}", path(config)),
-            format!("--storage.path={}", path("data")),
-            "--web.listen-address=127.0.0.1:0".to_owned(),
-            "--cluster.listen-address=".to_owned(),
-        ];
-        for flag in more {
-            // The server rejects a repeated flag, so remove the default that this one overrides.
-            let name = flag.split('=').next().expect("a name");
-            arguments.retain(|argument| !argument.starts_with(&format!("{name}=")));
-            arguments.push((*flag).to_owned());
-        }
-        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        output(executable, &arguments)
-    };
     let listen = format!("--web.listen-address={taken}");
     let storage = format!("--storage.path={}/below", path("file"));
     let cases: [(&str, &[&str], &str); 10] = [
@@ -496,23 +455,24 @@ fn startup_errors_are_explained(executable: &Path) {
         ("good.yml", &[&storage], "file"),
     ];
     for (config, flags, expected) in cases {
-        let (code, _, error) = with(config, flags);
-        assert_eq!(code, 1, "{config} {flags:?}: {error}");
+        let launcher = Launcher::new(executable, &directory).path("--config.file", config.as_ref());
+        let error = launcher.flags(flags).try_start().expect_err(expected);
+        assert!(error.contains("exit status: 1:"), "{config} {flags:?}: {error}");
         assert!(error.contains(expected), "{config} {flags:?} does not say {expected}: {error}");
         assert!(!error.contains("panicked"), "{error}");
     }
 }
 
 fn help_and_version_are_printed(executable: &Path) {
-    let (code, text, error) = output(executable, &["--help"]);
-    assert_eq!((code, error.as_str()), (0, ""));
+    let Output { code, out: text, err } = Output::of(Command::new(executable).arg("--help"));
+    assert_eq!((code, err.as_str()), (0, ""));
     for flag in ["--config.file", "--storage.path", "--web.listen-address", "--data.retention"] {
         assert!(text.contains(flag), "{flag} is missing in:\n{text}");
     }
-    let (code, text, error) = output(executable, &["--version"]);
-    assert_eq!((code, error.as_str()), (0, ""));
+    let Output { code, out: text, err } = Output::of(Command::new(executable).arg("--version"));
+    assert_eq!((code, err.as_str()), (0, ""));
     assert!(text.contains("version"), "{text}");
-    assert_eq!(output(executable, &["-h"]).0, 0);
+    Output::of(Command::new(executable).arg("-h")).success();
 }
 
 fn a_bad_reload_is_explained_and_changes_nothing(executable: &Path) {
@@ -570,7 +530,7 @@ fn signals_reload_and_stop_the_server(executable: &Path) {
         let names = files.map(|file| file.expect("it is there").file_name());
         let state = names.filter(|name| !name.to_string_lossy().starts_with("campana.history"));
         assert_eq!(state.count(), 1, "beside history the checkpoint and nothing else");
-        test.program = run(executable, test.directory.path(), &[]).expect("it runs again");
+        test.program = Launcher::new(executable, &test.directory).start();
         let list = test.program.request("GET", "/api/v2/alerts", b"").expect("a response").text();
         assert!(list.contains("StillHere"), "{list}");
     }
@@ -592,22 +552,11 @@ fn a_lost_data_directory_is_logged_and_survived(executable: &Path) {
 
 fn a_full_disk_is_logged_and_survived(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
-    let path = |name: &str| directory.path().join(name).display().to_string();
-    fs::write(path("config.yml"), CONFIG).expect("the directory is writable");
-    fs::create_dir(path("data")).expect("the directory is writable");
-    let mut command = Command::new("unshare");
-    let script = r#"mount -t tmpfs -o size=64k tmpfs "$1" && shift && exec "$@""#;
-    command.args(["-m", "sh", "-c", script, "sh", &path("data")]).arg(executable);
-    command.arg(format!("--config.file={}", path("config.yml")));
-    command.arg(format!("--storage.path={}", path("data")));
-    command.args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="]);
-    command.arg("--data.maintenance-interval=200ms");
-    let may_mount = Command::new("unshare").args(["-m", "true"]).output();
-    if !may_mount.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: no file system can be mounted here");
-        return;
-    }
-    let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+    let program = Launcher::new(executable, &directory)
+        .config(CONFIG)
+        .flags(["--data.maintenance-interval=200ms"])
+        .in_namespace("mkdir data && mount -t tmpfs -o size=64k tmpfs data")
+        .start();
     let test = Test { directory, program };
     let text = "x".repeat(200);
     let alert = |i: u32| format!(r#"{{"labels": {{"alertname": "A{i}", "text": "{text}"}}}}"#);
@@ -628,7 +577,8 @@ fn a_corrupt_checkpoint_prevents_startup(executable: &Path) {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).expect("it is ours");
-    let error = run(executable, test.directory.path(), &[]).expect_err("it must not start");
+    let error =
+        Launcher::new(executable, &test.directory).try_start().expect_err("it must not start");
     assert!(error.contains("exit status: 1") && error.contains("checkpoint"), "{error}");
     assert_eq!(fs::read(&file).expect("it is ours"), bytes, "what is left of it is not touched");
 }

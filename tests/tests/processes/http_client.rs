@@ -1,6 +1,5 @@
-//! `http_config` on real sockets. Both servers, and Alertmanager if it is available, connect to
+//! `http_config` on real sockets. Both servers and Alertmanager connect to
 //! receivers, token servers and proxies that record their requests.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod redirects;
 pub(crate) mod servers;
@@ -9,12 +8,11 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::{Program, built_program, peer};
+use campana_tests::drivers::{Launcher, Program, built_program, tool};
 
 use self::servers::{Received, Server, Tls, pem, tunnels};
 
@@ -262,17 +260,9 @@ fn read(name: &str) -> String {
 /// Starts a server, triggers a notification for every case, and waits until all have arrived.
 fn play(executable: &Path, mocks: &Mocks) -> Program {
     let directory = tempfile::tempdir().expect("a directory");
-    let config = directory.path().join("c.yml");
-    fs::write(&config, mocks.config()).expect("written");
-    let mut command = Command::new(executable);
-    command
-        .arg(format!("--config.file={}", config.display()))
-        .arg(format!("--storage.path={}", directory.path().join("data").display()))
-        .args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="])
-        .env("HTTP_PROXY", format!("http://127.0.0.1:{}", mocks.proxy.port))
-        .env_remove("NO_PROXY")
-        .env_remove("no_proxy");
-    let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
+    let proxy = format!("http://127.0.0.1:{}", mocks.proxy.port);
+    let launcher = Launcher::new(executable, &directory).config(&mocks.config());
+    let program = launcher.env_clear().env("HTTP_PROXY", proxy).start();
     let names: Vec<_> = mocks.cases().iter().map(|(name, ..)| *name).collect();
     post(&program, &names);
     let end = Instant::now() + TIMEOUT;
@@ -430,11 +420,9 @@ fn campana_std_honours_every_setting() {
 /// Both servers send the same requests as Alertmanager, except that Alertmanager follows some
 /// redirects with a GET instead of delivering the notification.
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_sends_the_same_requests() {
-    let Some(alertmanager) = peer("alertmanager") else {
-        eprintln!("skipped: CAMPANA_PEERS names no folder with alertmanager");
-        return;
-    };
+    let alertmanager = tool("alertmanager");
     let requests = |executable: &Path| {
         let mocks = Mocks::new();
         let mut program = play(executable, &mocks);
@@ -457,6 +445,5 @@ fn alertmanager_sends_the_same_requests() {
             missing.is_empty() && more.is_empty(),
             "{name}\nonly Alertmanager says {missing:#?}\nonly campana says {more:#?}"
         );
-        eprintln!("{name}: {} requests are the same", ours.len());
     }
 }

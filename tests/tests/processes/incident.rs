@@ -1,6 +1,5 @@
 //! An incident from the first page to its resolution, with three members, the real Prometheus and a
 //! browser; and on-call state in a cluster with the real Alertmanager.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
     fs,
@@ -13,10 +12,8 @@ use std::{
 
 use campana_tests::{
     browser,
-    cluster::{
-        Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager, free_address, wait, wait_ready,
-    },
-    drivers::{PEERS, Program, built_program, peer},
+    cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready},
+    drivers::{Program, built_program, start_prometheus, tool},
     sink::Sink,
 };
 use rustix::process::Signal;
@@ -50,7 +47,7 @@ fn write_rules(directory: &Path, is_down: bool) {
     fs::write(directory.join("rules.yml"), rules).expect("the directory is ours");
 }
 
-fn start_prometheus(executable: &Path, directory: &Path, members: &[&Member]) -> Program {
+fn prometheus_for(directory: &Path, members: &[&Member]) -> Program {
     write_rules(directory, false);
     let targets: Vec<String> = members.iter().map(|it| it.program.address().to_string()).collect();
     let config = json!({
@@ -58,23 +55,14 @@ fn start_prometheus(executable: &Path, directory: &Path, members: &[&Member]) ->
         "alerting": {"alertmanagers": [{"static_configs": [{"targets": targets}]}]},
     });
     fs::write(directory.join("prometheus.yml"), config.to_string()).expect("the directory is ours");
-    let mut command = Command::new(executable);
-    command
-        .current_dir(directory)
-        .args(["--config.file=prometheus.yml", "--storage.tsdb.path=tsdb"]);
     // With this delay, Prometheus gives an alert a validity of 20 seconds.
-    command.args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=5s"]);
-    Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs")
+    start_prometheus(directory, "5s")
 }
 
 #[test]
+#[ignore = "needs Prometheus, Chromium and Node.js"]
 fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
-    let found =
-        peer("prometheus").ok_or(format!("{PEERS} does not name a directory with Prometheus"));
-    let (prometheus, chromium) = match found.and_then(|it| Ok((it, browser::chromium()?))) {
-        Ok(both) => both,
-        Err(missing) => return eprintln!("skipped: {missing}"),
-    };
+    let chromium = browser::chromium();
     let directory = tempfile::tempdir().expect("a directory");
     let directory = directory.path();
     let [chat, phone, lead] = [(); 3].map(|()| Sink::open().expect("a sink"));
@@ -101,7 +89,7 @@ fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
     let mut a = start(&smol, "a", &config, &[], &[&flag]);
     let b = start(&std, "b", &config, &[&a], &[&flag]);
     let c = start(&smol, "c", &config, &[&a], &[&flag]);
-    let prometheus = start_prometheus(&prometheus, directory, &[&a, &b, &c]);
+    let prometheus = prometheus_for(directory, &[&a, &b, &c]);
     let mut node = Command::new("node");
     node.current_dir(browser::directory()).arg("incident.mjs").arg(chromium).arg(c.program.url());
     let mut node = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node starts");
@@ -142,8 +130,9 @@ fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_passes_an_acknowledgement_on_and_keeps_repeating() {
-    let Some(alertmanager) = alertmanager("on-call state") else { return };
+    let alertmanager = tool("alertmanager");
     let config = "
 route:
   {receiver: team, group_by: [alertname], group_wait: 0s, group_interval: 1s, repeat_interval: 4s}

@@ -1,17 +1,16 @@
 //! Ordinary input: what Alertmanager accepts is accepted, and a refusal names its cause.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{fs, path::Path, time::Duration};
 
 use campana_tests::{
-    drivers::{Program, built_program, peer},
+    drivers::{Ctl, Launcher, Program, ctl, tool},
     http,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 campana_tests::on_both! {
-    generated_values_that_alertmanager_accepts_are_accepted,
+    generated_values_that_alertmanager_accepts_are_accepted: "needs Alertmanager",
     refused_alerts_are_logged_once_with_their_reason,
     addresses_that_alertmanager_starts_with_are_accepted,
     a_cluster_error_names_its_flag,
@@ -21,16 +20,10 @@ campana_tests::on_both! {
 
 const CONFIG: &str = "route: {receiver: a}\nreceivers: [{name: a}]\n";
 const WAIT_MAX: Duration = Duration::from_secs(20);
-const WEB: &str = "--web.listen-address=127.0.0.1:0";
-const ALONE: &str = "--cluster.listen-address=";
 
 fn start(executable: &Path, flags: &[&str]) -> Result<(Program, TempDir), String> {
     let directory = tempfile::tempdir().expect("a directory");
-    fs::write(directory.path().join("config.yml"), CONFIG).expect("a file");
-    let mut command = Command::new(executable);
-    command.current_dir(directory.path());
-    command.args(["--config.file=config.yml", "--storage.path=data"]).args(flags);
-    Ok((Program::spawn(command, "msg=\"Listening on\"")?, directory))
+    Ok((Launcher::new(executable, &directory).config(CONFIG).flags(flags).try_start()?, directory))
 }
 
 /// Returns every concatenation of one string from each list.
@@ -92,12 +85,9 @@ fn generated_requests() -> Vec<(&'static str, Value)> {
 }
 
 fn generated_values_that_alertmanager_accepts_are_accepted(executable: &Path) {
-    let Some(alertmanager) = peer("alertmanager") else {
-        eprintln!("skipped: CAMPANA_PEERS is not set");
-        return;
-    };
-    let theirs = start(&alertmanager, &[WEB, ALONE]).expect("it starts");
-    let ours = start(executable, &[WEB, ALONE, "--storage.sync=never"]).expect("it starts");
+    let alertmanager = tool("alertmanager");
+    let theirs = start(&alertmanager, &[]).expect("it starts");
+    let ours = start(executable, &["--storage.sync=never"]).expect("it starts");
     let (mut accepted, mut refused) = (0, Vec::new());
     for (path, body) in generated_requests() {
         let post = |program: &Program| {
@@ -116,7 +106,7 @@ fn generated_values_that_alertmanager_accepts_are_accepted(executable: &Path) {
 }
 
 fn refused_alerts_are_logged_once_with_their_reason(executable: &Path) {
-    let (program, _directory) = start(executable, &[WEB, ALONE]).expect("it starts");
+    let (program, _directory) = start(executable, &[]).expect("it starts");
     let reversed = r#"[{"labels":{"a":"b"},"startsAt":"2020-01-02","endsAt":"2020-01-01"}]"#;
     let link = r#"[{"labels":{"a":"b"},"generatorURL":"http://me:hunter2@a b/"}]"#;
     let refusals = [
@@ -149,13 +139,13 @@ fn refused_alerts_are_logged_once_with_their_reason(executable: &Path) {
 
 fn addresses_that_alertmanager_starts_with_are_accepted(executable: &Path) {
     for flags in [
-        &["--web.listen-address=127.0.0.1:", ALONE][..],
-        &["--web.listen-address=[::ffff:127.0.0.1]:0", ALONE],
-        &[WEB, "--cluster.listen-address=[127.0.0.1,::1]:0"],
-        &[WEB, "--cluster.listen-address=127.0.0.1:0", "--cluster.peer=127.0.0.1:"],
-        &[WEB, "--cluster.listen-address=127.0.0.1:0", "--cluster.tcp-timeout=0s"],
-        &[WEB, ALONE, "--web.external-url=http://:9093"],
-        &[WEB, ALONE, "--auto-gomemlimit.ratio=0"],
+        &["--web.listen-address=127.0.0.1:"][..],
+        &["--web.listen-address=[::ffff:127.0.0.1]:0"],
+        &["--cluster.listen-address=[127.0.0.1,::1]:0"],
+        &["--cluster.listen-address=127.0.0.1:0", "--cluster.peer=127.0.0.1:"],
+        &["--cluster.listen-address=127.0.0.1:0", "--cluster.tcp-timeout=0s"],
+        &["--web.external-url=http://:9093"],
+        &["--auto-gomemlimit.ratio=0"],
     ] {
         let (program, _directory) = start(executable, flags).expect("it starts");
         let response = program.request("GET", "/-/healthy", b"").expect("a response");
@@ -168,7 +158,7 @@ fn a_cluster_error_names_its_flag(executable: &Path) {
     let flags = [("peer", "127.0.0.1"), ("advertise-address", "127.0.0.1"), ("label", &*label)];
     for (name, value) in flags {
         let flag = format!("--cluster.{name}={value}");
-        let result = start(executable, &[WEB, "--cluster.listen-address=127.0.0.1:0", &flag]);
+        let result = start(executable, &["--cluster.listen-address=127.0.0.1:0", &flag]);
         let error = result.expect_err("it is refused");
         for (other, _) in flags {
             assert_eq!(error.contains(&format!("--cluster.{other}")), other == name, "{error}");
@@ -189,7 +179,7 @@ fn an_invisible_character_in_a_web_or_gossip_file_is_named(executable: &Path) {
         ] {
             let text = format!("tls_server_config:\n{line}\n  key_file: a.key\n{rest}");
             fs::write(&file, text).expect("a file");
-            let result = start(executable, &[WEB, "--cluster.listen-address=127.0.0.1:0", &flag]);
+            let result = start(executable, &["--cluster.listen-address=127.0.0.1:0", &flag]);
             let error = result.expect_err("it is refused");
             let hint = format!("line 2 has the invisible character {character}");
             assert!(error.contains(&hint), "{flag}: {error}");
@@ -198,20 +188,18 @@ fn an_invisible_character_in_a_web_or_gossip_file_is_named(executable: &Path) {
 }
 
 fn text_after_imported_silences_is_ignored_with_a_warning(executable: &Path) {
-    let (program, directory) = start(executable, &[WEB, ALONE]).expect("it starts");
+    let (program, directory) = start(executable, &[]).expect("it starts");
     let silences = json!([{
         "matchers": [{"name": "a", "value": "b", "isRegex": false}], "createdBy": "me",
         "comment": "c", "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2200-01-01T00:00:00Z",
     }]);
     let file = directory.path().join("silences.json");
     fs::write(&file, format!("{silences}\npod \"export\" deleted\n")).expect("a file");
-    let url = format!("--alertmanager.url=http://{}", program.address());
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.args([&url, "silence", "import"]).arg(file).output().expect("it runs");
+    let client = Ctl::new(&directory).server(&program.url());
+    let output = client.run(&["silence", "import", "silences.json"]);
     let warning = "Warning: ignored the text after the silences: expected value at line 2 column 1";
-    assert_eq!(String::from_utf8_lossy(&output.stderr).trim_end(), warning);
-    assert!(output.status.success());
-    let id = String::from_utf8(output.stdout).expect("UTF-8");
+    assert_eq!(output.err.trim_end(), warning);
+    let id = output.success();
     let response = program.request("GET", &format!("/api/v2/silence/{}", id.trim_end()), b"");
     assert_eq!(response.expect("a response").status, 200);
 }
@@ -221,9 +209,7 @@ fn check_config(config: &str, template: &str) -> String {
     let directory = tempfile::tempdir().expect("a directory");
     fs::write(directory.path().join("c.yml"), config).expect("a file");
     fs::write(directory.path().join("a.tmpl"), template).expect("a file");
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.current_dir(directory.path()).args(["check-config", "c.yml"]).output();
-    String::from_utf8(output.expect("it runs").stdout).expect("UTF-8")
+    ctl(&directory, &["check-config", "c.yml"]).out
 }
 
 #[test]

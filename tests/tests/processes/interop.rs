@@ -1,16 +1,17 @@
 //! Clusters on real sockets, of campana alone and mixed with Alertmanager.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
-use std::{collections::BTreeSet, fs, path::Path, process::Command, thread};
+use std::{collections::BTreeSet, fs, path::Path, thread};
 
 use campana_tests::{
     cluster::{
-        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager,
-        free_address, wait, wait_ready,
+        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait,
+        wait_ready,
     },
-    drivers::built_program,
+    drivers::{built_program, tool},
 };
 use rustix::process::Signal;
+
+use crate::pki::Pki;
 
 /// Asserts that a silence created on one member reaches all, and so does its expiry.
 #[track_caller]
@@ -93,7 +94,7 @@ fn campana_only_cluster(name: &str) {
 }
 
 fn mixed_cluster(name: &str) {
-    let Some(alertmanager) = alertmanager(name) else { return };
+    let alertmanager = tool("alertmanager");
     let ours = built_program(name);
     // The member whose name sorts first notifies; the one that starts second joins.
     for we_are_first in [true, false] {
@@ -114,7 +115,7 @@ fn mixed_cluster(name: &str) {
 /// Checks that 26 MiB of silences, more than Alertmanager 0.34 accepts at once, reach an
 /// Alertmanager that joins campana, and a campana that has only Alertmanager as its initial peer.
 fn share_large_state(name: &str) {
-    let Some(alertmanager) = alertmanager(name) else { return };
+    let alertmanager = tool("alertmanager");
     let ours = built_program(name);
     let a = Member::start(&ours, "a", &[], &[]);
     let comment: String =
@@ -149,44 +150,25 @@ fn compare_metrics(model: &Member, other: &Member) {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
-/// Writes certificates and a configuration that requires them. Returns `None` without openssl.
-fn tls_settings(directory: &Path) -> Option<String> {
-    let key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes";
-    let steps = [
-        format!("req -x509 {key} -keyout ca.key -out ca.pem -days 9 -subj /CN=ca"),
-        format!("req {key} -keyout peer.key -out peer.csr -subj /CN=peer"),
-        "x509 -req -in peer.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 9 -extfile ext \
-         -out peer.pem"
-            .into(),
-    ];
-    let write = |name: &str, text: &str| {
-        let path = directory.join(name);
-        fs::write(&path, text).expect("the directory is writable");
-        path.display().to_string()
-    };
-    write("ext", "subjectAltName=IP:127.0.0.1\nbasicConstraints=CA:FALSE\n");
-    for step in steps {
-        let mut command = Command::new("openssl");
-        let output = command.current_dir(directory).args(step.split_whitespace()).output();
-        let Ok(output) = output else {
-            eprintln!("skipped: there is no openssl");
-            return None;
-        };
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    }
+/// Writes certificates and a configuration that requires them, and returns its flag.
+fn tls_settings(directory: &Path) -> String {
+    Pki(directory).authority("ca");
+    Pki(directory).issue("ca", "peer", &["127.0.0.1"]);
     let settings = "
 tls_server_config:
   {cert_file: peer.pem, key_file: peer.key, client_ca_file: ca.pem,
    client_auth_type: RequireAndVerifyClientCert}
 tls_client_config: {ca_file: ca.pem, cert_file: peer.pem, key_file: peer.key}
 ";
-    Some(format!("--cluster.tls-config={}", write("tls.yml", settings)))
+    let path = directory.join("tls.yml");
+    fs::write(&path, settings).expect("the directory is writable");
+    format!("--cluster.tls-config={}", path.display())
 }
 
 /// Tests gossip over mutual TLS with a cluster label. A member without TLS is kept out.
 fn with_tls(name: &str, other: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
-    let Some(tls) = tls_settings(directory.path()) else { return };
+    let tls = tls_settings(directory.path());
     let flags = [&*tls, "--cluster.label=us"];
     let ours = built_program(name);
     let a = Member::start(other, "a", &[], &flags);
@@ -236,8 +218,9 @@ fn campanas_gossip_over_tls() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_gossips_over_tls_with_alertmanager() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+    let alertmanager = tool("alertmanager");
     with_tls("campana", &alertmanager);
 }
 
@@ -247,13 +230,15 @@ fn campanas_form_a_cluster() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_clusters_with_alertmanager() {
     mixed_cluster("campana");
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_does_not_repeat_a_notification_for_a_resolution_that_is_posted_again() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+    let alertmanager = tool("alertmanager");
     let config = CONFIG.replace("[alertname]", "[job]").replace("interval: 2s", "interval: 6s");
     let start = |executable: &Path, name, peers: &[&Member]| {
         let setup =
@@ -277,11 +262,13 @@ fn alertmanager_does_not_repeat_a_notification_for_a_resolution_that_is_posted_a
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_shares_a_large_state_with_alertmanager() {
     share_large_state("campana");
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_shares_a_large_state_with_alertmanager() {
     share_large_state("campana-std");
 }
@@ -292,6 +279,7 @@ fn campana_stds_form_a_cluster() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_clusters_with_alertmanager() {
     mixed_cluster("campana-std");
 }
@@ -302,7 +290,8 @@ fn campana_std_gossips_over_tls() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_gossips_over_tls_with_alertmanager() {
-    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    let alertmanager = tool("alertmanager");
     with_tls("campana-std", &alertmanager);
 }

@@ -4,14 +4,13 @@
 use std::{
     fs,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use campana_core::limits::REPLAY_TOLERANCE;
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Ctl, Launcher, Output, Program},
     sink::Sink,
 };
 use serde_json::{Value, json};
@@ -22,20 +21,11 @@ campana_tests::on_both! {
 }
 
 fn start(executable: &Path, directory: &Path, zone: &str, config: &Value) -> Program {
-    fs::write(directory.join("config.yml"), config.to_string()).expect("a file");
-    let mut command = Command::new(executable);
-    command.current_dir(directory).env("TZ", zone);
-    command.args(["--config.file=config.yml", "--storage.path=data"]);
-    command.args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="]);
-    Program::spawn(command, "msg=\"Listening on\"").expect("it starts")
+    Launcher::new(executable, directory).config(&config.to_string()).env("TZ", zone).start()
 }
 
-fn campanactl(directory: &Path, zone: &str, args: &[&str]) -> String {
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.current_dir(directory).env("TZ", zone).args(args).output();
-    let output = output.expect("it runs");
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).expect("UTF-8")
+fn in_zone(directory: &Path, zone: &str, args: &[&str]) -> String {
+    Output::of(Ctl::new(directory).command(args).env("TZ", zone)).success()
 }
 
 fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path) {
@@ -75,7 +65,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     assert!(sink.received().iter().all(|request| request.line.contains("/JST")));
     thread::sleep(REPLAY_TOLERANCE);
     assert_eq!(server.stop(), Ok(0));
-    let replayed = campanactl(directory.path(), "UTC", &["replay", "--history=data"]);
+    let replayed = in_zone(directory.path(), "UTC", &["replay", "--history=data"]);
     assert!(replayed.starts_with("2 notifications in history, 2 identical"), "{replayed}");
 
     // Another host reads the history in the zone of the server.
@@ -87,12 +77,12 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     let other = json!({"name": "b", "log_configs": [{}]});
     wider["receivers"].as_array_mut().expect("a list").push(other);
     fs::write(directory.path().join("new.yml"), wider.to_string()).expect("a file");
-    let compared = campanactl(directory.path(), "UTC", &["what-if", "new.yml", "--history=data"]);
+    let compared = in_zone(directory.path(), "UTC", &["what-if", "new.yml", "--history=data"]);
     assert!(compared.contains("notifies b after 1s") && !compared.contains("mutes"), "{compared}");
-    let test = campanactl(directory.path(), "UTC", &["history", "test", "--history=data"]);
+    let test = in_zone(directory.path(), "UTC", &["history", "test", "--history=data"]);
     assert!(test.contains("timezone: Asia/Tokyo") && test.contains("receiver: a"), "{test}");
     fs::write(directory.path().join("test.yml"), test).expect("a file");
-    campanactl(directory.path(), "UTC", &["test", "test.yml"]);
+    in_zone(directory.path(), "UTC", &["test", "test.yml"]);
 }
 
 #[test]
@@ -119,7 +109,7 @@ fn tests_use_the_zone_of_the_host_unless_they_name_one() {
         json!({"config": config, "timezone": "UTC", "tests": [test(10), in_berlin]}),
     ] {
         fs::write(directory.path().join("test.yml"), file.to_string()).expect("a file");
-        campanactl(directory.path(), "Asia/Tokyo", &["test", "test.yml"]);
+        in_zone(directory.path(), "Asia/Tokyo", &["test", "test.yml"]);
     }
 }
 
@@ -139,7 +129,7 @@ fn every_form_of_tz_is_read() {
                 {{ now.UTC | tz `Local` | date `MST` }}";
     let render = ["template", "render", "--template.glob=*.tmpl", text];
     for zone in ["Asia/Tokyo", ":Asia/Tokyo", "JST-9", &format!(":{}", file.display())] {
-        assert_eq!(campanactl(directory.path(), zone, &render), "+0900 JST JST", "{zone}");
+        assert_eq!(in_zone(directory.path(), zone, &render), "+0900 JST JST", "{zone}");
     }
-    assert_eq!(campanactl(directory.path(), "", &render), "+0000 UTC UTC");
+    assert_eq!(in_zone(directory.path(), "", &render), "+0000 UTC UTC");
 }

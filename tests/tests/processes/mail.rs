@@ -1,45 +1,42 @@
 //! Email: both servers submit to a real mail server as Alertmanager does, and cope with mail
 //! servers that reject, stall or disconnect.
-#![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 mod accounts;
 mod reuse;
 
 use std::{
-    env, fs,
+    fs,
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
-    process::Command,
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::{
-    cluster::alertmanager,
-    drivers::{Program, built_program},
-};
+use campana_tests::drivers::{Launcher, Program, python, tool};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::pki::Pki;
+
 campana_tests::on_both! {
-    a_mail_is_submitted,
-    cc_and_bcc_are_recipients,
-    mails_match_those_of_alertmanager,
-    starttls_and_plain,
-    starttls_is_required,
-    implicit_tls_and_login,
-    cram_md5,
-    xoauth2,
-    tokens_are_fetched,
-    untrusted_certificates_are_rejected,
-    wrong_passwords_are_explained,
-    refused_recipients_are_explained,
-    a_deferred_recipient_is_retried_alone,
+    a_mail_is_submitted: "needs aiosmtpd",
+    cc_and_bcc_are_recipients: "needs aiosmtpd",
+    mails_match_those_of_alertmanager: "needs aiosmtpd and Alertmanager",
+    starttls_and_plain: "needs aiosmtpd",
+    starttls_is_required: "needs aiosmtpd",
+    implicit_tls_and_login: "needs aiosmtpd",
+    cram_md5: "needs aiosmtpd",
+    xoauth2: "needs aiosmtpd",
+    tokens_are_fetched: "needs aiosmtpd",
+    untrusted_certificates_are_rejected: "needs aiosmtpd",
+    wrong_passwords_are_explained: "needs aiosmtpd",
+    refused_recipients_are_explained: "needs aiosmtpd",
+    a_deferred_recipient_is_retried_alone: "needs aiosmtpd",
     a_stalled_mail_server_times_out,
     a_dropped_connection_is_retried_with_the_same_message_id,
     an_unanswered_quit_is_not_a_failure,
@@ -50,24 +47,6 @@ const PASSWORD: &str = "s3cret-word";
 /// The timeout for steps that should be quick.
 const WAIT_MAX: Duration = Duration::from_secs(20);
 
-/// Returns a Python with aiosmtpd, if there is one.
-fn python() -> Option<&'static str> {
-    static PYTHON: OnceLock<Option<String>> = OnceLock::new();
-    let find = || {
-        let own = env::var("CAMPANA_MAIL_PYTHON").ok();
-        let candidates = own.into_iter().chain(["python3", "/usr/bin/python3"].map(String::from));
-        candidates.into_iter().find(|python| {
-            let output = Command::new(python).args(["-c", "import aiosmtpd"]).output();
-            output.is_ok_and(|output| output.status.success())
-        })
-    };
-    let found = PYTHON.get_or_init(find).as_deref();
-    if found.is_none() {
-        eprintln!("skipped: no Python with aiosmtpd, which is the package python3-aiosmtpd");
-    }
-    found
-}
-
 /// An aiosmtpd mail server that records its mails.
 pub(crate) struct Server {
     pub(crate) program: Program,
@@ -75,22 +54,20 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Starts a mail server, or returns `None` if a prerequisite is missing.
-    pub(crate) fn start(mut how: Value) -> Option<Self> {
+    /// Starts a mail server with the settings of `server.py`.
+    pub(crate) fn start(mut how: Value) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         let at = |name: &str| directory.path().join(name);
         how["out"] = at("mails").to_str().into();
-        let python = python()?;
         if how.get("tls").is_some() && how.get("cert").is_none() {
-            certificate(directory.path())?;
+            Pki(directory.path()).authority("cert");
             how["cert"] = at("cert.pem").to_str().into();
-            how["key"] = at("key.pem").to_str().into();
+            how["key"] = at("cert.key").to_str().into();
         }
-        let mut command = Command::new(python);
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/processes/mail/server.py");
-        command.arg(script).arg(how.to_string());
+        let mut command = python("aiosmtpd", "processes/mail/server.py");
+        command.arg(how.to_string());
         let program = Program::spawn(command, "listening").expect("the mail server starts");
-        Some(Self { program, directory })
+        Self { program, directory }
     }
 
     fn mails(&self) -> Vec<Value> {
@@ -115,22 +92,6 @@ impl Server {
     }
 }
 
-/// Creates a self-signed certificate for 127.0.0.1. Returns `None` without openssl.
-fn certificate(directory: &Path) -> Option<()> {
-    let made = Command::new("openssl")
-        .current_dir(directory)
-        .args(["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"])
-        .args(["-nodes", "-days", "2", "-subj", "/CN=mail.test"])
-        .args(["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "key.pem", "-out", "cert.pem"])
-        .output();
-    let Ok(made) = made else {
-        eprintln!("skipped: there is no openssl");
-        return None;
-    };
-    assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
-    Some(())
-}
-
 fn wait(mut is_done: impl FnMut() -> bool) -> bool {
     let end = Instant::now() + WAIT_MAX;
     while Instant::now() < end {
@@ -152,16 +113,13 @@ impl Sender {
     /// Starts the server with these extra email settings, and posts an alert.
     fn start(executable: &Path, keys: &str) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        let config = directory.path().join("config.yml");
         let text = format!(
             "route: {{receiver: mail, group_by: [alertname], group_wait: 0s, group_interval: 1s}}\n\
              receivers:\n- name: mail\n  email_configs:\n  - {{to: 'Team <a@b.test>, c@d.test', \
              from: am@b.test, {keys}}}\n"
         );
-        fs::write(&config, text).expect("the directory is writable");
-        let data = directory.path().join("data");
-        let flags = ["--log.level=debug".into(), "--web.external-url=http://am.test/".into()];
-        let program = Program::start(executable, &config, &data, &flags).expect("it runs");
+        let flags = ["--log.level=debug", "--web.external-url=http://am.test/"];
+        let program = Launcher::new(executable, &directory).config(&text).flags(flags).start();
         let alert = json!([{
             "labels": {"alertname": "Löw", "instance": "a"},
             "annotations": {"summary": ".a line that begins with a dot\n.\nand ends with blanks  "},
@@ -202,7 +160,7 @@ const ACCOUNT: &str = "auth_username: user, auth_password: s3cret-word, auth_sec
 const TEXT: &str = "text: '{{ range .Alerts }}{{ .Annotations.summary }}{{ end }}'";
 
 fn a_mail_is_submitted(executable: &Path) {
-    let Some(server) = Server::start(json!({})) else { return };
+    let server = Server::start(json!({}));
     let keys =
         format!("smarthost: '{}', require_tls: false, hello: am.test", server.program.address());
     let sender = Sender::start(executable, &keys);
@@ -213,7 +171,7 @@ fn a_mail_is_submitted(executable: &Path) {
 }
 
 fn cc_and_bcc_are_recipients(executable: &Path) {
-    let Some(server) = Server::start(json!({})) else { return };
+    let server = Server::start(json!({}));
     let keys = format!(
         "smarthost: '{}', require_tls: false, headers: {{CC: 'Lead <lead@b.test>, c@d.test', \
          bcc: '{{{{ .Status }}}}@b.test, invalid'}}",
@@ -229,8 +187,8 @@ fn cc_and_bcc_are_recipients(executable: &Path) {
 }
 
 fn mails_match_those_of_alertmanager(executable: &Path) {
-    let Some(server) = Server::start(json!({})) else { return };
-    let Some(alertmanager) = alertmanager("alertmanager") else { return };
+    let server = Server::start(json!({}));
+    let alertmanager = tool("alertmanager");
     let keys = format!(
         "smarthost: '{}', require_tls: false, {TEXT}, headers: {{x-full: '{{{{ .Status }}}} ü'}}",
         server.program.address()
@@ -249,7 +207,7 @@ fn mails_match_those_of_alertmanager(executable: &Path) {
 
 #[track_caller]
 fn logs_in(executable: &Path, how: Value, keys: &str) {
-    let Some(server) = Server::start(how.clone()) else { return };
+    let server = Server::start(how.clone());
     let sender = Sender::start(executable, &format!("{}, {ACCOUNT}{keys}", server.keys()));
     let mail = server.mail(&sender.program);
     assert_eq!((&mail["tls"], &mail["auth"]), (&json!(how.get("tls").is_some()), &how["auth"]));
@@ -265,7 +223,7 @@ fn implicit_tls_and_login(executable: &Path) {
 }
 
 fn cram_md5(executable: &Path) {
-    let Some(server) = Server::start(json!({"auth": "CRAM-MD5"})) else { return };
+    let server = Server::start(json!({"auth": "CRAM-MD5"}));
     let keys = format!("smarthost: '{}', require_tls: false, {ACCOUNT}", server.program.address());
     let sender = Sender::start(executable, &keys);
     assert_eq!(server.mail(&sender.program)["auth"], "CRAM-MD5");
@@ -296,7 +254,7 @@ fn tokens_are_fetched(executable: &Path) {
         write!(stream, "HTTP/1.1 200 OK\r\n{head}\r\n\r\n{body}").expect("it listens");
         String::from_utf8(form).expect("text")
     });
-    let Some(server) = Server::start(json!({"tls": "starttls", "auth": "XOAUTH2"})) else { return };
+    let server = Server::start(json!({"tls": "starttls", "auth": "XOAUTH2"}));
     let tokens = format!(
         "auth_username: user, auth_oauth2: {{client_id: i, client_secret: s, scopes: [smtp], \
          token_url: 'http://{address}/token'}}"
@@ -307,7 +265,7 @@ fn tokens_are_fetched(executable: &Path) {
 }
 
 fn starttls_is_required(executable: &Path) {
-    let Some(server) = Server::start(json!({})) else { return };
+    let server = Server::start(json!({}));
     let keys = format!("smarthost: '{}'", server.program.address());
     let sender = Sender::start(executable, &keys);
     sender.wait_log("does not advertise the STARTTLS extension");
@@ -315,7 +273,7 @@ fn starttls_is_required(executable: &Path) {
 }
 
 fn untrusted_certificates_are_rejected(executable: &Path) {
-    let Some(server) = Server::start(json!({"tls": "starttls"})) else { return };
+    let server = Server::start(json!({"tls": "starttls"}));
     let keys = format!("smarthost: '{}'", server.program.address());
     let sender = Sender::start(executable, &keys);
     sender.wait_log(&format!("send STARTTLS command: {}: tls: ", server.program.address()));
@@ -324,7 +282,7 @@ fn untrusted_certificates_are_rejected(executable: &Path) {
 
 fn wrong_passwords_are_explained(executable: &Path) {
     let how = json!({"tls": "starttls", "auth": "PLAIN"});
-    let Some(server) = Server::start(how) else { return };
+    let server = Server::start(how);
     let keys = format!("{}, auth_username: user, auth_password: wr0ng-word", server.keys());
     let sender = Sender::start(executable, &keys);
     sender.wait_log("PLAIN auth: 535");
@@ -333,7 +291,7 @@ fn wrong_passwords_are_explained(executable: &Path) {
 
 fn refused_recipients_are_explained(executable: &Path) {
     let how = json!({"tls": "starttls", "auth": "PLAIN", "refuse": "c@d.test"});
-    let Some(server) = Server::start(how) else { return };
+    let server = Server::start(how);
     let sender = Sender::start(executable, &format!("{}, {ACCOUNT}", server.keys()));
     // The mail server echoes the password, which must be redacted.
     sender.wait_log("rejected a recipient: c@d.test: 550 5.1.1 no such user: <redacted>");
@@ -345,9 +303,7 @@ fn refused_recipients_are_explained(executable: &Path) {
 }
 
 fn a_deferred_recipient_is_retried_alone(executable: &Path) {
-    let Some(server) = Server::start(json!({"tls": "starttls", "defer": "c@d.test"})) else {
-        return;
-    };
+    let server = Server::start(json!({"tls": "starttls", "defer": "c@d.test"}));
     let sender = Sender::start(executable, &server.keys());
     sender.wait_log("Notify success");
     // Two more flushes send nothing.

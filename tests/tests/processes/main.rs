@@ -28,6 +28,7 @@ mod network;
 mod packaging;
 mod parity;
 mod partition;
+mod pki;
 mod prometheus;
 mod receiver_tests;
 mod recorder;

@@ -16,11 +16,9 @@ use campana_core::{
     limits::REPLAY_TOLERANCE,
 };
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Output, Program, built_program, ctl},
     sink::Sink,
 };
-
-const LISTENING: &str = "msg=\"Listening on\"";
 
 /// The timeout for an alert to appear in the history on disk.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -129,8 +127,7 @@ fn words<'a>(text: &'a str, start: &str, continues: fn(char) -> bool) -> Vec<&'a
 }
 
 fn output(program: &str, words: &[&str]) -> String {
-    let output = Command::new(built_program(program)).args(words).output().expect("it runs");
-    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    Output::of(Command::new(built_program(program)).args(words)).text()
 }
 
 fn check(what: &str, problems: &[String]) {
@@ -210,9 +207,9 @@ fn campana_specific_features_are_in_the_manual() {
         .collect();
 
     let directory = tempfile::tempdir().expect("a directory");
-    let [main, extensions] = campana_tests::host::flags_for_all_metrics(directory.path());
-    let flags = ["--cluster.listen-address=127.0.0.1:0", &main, &extensions];
-    let program = start(directory.path(), "campana", &flags);
+    let flags = campana_tests::host::flags_for_all_metrics(directory.path());
+    let program =
+        Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
     let page = program.request("GET", "/metrics", b"").expect("a response").text();
     let metrics: BTreeSet<&str> =
         page.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split(' ').next()).collect();
@@ -253,16 +250,6 @@ fn campana_specific_features_are_in_the_manual() {
         }
     }
     check("the manual names what does not exist", &problems);
-}
-
-/// Starts a server in a directory.
-fn start(directory: &Path, program: &str, flags: &[&str]) -> Program {
-    let mut command = Command::new(built_program(program));
-    command
-        .current_dir(directory)
-        .args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
-    command.args(flags);
-    Program::spawn(command, LISTENING).expect("it starts")
 }
 
 /// The environment for the manual's commands: the files that they name, and a server with history.
@@ -308,8 +295,8 @@ impl World {
         }
         symlink(built_program("campanactl"), home.join("amtool"))
             .expect("the directory is writable");
-        let flags = ["--config.file=alertmanager.yml", "--cluster.listen-address="];
-        let program = start(home, "campana", &flags);
+        let flags = ["--config.file=alertmanager.yml"];
+        let program = Launcher::new(&built_program("campana"), home).flags(flags).start();
         write(".config/amtool/config.yml", &format!("alertmanager.url: {}\n", program.url()));
         let world = Self { directory, program, sink };
         // A replay compares no notification at the edges of history.
@@ -362,37 +349,28 @@ impl World {
 
     /// Starts a server as the manual does, on free ports.
     fn try_server(&self, line: &str) -> Result<(), String> {
-        let mut command = Command::new(built_program("campana"));
-        command.current_dir(self.directory.path());
+        let campana = built_program("campana");
         let words = line.split_whitespace().skip(1).take_while(|word| !["#", "&"].contains(word));
         let words: Vec<&str> = words.collect();
         if words.iter().any(|word| word.starts_with("--storage.export")) {
-            let output = command.args(words).output().map_err(|e| e.to_string())?;
-            let text = String::from_utf8_lossy(&output.stderr).into_owned();
-            return if output.status.success() { Ok(()) } else { Err(text) };
+            let output = Output::of(Command::new(campana).current_dir(&self.directory).args(words));
+            return if output.code == 0 { Ok(()) } else { Err(output.err) };
         }
-        let is_given = |name: &str| words.iter().any(|word| word.starts_with(name));
-        for (name, value) in [
-            ("--web.listen-address", "127.0.0.1:0"),
-            ("--cluster.listen-address", ""),
-            ("--storage.path", "another"),
-        ] {
-            if !is_given(name) {
-                command.arg(format!("{name}={value}"));
-            }
+        let mut launcher = Launcher::new(&campana, &self.directory);
+        if !line.contains("--storage.path") {
+            launcher = launcher.flags(["--storage.path=another"]);
         }
         // The test's own webhook, which does not speak gossip.
         let url = self.sink.url();
         let peer = url.split('/').nth(2).expect("the URL has a host");
-        command.args(words.iter().map(|word| match word.split_once('=') {
+        let flags = words.iter().map(|word| match word.split_once('=') {
             Some((name, address)) if name.ends_with("listen-address") && !address.is_empty() => {
                 format!("{name}=127.0.0.1:0")
             }
             Some(("--cluster.peer", _)) => format!("--cluster.peer={peer}"),
             _ => (*word).to_owned(),
-        }));
-        let mut program = Program::spawn(command, LISTENING)?;
-        program.stop().map(drop)
+        });
+        launcher.flags(flags).try_start()?.stop().map(drop)
     }
 }
 
@@ -433,10 +411,9 @@ fn configurations_of_the_manual_load() {
             }
             count += 1;
             fs::write(&file, block).expect("the directory is writable");
-            let mut check = Command::new(built_program("campanactl"));
-            let output = check.arg("check-config").arg(&file).output().expect("it runs");
-            if !output.status.success() {
-                let text = String::from_utf8_lossy(&output.stderr).into_owned();
+            let Output { code, err: text, .. } =
+                ctl(&directory, &["check-config", "alertmanager.yml"]);
+            if code != 0 {
                 problems.push(format!("{}: {text}{block}", page.name));
             }
         }
@@ -462,11 +439,10 @@ time_intervals: [{name: backup-night, time_intervals: [{weekdays: [sunday]}]}]
         for block in page.blocks(&["yaml"]).into_iter().filter(|it| is_extensions(it)) {
             count += 1;
             fs::write(&file, block).expect("the directory is writable");
-            let mut check = Command::new(built_program("campanactl"));
-            check.arg("check-config").arg("--config.extensions-file").args([&file, &main]);
-            let output = check.output().expect("it runs");
-            if !output.status.success() {
-                let text = String::from_utf8_lossy(&output.stdout).into_owned();
+            let args =
+                ["check-config", "--config.extensions-file", "extensions.yml", "alertmanager.yml"];
+            let Output { code, out: text, .. } = ctl(&directory, &args);
+            if code != 0 {
                 problems.push(format!("{}: {text}{block}", page.name));
             }
         }

@@ -1,5 +1,4 @@
 //! Migration from Alertmanager's data directory, and back.
-#![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 use std::{
     fs,
@@ -10,7 +9,7 @@ use std::{
 };
 
 use campana_tests::{
-    drivers::{PEERS, Program, built_program, peer},
+    drivers::{Launcher, Output, Program, built_program, tool},
     sink::Sink,
 };
 
@@ -22,23 +21,21 @@ const SILENCE: &[u8] = br#"{"matchers":[{"name":"job","value":"a|b","isRegex":tr
     "createdBy":"me","comment":"moves"}"#;
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana"));
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana-std"));
 }
 
 fn moves(campana: &Path) {
-    let Some(alertmanager) = peer("alertmanager") else {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    };
+    let alertmanager = tool("alertmanager");
     let sink = Sink::open().expect("a free port");
     let directory = tempfile::tempdir().expect("a directory");
-    let config = directory.path().join("config.yml");
     let text = format!(
         "global: {{resolve_timeout: 48h}}\n\
          route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s, \
@@ -46,12 +43,12 @@ fn moves(campana: &Path) {
          receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
         sink.url()
     );
-    fs::write(&config, text).expect("the directory is writable");
+    let alertmanager = Launcher::new(&alertmanager, &directory).config(&text);
     let theirs = directory.path().join("data");
     let home = directory.path().join("home");
 
     // Alertmanager writes its files at shutdown.
-    let mut program = Program::start(&alertmanager, &config, &theirs, &[]).expect("it starts");
+    let mut program = alertmanager.start();
     post(&program, "/api/v2/silences", SILENCE);
     let ended = post(&program, "/api/v2/silences", SILENCE);
     let id = ended.split('"').nth(3).expect("an id").to_owned();
@@ -67,8 +64,8 @@ fn moves(campana: &Path) {
     let originals = files();
 
     // campana imports the files, and logs that it did.
-    let flags = ["--dispatch.warm-up=0s".to_owned()];
-    let mut program = Program::start(campana, &config, &theirs, &flags).expect("it starts");
+    let launcher = Launcher::new(campana, &directory).flags(["--dispatch.warm-up=0s"]);
+    let mut program = launcher.start();
     let log = program.log().join("\n");
     for (file, entries) in [("silences", 2), ("nflog", 1)] {
         assert!(log.contains(&format!("file={file} entries={entries}")), "{log}");
@@ -82,19 +79,15 @@ fn moves(campana: &Path) {
     assert_eq!(after.len(), 3);
     assert_eq!(program.stop(), Ok(0));
     assert_eq!(files(), originals, "the originals are left alone");
-    let mut program = Program::start(campana, &config, &theirs, &flags).expect("it starts");
+    let mut program = launcher.start();
     assert!(!program.log().join("\n").contains("Imported"), "they are read once");
     assert_eq!(silences(&program), after);
     program.kill();
 
     // Export the state and return to Alertmanager.
-    let export = Command::new(campana)
-        .arg(format!("--storage.path={}", theirs.display()))
-        .arg(format!("--storage.export={}", home.display()))
-        .output()
-        .expect("it runs");
-    assert!(export.status.success(), "{export:?}");
-    let program = Program::start(&alertmanager, &config, &home, &[]).expect("it starts");
+    let export = ["--storage.path=data", "--storage.export=home"];
+    Output::of(Command::new(campana).current_dir(&directory).args(export)).success();
+    let program = alertmanager.path("--storage.path", &home).start();
     assert_eq!(silences(&program), after);
     post(&program, "/api/v2/alerts", ALERTS);
     thread::sleep(Duration::from_secs(3));

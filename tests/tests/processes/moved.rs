@@ -5,10 +5,10 @@ use std::{net::SocketAddr, path::Path, thread, time::Duration};
 
 use campana_tests::{
     cluster::{
-        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager,
-        free_address, wait, wait_ready,
+        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait,
+        wait_ready,
     },
-    drivers::built_program,
+    drivers::{built_program, tool},
 };
 
 const FIRST: &str = "alertmanager-main-0";
@@ -94,7 +94,7 @@ fn a_pod_moves(moving: &Path, staying: &Path) {
 }
 
 fn a_pod_moves_beside_alertmanager(name: &str) {
-    let Some(alertmanager) = alertmanager(name) else { return };
+    let alertmanager = tool("alertmanager");
     let executable = built_program(name);
     let (mut first, stayed) = pair(&executable, &alertmanager);
     first.program.kill();
@@ -145,23 +145,27 @@ fn campana_std_accepts_a_pod_at_a_new_address() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_accepts_alertmanager_at_a_new_address() {
-    let Some(alertmanager) = alertmanager("campana") else { return };
+    let alertmanager = tool("alertmanager");
     a_pod_moves(&alertmanager, &built_program("campana"));
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_accepts_alertmanager_at_a_new_address() {
-    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    let alertmanager = tool("alertmanager");
     a_pod_moves(&alertmanager, &built_program("campana-std"));
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_waits_until_alertmanager_accepts_its_new_address() {
     a_pod_moves_beside_alertmanager("campana");
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_waits_until_alertmanager_accepts_its_new_address() {
     a_pod_moves_beside_alertmanager("campana-std");
 }

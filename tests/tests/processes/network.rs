@@ -1,5 +1,4 @@
 //! Connections and TLS under the conditions of real networks, in both programs.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod certificates;
 mod connections;
@@ -14,9 +13,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::Program;
+use campana_tests::drivers::{Launcher, Output, Program, python};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+
+use crate::pki::Pki;
 
 /// The timeout for steps that should be quick.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -60,8 +61,17 @@ impl Site {
         let site = Self(tempfile::tempdir().expect("a directory"));
         site.write("ca.cnf", OPENSSL_CA);
         site.write("index", "");
-        site.issue("ca", CA);
+        site.pki().authority("ca");
         site
+    }
+
+    fn pki(&self) -> Pki<'_> {
+        Pki(self.0.path())
+    }
+
+    /// Issues an ordinary certificate for 127.0.0.1 from the CA `ca`.
+    fn leaf(&self, name: &str) {
+        self.pki().issue("ca", name, &["127.0.0.1"]);
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -81,11 +91,10 @@ impl Site {
     fn openssl(&self, arguments: &str) {
         let mut command = Command::new("openssl");
         command.current_dir(self.0.path()).args(arguments.split_whitespace());
-        let output = command.output().expect("openssl is installed");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Output::of(&mut command).success();
     }
 
-    /// Writes `NAME.pem` and `NAME.key`.
+    /// Writes `NAME.pem` and `NAME.key` with `openssl`, which has forms that `rcgen` lacks.
     fn issue(&self, name: &str, spec: Spec<'_>) {
         let Spec { curve, digest, names, extensions, .. } = spec;
         let subject = spec.subject.unwrap_or(name);
@@ -107,45 +116,19 @@ impl Site {
 
     /// Starts HTTPS servers on OpenSSL, described as in `server.py`.
     fn serve(&self, servers: &[Value]) -> Servers<'_> {
-        let mut command = Command::new("python3");
-        let script =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/processes/network/server.py");
-        command.current_dir(self.0.path()).arg(script).arg(json!(servers).to_string());
+        let mut command = python("ssl", "processes/network/server.py");
+        command.current_dir(self.0.path()).arg(json!(servers).to_string());
         let process = Program::spawn(command, "listening").expect("the servers start");
         let ports = serde_json::from_str(&self.read("ports")).expect("JSON");
         Servers { site: self, ports, _process: process }
     }
 
-    /// Returns a command that runs a program in a mount namespace of its own, with a file or
-    /// directory of this site at `target`; `None` if namespaces are not permitted.
-    fn with_mount(&self, source: &str, target: &str, executable: &Path) -> Option<Command> {
-        let may_mount = Command::new("unshare").args(["-m", "true"]).output();
-        if !may_mount.is_ok_and(|output| output.status.success()) {
-            eprintln!("skipped: no file system can be mounted here");
-            return None;
-        }
-        let mut command = Command::new("unshare");
-        let script = r#"mount --bind "$1" "$2" && shift 2 && exec "$@""#;
-        command.current_dir(self.0.path()).args(["-m", "sh", "-c", script, "sh", source, target]);
-        command.arg(executable);
-        Some(command)
-    }
-
-    /// Writes a configuration with one receiver, and starts a command with the usual arguments.
-    fn spawn(&self, mut command: Command, mut receiver: Value) -> Result<Program, String> {
+    /// Writes a configuration with one receiver, and returns the launcher of a server.
+    fn launcher(&self, executable: &Path, mut receiver: Value) -> Launcher {
         receiver["name"] = "team".into();
         let route = json!({"receiver": "team", "group_by": ["alertname"], "group_wait": "0s"});
-        self.write("config.yml", &json!({"route": route, "receivers": [receiver]}).to_string());
-        command.current_dir(self.0.path()).args([
-            "--config.file=config.yml",
-            "--web.listen-address=127.0.0.1:0",
-            "--cluster.listen-address=",
-        ]);
-        Program::spawn(command, "msg=\"Listening on\"")
-    }
-
-    fn start(&self, executable: &Path, receiver: Value) -> Program {
-        self.spawn(Command::new(executable), receiver).expect("it runs")
+        let config = json!({"route": route, "receivers": [receiver]});
+        Launcher::new(executable, &self.0).config(&config.to_string())
     }
 }
 

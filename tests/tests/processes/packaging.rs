@@ -6,9 +6,7 @@ mod debian;
 mod socket;
 
 use std::{
-    env, fs,
-    io::ErrorKind,
-    iter,
+    env, fs, iter,
     os::unix::{fs::symlink, net::UnixDatagram},
     path::{Path, PathBuf},
     process::Command,
@@ -19,22 +17,11 @@ use campana_core::{
     metrics::Build,
     yaml::{self, Node},
 };
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::{Launcher, Output, built_program, ctl, tool};
 
 campana_tests::on_both! {
     the_service_manager_is_notified_of_readiness_and_shutdown,
     an_unused_configuration_file_is_reported,
-}
-
-const LISTENING: &str = "msg=\"Listening on\"";
-
-fn command(executable: &Path, directory: &Path) -> Command {
-    let mut command = Command::new(executable);
-    command
-        .current_dir(directory)
-        .args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
-    command.arg("--cluster.listen-address=");
-    command
 }
 
 fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) {
@@ -42,9 +29,10 @@ fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) 
     let socket = directory.path().join("notify");
     let manager = UnixDatagram::bind(&socket).expect("a socket");
     manager.set_read_timeout(Some(Duration::from_secs(10))).expect("a time");
-    let mut command = command(executable, directory.path());
-    command.env("NOTIFY_SOCKET", &socket).env("WATCHDOG_USEC", "300000");
-    let mut program = Program::spawn(command, LISTENING).expect("it starts");
+    let mut program = Launcher::new(executable, &directory)
+        .env("NOTIFY_SOCKET", &socket)
+        .env("WATCHDOG_USEC", "300000")
+        .start();
     let receive = || {
         let mut bytes = [0; 64];
         let length = manager.recv(&mut bytes).expect("a message arrives");
@@ -62,8 +50,7 @@ fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) 
 fn an_unused_configuration_file_is_reported(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     fs::write(directory.path().join("alertmanager.yml"), "").expect("the directory is writable");
-    let program =
-        Program::spawn(command(executable, directory.path()), LISTENING).expect("it starts");
+    let program = Launcher::new(executable, &directory).start();
     let text = "campana --config.file=alertmanager.yml";
     assert!(program.wait_log(text, Duration::from_secs(10)), "{:#?}", program.log());
 }
@@ -72,42 +59,26 @@ fn packaging() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../runtime-smol/packaging")
 }
 
-/// Runs a command, or returns `None` if it is not installed.
-fn run(command: &mut Command) -> Option<(bool, String)> {
-    match command.output() {
-        Ok(output) => {
-            let text = [output.stdout, output.stderr].concat();
-            Some((output.status.success(), String::from_utf8_lossy(&text).into_owned()))
-        }
-        Err(e) if e.kind() == ErrorKind::NotFound => None,
-        Err(e) => panic!("{command:?}: {e}"),
-    }
+/// Runs a command that must succeed, and returns its standard output.
+#[track_caller]
+fn run(command: &mut Command) -> String {
+    Output::of(command).success()
 }
 
 #[test]
+#[ignore = "needs dpkg-dev, lintian and python3"]
 fn the_debian_package_contains_working_binaries() {
     let directory = tempfile::tempdir().expect("a directory");
     let package = directory.path().join("campana.deb");
-    if run(Command::new("dpkg-deb").arg("--version")).is_none() {
-        eprintln!("skipped: there is no dpkg-deb");
-        return;
-    }
     let programs = built_program("campana");
     built_program("campanactl");
     let programs = programs.parent().expect("a directory");
-    let mut deb = Command::new(packaging().join("deb"));
-    deb.arg(programs).arg(&package).arg("gzip");
-    let (is_fine, text) = run(&mut deb).expect("it is there");
-    assert!(is_fine, "{text}");
+    run(Command::new(packaging().join("deb")).arg(programs).arg(&package).arg("gzip"));
     let root = directory.path().join("root");
-    let mut unpack = Command::new("dpkg-deb");
-    unpack.arg("--extract").arg(&package).arg(&root);
-    assert_eq!(run(&mut unpack), Some((true, String::new())));
-    let program = root.join("usr/bin/campana");
-    let config = format!("--config.file={}", root.join("etc/campana/campana.yml").display());
-    let mut command = command(&program, directory.path());
-    command.arg(config);
-    let mut program = Program::spawn(command, LISTENING).expect("it starts");
+    run(Command::new("dpkg-deb").arg("--extract").arg(&package).arg(&root));
+    let mut program = Launcher::new(&root.join("usr/bin/campana"), &directory)
+        .path("--config.file", &root.join("etc/campana/campana.yml"))
+        .start();
     assert_eq!(program.stop(), Ok(0));
     for file in ["usr/share/man/man1/campana.1.gz", "lib/systemd/system/campana.service"] {
         assert!(root.join(file).is_file(), "{file}");
@@ -121,7 +92,7 @@ fn the_service_unit_uses_only_existing_flags() {
     let unit = fs::read_to_string(packaging().join("campana.service")).expect("it is there");
     let defaults = fs::read_to_string(packaging().join("campana.default")).expect("it is there");
     let text = [unit, defaults].concat();
-    let help = run(Command::new(built_program("campana")).arg("--help")).expect("it is there").1;
+    let help = run(Command::new(built_program("campana")).arg("--help"));
     let flags: Vec<&str> = text
         .split(|c: char| c.is_whitespace() || matches!(c, '"' | '=' | '`'))
         .filter(|word| word.starts_with("--"))
@@ -189,14 +160,9 @@ fn the_example_deployments_start() {
     ];
     for (example, flags) in all {
         let root = tempfile::tempdir().expect("a directory");
-        let mut command = Command::new(built_program("campana"));
-        command.current_dir(root.path());
-        let has = |name: &str| flags.iter().any(|flag| flag.starts_with(name));
-        if !has("--web.listen-address") {
-            command.arg("--web.listen-address=127.0.0.1:0");
-        }
-        if !has("--cluster.listen-address") {
-            command.arg("--cluster.listen-address=127.0.0.1:0");
+        let mut launcher = Launcher::new(&built_program("campana"), &root);
+        if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
+            launcher = launcher.gossip();
         }
         for flag in &flags {
             let (name, value) = flag.split_once('=').expect("flags have values");
@@ -221,11 +187,9 @@ fn the_example_deployments_start() {
                 "--cluster.peer" => "127.0.0.1:1".to_owned(),
                 _ => value.to_owned(),
             };
-            command.arg(format!("{name}={value}"));
+            launcher = launcher.flags([format!("{name}={value}")]);
         }
-        let mut program =
-            Program::spawn(command, LISTENING).unwrap_or_else(|error| panic!("{example}: {error}"));
-        assert_eq!(program.stop(), Ok(0), "{example}");
+        assert_eq!(launcher.start().stop(), Ok(0), "{example}");
     }
 }
 
@@ -236,26 +200,22 @@ fn campana_replaces_debians_alertmanager_package() {
     let root = tempfile::tempdir().expect("a directory");
     let program = root.path().join("prometheus-alertmanager");
     symlink(built_program("campana"), &program).expect("the directory is writable");
-    let help = run(Command::new(&program).arg("--help")).expect("it is there").1;
+    let help = run(Command::new(&program).arg("--help"));
     for path in ["/etc/prometheus/alertmanager.yml", "/var/lib/prometheus/alertmanager/"] {
         assert!(help.contains(path), "{path} is no default:\n{help}");
     }
     let config = packaging().join("campana.yml");
-    let mut command = command(&program, root.path());
-    command.arg(format!("--config.file={}", config.display())).args(DEBIANS);
-    let mut program = Program::spawn(command, LISTENING).expect("it starts");
-    assert_eq!(program.stop(), Ok(0));
+    let launcher = Launcher::new(&program, &root).path("--config.file", &config).flags(DEBIANS);
+    assert_eq!(launcher.start().stop(), Ok(0));
 }
 
 /// Every metric in the example rules and dashboard exists.
 #[test]
 fn example_rules_and_dashboard_use_existing_metrics() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut start = Command::new(built_program("campana"));
-    start.current_dir(directory.path()).args(["--web.listen-address=127.0.0.1:0"]);
-    start.arg("--cluster.listen-address=127.0.0.1:0");
-    start.args(campana_tests::host::flags_for_all_metrics(directory.path()));
-    let program = Program::spawn(start, LISTENING).expect("it starts");
+    let flags = campana_tests::host::flags_for_all_metrics(directory.path());
+    let program =
+        Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
     let page = program.request("GET", "/metrics", b"").expect("a response").text();
     for file in ["campana.rules.yml", "dashboard.json"] {
         let text =
@@ -275,43 +235,50 @@ fn example_rules_and_dashboard_use_existing_metrics() {
             assert!(page.contains(&format!("# HELP {name} ")), "{file}: there is no {name}");
         }
     }
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn promtool_accepts_the_example_rules() {
     let examples = packaging().join("examples");
     for words in [
         ["check", "rules", "campana.rules.yml"],
         ["test", "rules", "campana.rules.test.yml"],
         ["check", "config", "prometheus.yml"],
     ] {
-        match run(Command::new("promtool").current_dir(&examples).args(words)) {
-            Some((is_fine, text)) => assert!(is_fine, "promtool {words:?}: {text}"),
-            None => eprintln!("skipped: there is no promtool"),
-        }
+        run(Command::new(tool("promtool")).current_dir(&examples).args(words));
     }
 }
 
 /// The annotated example loads without lint warnings.
 #[test]
 fn the_annotated_example_loads() {
-    let mut check = Command::new(built_program("campanactl"));
-    check.args(["check-config", "--strict"]).arg(packaging().join("examples/alertmanager.yml"));
-    let (is_fine, text) = run(&mut check).expect("it is there");
-    assert!(is_fine && !text.contains("Warning"), "{text}");
+    let output = ctl(packaging(), &["check-config", "--strict", "examples/alertmanager.yml"]);
+    assert!(output.code == 0 && !output.text().contains("Warning"), "{output:?}");
 }
 
-/// Every binary has a man page, and completion scripts that the shells can parse.
+const BINARIES: [&str; 3] = ["campana", "campana-std", "campanactl"];
+
 #[test]
 fn every_binary_has_a_man_page_and_completions() {
-    for name in ["campana", "campana-std", "campanactl"] {
-        let program = built_program(name);
-        let page = run(Command::new(&program).arg("--help-man")).expect("it is there");
-        assert!(page.0 && page.1.starts_with(".TH"), "{name}: {}", page.1);
-        for shell in ["bash", "zsh"] {
-            let flag = format!("--completion-script-{shell}");
-            let (is_fine, script) = run(Command::new(&program).arg(flag)).expect("it is there");
-            assert!(is_fine && script.contains(name), "{name}: {script}");
-            let mut read = Command::new(shell);
-            if let Some((is_fine, text)) = run(read.args(["-n", "-c", &script])) {
-                assert!(is_fine, "{shell} cannot read the completions of {name}: {text}");
-            }
-        }
+    for name in BINARIES {
+        let page = run(Command::new(built_program(name)).arg("--help-man"));
+        assert!(page.starts_with(".TH"), "{name}: {page}");
+    }
+    parse_completions("bash");
+}
+
+#[test]
+#[ignore = "needs zsh"]
+fn zsh_parses_the_completions() {
+    parse_completions("zsh");
+}
+
+fn parse_completions(shell: &str) {
+    for name in BINARIES {
+        let flag = format!("--completion-script-{shell}");
+        let script = run(Command::new(built_program(name)).arg(flag));
+        assert!(script.contains(name), "{name}: {script}");
+        run(Command::new(shell).args(["-n", "-c", &script]));
     }
 }

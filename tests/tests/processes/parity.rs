@@ -1,11 +1,10 @@
 //! Sends the same requests to Alertmanager and to both servers, and compares the responses byte for
 //! byte, except for times, ids and the requests in [`DIFFERENT`].
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
-use std::{fs, path::Path, thread, time::Duration};
+use std::{path::Path, thread, time::Duration};
 
 use campana_tests::{
-    drivers::{PEERS, Program, built_program, peer},
+    drivers::{Launcher, built_program, tool},
     http::Response,
 };
 use serde_json::Value;
@@ -219,20 +218,19 @@ const OTHERS: [&str; 37] = [
 ];
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_responds_like_alertmanager() {
     compare("campana");
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn campana_std_responds_like_alertmanager() {
     compare("campana-std");
 }
 
 fn compare(name: &str) {
-    let Some(alertmanager) = peer("alertmanager") else {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    };
+    let alertmanager = tool("alertmanager");
     let ours = built_program(name);
     let (theirs, ours) = thread::scope(|scope| {
         let theirs = scope.spawn(|| responses(&alertmanager));
@@ -250,10 +248,7 @@ fn compare(name: &str) {
 
 fn responses(executable: &Path) -> Vec<String> {
     let directory = tempfile::tempdir().expect("a directory");
-    let config = directory.path().join("config.yml");
-    fs::write(&config, CONFIG).expect("the directory is writable");
-    let program =
-        Program::start(executable, &config, &directory.path().join("data"), &[]).expect("it runs");
+    let program = Launcher::new(executable, &directory).config(CONFIG).start();
     let mut ids = Vec::new();
     let mut responses = Vec::new();
     for (request, body) in requests() {

@@ -1,6 +1,6 @@
 //! Network partitions of real processes on loopback. Both sides notify, and after the partition
 //! heals they form one cluster with the same state.
-#![allow(clippy::print_stderr, reason = "results are printed; a skipped test says so")]
+#![allow(clippy::print_stderr, reason = "results are printed")]
 
 use std::{
     path::Path,
@@ -9,10 +9,8 @@ use std::{
 };
 
 use campana_tests::{
-    cluster::{
-        Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager, free_address, wait, wait_ready,
-    },
-    drivers::built_program,
+    cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready},
+    drivers::{built_program, tool},
     relay::Relay,
 };
 use serde_json::Value;
@@ -160,7 +158,8 @@ fn a_partition_between_campana_and_campana_std_heals() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn a_partition_between_campana_and_alertmanager_heals() {
-    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    let alertmanager = tool("alertmanager");
     partition_and_heal(&[&alertmanager, &built_program("campana-std")], 1);
 }

@@ -1,18 +1,16 @@
 //! Runs the real Prometheus and amtool against both servers, and against Alertmanager to validate
 //! the test's expectations.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
     fs,
     path::Path,
-    process::{Command, Output},
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
     cluster::free_address,
-    drivers::{PEERS, Program, built_program, peer},
+    drivers::{Ctl, Launcher, Program, built_program, start_prometheus, tool},
     scenario::Behaviour,
     sink::Sink,
 };
@@ -20,26 +18,31 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 #[test]
+#[ignore = "needs Prometheus and amtool"]
 fn campana_serves_prometheus_and_amtool() {
     serve("campana");
 }
 
 #[test]
+#[ignore = "needs Prometheus and amtool"]
 fn campana_std_serves_prometheus_and_amtool() {
     serve("campana-std");
 }
 
 #[test]
+#[ignore = "needs Alertmanager, Prometheus and amtool"]
 fn alertmanager_serves_prometheus_and_amtool() {
     serve("alertmanager");
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn campana_delivers_every_alert_through_an_outage_and_a_restart() {
     deliver_through_faults("campana");
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn campana_std_delivers_every_alert_through_an_outage_and_a_restart() {
     deliver_through_faults("campana-std");
 }
@@ -47,24 +50,12 @@ fn campana_std_delivers_every_alert_through_an_outage_and_a_restart() {
 /// `Always` fires, `Brief` fires and resolves while the webhook is down, the server restarts, and
 /// `Late` fires afterwards.
 fn deliver_through_faults(name: &str) {
-    let Some(prometheus) = peer("prometheus") else {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    };
     let directory = tempfile::tempdir().expect("a directory");
     let directory = directory.path();
     let sink = Sink::open().expect("a sink");
-    let config = directory.join("config.yml");
-    fs::write(&config, CONFIG.replace("{{sink}}", &sink.url())).expect("the directory is ours");
-    let address = free_address();
-    let start = || {
-        let mut command = Command::new(built_program(name));
-        command
-            .arg(format!("--config.file={}", config.display()))
-            .arg(format!("--storage.path={}", directory.join("data").display()))
-            .args([&format!("--web.listen-address={address}"), "--cluster.listen-address="]);
-        Program::spawn(command, "msg=\"Listening on\"").expect("it runs")
-    };
+    let launcher = Launcher::new(&built_program(name), directory)
+        .config(&CONFIG.replace("{{sink}}", &sink.url()))
+        .flags([format!("--web.listen-address={}", free_address())]);
     let statuses = |alert: &str, code: u16| -> Vec<String> {
         let received = sink.received().into_iter().filter(|request| request.status == code);
         let bodies = received.filter_map(|it| serde_json::from_slice::<Value>(&it.body).ok());
@@ -78,8 +69,8 @@ fn deliver_through_faults(name: &str) {
             thread::sleep(Duration::from_millis(50));
         }
     };
-    let mut program = start();
-    let prometheus = start_prometheus(&prometheus, directory, &program, "1");
+    let mut program = launcher.start();
+    let prometheus = prometheus_for(directory, &program, "1");
     let fire = |firing: &[&str]| {
         let rules = ["Always", "Brief", "Late"].map(|alert| {
             let limit = if firing.contains(&alert) { 1 } else { 2 };
@@ -100,7 +91,7 @@ fn deliver_through_faults(name: &str) {
         !String::from_utf8_lossy(&alerts.body).contains("Brief")
     });
     program.kill();
-    let _program = start();
+    let _program = launcher.start();
     fire(&["Always", "Late"]);
     wait("Late is attempted", &|| !statuses("Late", 503).is_empty());
 
@@ -114,20 +105,15 @@ fn deliver_through_faults(name: &str) {
 }
 
 fn serve(name: &str) {
-    let (Some(prometheus), Some(amtool)) = (peer("prometheus"), peer("amtool")) else {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    };
-    let executable = peer(name).unwrap_or_else(|| built_program(name));
+    let amtool = tool("amtool");
+    let executable = if name == "alertmanager" { tool(name) } else { built_program(name) };
     let directory = tempfile::tempdir().expect("a directory");
     let directory = directory.path();
     let sink = Sink::open().expect("a sink");
-    let config = directory.join("config.yml");
-    fs::write(&config, CONFIG.replace("{{sink}}", &sink.url())).expect("the directory is writable");
-    let program =
-        Program::start(&executable, &config, &directory.join("data"), &[]).expect("it runs");
+    let config = CONFIG.replace("{{sink}}", &sink.url());
+    let program = Launcher::new(&executable, directory).config(&config).start();
 
-    let prometheus = start_prometheus(&prometheus, directory, &program, "1");
+    let prometheus = prometheus_for(directory, &program, "1");
     let notified = wait_notified(&sink, "firing");
     let alert = &notified["alerts"][0];
     assert_eq!(notified["groupLabels"]["alertname"], "Always");
@@ -138,7 +124,7 @@ fn serve(name: &str) {
     let url = alert["generatorURL"].as_str().expect("a string");
     assert!(url.contains("/graph?g0.expr=vector"), "{url}");
 
-    use_amtool(&Amtool { amtool: &amtool, url: program.url(), home: directory });
+    use_amtool(&Ctl::of(&amtool, directory).server(&program.url()), directory);
 
     write_rule(directory, "2");
     prometheus.signal(Signal::HUP);
@@ -180,7 +166,7 @@ groups:
     fs::write(directory.join("rules.yml"), rule).expect("the directory is writable");
 }
 
-fn start_prometheus(executable: &Path, directory: &Path, to: &Program, limit: &str) -> Program {
+fn prometheus_for(directory: &Path, to: &Program, limit: &str) -> Program {
     write_rule(directory, limit);
     let config = format!(
         "
@@ -192,12 +178,7 @@ alerting: {{alertmanagers: [{{static_configs: [{{targets: ['{}']}}]}}]}}
     );
     let path = directory.join("prometheus.yml");
     fs::write(&path, config).expect("the directory is writable");
-    let mut command = Command::new(executable);
-    command
-        .arg(format!("--config.file={}", path.display()))
-        .arg(format!("--storage.tsdb.path={}", directory.join("tsdb").display()))
-        .args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
-    Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs")
+    start_prometheus(directory, "1s")
 }
 
 fn wait_notified(sink: &Sink, status: &str) -> Value {
@@ -213,72 +194,49 @@ fn wait_notified(sink: &Sink, status: &str) -> Value {
     panic!("no {status} notification arrived: {:?}", sink.received());
 }
 
-struct Amtool<'a> {
-    amtool: &'a Path,
-    url: String,
-    home: &'a Path,
-}
-
-impl Amtool<'_> {
-    fn output(&self, arguments: &[&str]) -> Output {
-        let mut command = Command::new(self.amtool);
-        command.env("HOME", self.home).arg(format!("--alertmanager.url={}", self.url));
-        command.args(arguments).output().expect("amtool runs")
-    }
-
-    /// Runs an amtool command that must succeed, and returns its output.
-    fn run(&self, arguments: &[&str]) -> String {
-        let output = self.output(arguments);
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "amtool {arguments:?}: {text}{error}");
-        text
-    }
-}
-
 #[track_caller]
 fn has(text: &str, part: &str) {
     assert!(text.contains(part), "{part:?} is missing in:\n{text}");
 }
 
-fn use_amtool(amtool: &Amtool<'_>) {
-    let alerts = amtool.run(&["alert", "query"]);
+fn use_amtool(amtool: &Ctl, home: &Path) {
+    let run = |args: &[&str]| amtool.run(args).success();
+    let alerts = run(&["alert", "query"]);
     has(&alerts, "Always");
     has(&alerts, "It is 1.");
     let alerts: Value =
-        serde_json::from_str(&amtool.run(&["-o", "json", "alert", "query", "severity=~p.*"]))
+        serde_json::from_str(&run(&["-o", "json", "alert", "query", "severity=~p.*"]))
             .expect("JSON");
     assert_eq!(alerts[0]["receivers"][0]["name"], "team");
-    assert!(!amtool.run(&["alert", "query", "severity=none"]).contains("Always"));
-    amtool.run(&["alert", "add", "Extra", "service=db", "--annotation=summary=by hand"]);
-    has(&amtool.run(&["alert", "query", "--receiver=db"]), "by hand");
+    assert!(!run(&["alert", "query", "severity=none"]).contains("Always"));
+    run(&["alert", "add", "Extra", "service=db", "--annotation=summary=by hand"]);
+    has(&run(&["alert", "query", "--receiver=db"]), "by hand");
 
     let add = ["silence", "add", "-a", "me", "-c", "quiet", "-d", "1h", "alertname=Extra"];
-    let id = amtool.run(&add).trim().to_owned();
-    has(&amtool.run(&["silence", "query"]), &id);
-    has(&amtool.run(&["silence", "query", "-q"]), &id);
-    assert!(!amtool.run(&["alert", "query"]).contains("Extra"));
-    has(&amtool.run(&["alert", "query", "--silenced"]), "Extra");
-    let exported = amtool.run(&["-o", "json", "silence", "query"]);
+    let id = run(&add).trim().to_owned();
+    has(&run(&["silence", "query"]), &id);
+    has(&run(&["silence", "query", "-q"]), &id);
+    assert!(!run(&["alert", "query"]).contains("Extra"));
+    has(&run(&["alert", "query", "--silenced"]), "Extra");
+    let exported = run(&["-o", "json", "silence", "query"]);
     has(&exported, "\"comment\":\"quiet\"");
-    amtool.run(&["silence", "update", "-c", "longer", "-d", "2h", &id]);
-    has(&amtool.run(&["silence", "query"]), "longer");
-    let id = amtool.run(&["silence", "query", "-q"]).trim().to_owned();
-    amtool.run(&["silence", "expire", &id]);
-    assert_eq!(amtool.run(&["silence", "query", "-q"]).trim(), "");
-    has(&amtool.run(&["silence", "query", "--expired", "-q"]), &id);
-    let file = amtool.home.join("silences.json");
+    run(&["silence", "update", "-c", "longer", "-d", "2h", &id]);
+    has(&run(&["silence", "query"]), "longer");
+    let id = run(&["silence", "query", "-q"]).trim().to_owned();
+    run(&["silence", "expire", &id]);
+    assert_eq!(run(&["silence", "query", "-q"]).trim(), "");
+    has(&run(&["silence", "query", "--expired", "-q"]), &id);
+    let file = home.join("silences.json");
     fs::write(&file, exported).expect("the directory is writable");
-    has(&amtool.run(&["silence", "import", &file.display().to_string()]), "-");
-    has(&amtool.run(&["silence", "query"]), "quiet");
-    let refused = amtool.output(&["silence", "add", "-a", "me", "-c", "c", "alertname=~.*"]);
-    assert!(!refused.status.success());
-    assert!(!amtool.output(&["silence", "expire", "nonsense"]).status.success());
+    has(&run(&["silence", "import", &file.display().to_string()]), "-");
+    has(&run(&["silence", "query"]), "quiet");
+    amtool.run(&["silence", "add", "-a", "me", "-c", "c", "alertname=~.*"]).failure();
+    amtool.run(&["silence", "expire", "nonsense"]).failure();
 
-    let config = amtool.run(&["config", "show"]);
+    let config = run(&["config", "show"]);
     has(&config, "receiver: team");
     has(&config, "service=\"db\"");
-    has(&amtool.run(&["config", "routes"]), "receiver: db");
-    assert_eq!(amtool.run(&["config", "routes", "test", "service=db"]).trim(), "db");
-    has(&amtool.run(&["cluster", "show"]), "disabled");
+    has(&run(&["config", "routes"]), "receiver: db");
+    assert_eq!(run(&["config", "routes", "test", "service=db"]).trim(), "db");
+    has(&run(&["cluster", "show"]), "disabled");
 }

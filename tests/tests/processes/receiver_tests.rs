@@ -1,9 +1,9 @@
 //! Receiver tests on both servers, as requested by `campanactl receiver test`.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Ctl, Launcher, Output, ctl},
     scenario::Behaviour,
     sink::Sink,
 };
@@ -12,14 +12,6 @@ use serde_json::{Value, json};
 campana_tests::on_both! {
     receivers_are_tested,
     every_receiver_is_reported_however_many_are_down,
-}
-
-/// Runs `campanactl receiver`, and returns its exit code, standard output and standard error.
-fn receiver(home: &Path, words: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.env("HOME", home).arg("receiver").args(words).output().expect("it runs");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    (output.status.code(), text(&output.stdout), text(&output.stderr))
 }
 
 #[test]
@@ -35,17 +27,17 @@ fn receivers_of_a_file_are_tested_without_a_server() {
     );
     fs::write(&config, text).expect("the directory is writable");
     let file = format!("--config.file={}", config.display());
-    let (code, out, err) = receiver(directory.path(), &["test", "--all", &file]);
+    let Output { code, out, err } = ctl(&directory, &["receiver", "test", "--all", &file]);
     let lines: Vec<&str> = out.lines().collect();
-    assert_eq!((code, lines.len()), (Some(1), 3), "{out}{err}");
+    assert_eq!((code, lines.len()), (1, 3), "{out}{err}");
     assert!(
         lines[0].starts_with("pager  webhook[0]  firing    FAILED: unexpected status"),
         "{out}"
     );
     assert!(lines[1].starts_with("team   webhook[0]  firing    delivered in "), "{out}");
     assert_eq!(hook.count(), 2);
-    let (code, _, err) = receiver(directory.path(), &["test", &file, "nobody"]);
-    assert!(code == Some(1) && err.contains("defined receivers: team, pager"), "{err}");
+    let Output { code, err, .. } = ctl(&directory, &["receiver", "test", &file, "nobody"]);
+    assert!(code == 1 && err.contains("defined receivers: team, pager"), "{err}");
 }
 
 #[test]
@@ -57,18 +49,17 @@ fn a_failing_template_fails_the_test() {
     let text = json!({"route": {"receiver": "team"}, "receivers": receivers}).to_string();
     fs::write(&config, text).expect("the directory is writable");
     let file = format!("--config.file={}", config.display());
-    let (code, out, err) = receiver(directory.path(), &["test", "team", &file]);
-    assert_eq!(code, Some(1), "{out}{err}");
+    let Output { code, out, err } = ctl(&directory, &["receiver", "test", "team", &file]);
+    assert_eq!(code, 1, "{out}{err}");
     assert!(out.contains("FAILED: only the fallback message was sent: message: "), "{out}");
     assert_eq!(chat.count(), 2, "the resolved notification follows");
 
-    let (code, out, err) = receiver(directory.path(), &["test", "--all", "team", &file]);
-    assert!(code == Some(1) && out.is_empty() && err.contains("takes no receiver"), "{out}{err}");
+    let Output { code, out, err } = ctl(&directory, &["receiver", "test", "--all", "team", &file]);
+    assert!(code == 1 && out.is_empty() && err.contains("takes no receiver"), "{out}{err}");
 }
 
 fn receivers_are_tested(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
-    let config = directory.path().join("c.yml");
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     bad.behave(Behaviour::Responds(404));
     let (to_good, to_bad) = (good.url(), bad.url());
@@ -76,23 +67,12 @@ fn receivers_are_tested(executable: &Path) {
         "route: {{receiver: team}}\nreceivers:\n- name: team\n  webhook_configs: [{{url: \
          '{to_good}'}}, {{url: '{to_bad}'}}]\n- {{name: nobody}}\n"
     );
-    fs::write(&config, text).expect("the directory is writable");
-    let program = Program::start(executable, &config, &directory.path().join("data"), &[]);
-    let program = program.unwrap_or_else(|why| panic!("{why}"));
-    let test = |words: &[&str]| {
-        let output = Command::new(built_program("campanactl"))
-            .env("HOME", directory.path())
-            .args([&format!("--alertmanager.url={}", program.url()), "--no-version-check"])
-            .args(["receiver", "test"])
-            .args(words)
-            .output()
-            .expect("it runs");
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        (output.status.code(), text(&output.stdout), text(&output.stderr))
-    };
-    let (code, out, err) = test(&["team", "severity=page"]);
+    let program = Launcher::new(executable, &directory).config(&text).start();
+    let client = Ctl::new(&directory).server(&program.url()).flag("--no-version-check");
+    let test = |words: &[&str]| client.run(&[&["receiver", "test"], words].concat());
+    let Output { code, out, err } = test(&["team", "severity=page"]);
     let lines: Vec<&str> = out.lines().collect();
-    assert_eq!((code, lines.len()), (Some(1), 3), "{out}{err}");
+    assert_eq!((code, lines.len()), (1, 3), "{out}{err}");
     assert!(lines[0].starts_with("team  webhook[0]  firing    delivered in "), "{out}");
     assert!(lines[0].ends_with(" ms: 200") && lines[1].contains("resolved  delivered"), "{out}");
     let failed = "team  webhook[1]  firing    FAILED: unexpected status code 404";
@@ -108,19 +88,20 @@ fn receivers_are_tested(executable: &Path) {
     let labels = json!({"alertname": "CampanaTest", "severity": "page", "test": "true"});
     assert_eq!(notified, [(&json!("firing"), &labels), (&json!("resolved"), &labels)]);
     let server = format!("--alertmanager.url={}", program.url());
-    let (code, shown, err) = receiver(directory.path(), &["show", "--no-version-check", &server]);
+    let Output { code, out: shown, err } =
+        ctl(&directory, &["receiver", "show", "--no-version-check", &server]);
     let lines: Vec<&str> = shown.lines().collect();
-    assert_eq!((code, lines.len()), (Some(0), 2), "{shown}{err}");
+    assert_eq!((code, lines.len()), (0, 2), "{shown}{err}");
     assert!(
         lines[0].starts_with("team  webhook[0]  works    2 delivered in 24h, last "),
         "{shown}"
     );
-    let (code, out, _) = test(&["--all", "-o", "json"]);
+    let Output { code, out, .. } = test(&["--all", "-o", "json"]);
     let all: Value = serde_json::from_str(&out).expect("JSON");
-    assert_eq!((code, &all["nobody"]), (Some(1), &json!([])));
+    assert_eq!((code, &all["nobody"]), (1, &json!([])));
     assert_eq!(all["team"][0]["firing"]["delivered"], true, "{out}");
-    let (code, _, err) = test(&["tema"]);
-    assert!(code == Some(1) && err.contains("available receivers: 'team', 'nobody'"), "{err}");
+    let Output { code, err, .. } = test(&["tema"]);
+    assert!(code == 1 && err.contains("available receivers: 'team', 'nobody'"), "{err}");
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
@@ -132,19 +113,17 @@ fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
     let mut receivers: Vec<Value> =
         (0..3).map(|n| webhook(&format!("down{n}"), bad.url())).collect();
     receivers.push(webhook("pager", good.url()));
-    let config = directory.path().join("c.yml");
     let text = json!({"route": {"receiver": "pager"}, "receivers": receivers}).to_string();
-    fs::write(&config, text).expect("the directory is writable");
-    let program = Program::start(executable, &config, &directory.path().join("data"), &[]);
-    let program = program.unwrap_or_else(|why| panic!("{why}"));
+    let program = Launcher::new(executable, &directory).config(&text).start();
     let server = format!("--alertmanager.url={}", program.url());
     for (timeout, cause, error) in [
         ("--timeout=18s", "503", "3 integrations failed to deliver"),
         ("--timeout=5s", "no result", "3 receivers could not be tested"),
     ] {
-        let (code, out, err) = receiver(directory.path(), &["test", "--all", &server, timeout]);
+        let Output { code, out, err } =
+            ctl(&directory, &["receiver", "test", "--all", &server, timeout]);
         let failed = out.lines().filter(|line| line.starts_with("down") && line.contains(cause));
-        assert_eq!((code, failed.count()), (Some(1), 3), "{out}{err}");
+        assert_eq!((code, failed.count()), (1, 3), "{out}{err}");
         assert_eq!(out.matches("delivered in").count(), 2, "{out}");
         assert!(err.contains(error), "{err}");
     }

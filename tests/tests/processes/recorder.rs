@@ -1,19 +1,17 @@
-//! The event recorder on real sockets and files. Both servers, and Alertmanager if it is available,
-//! run one scenario, and their events are compared with Alertmanager's recording of it.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
+//! The event recorder on real sockets and files. Both servers and Alertmanager run one scenario,
+//! and their events are compared with Alertmanager's recording of it.
 
 use std::{
     collections::BTreeSet,
     fs,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_seconds};
 use campana_tests::{
-    drivers::{EXACT, Program, built_program, peer},
+    drivers::{Launcher, Program, tool},
     scenario::Behaviour,
     sink::Sink,
 };
@@ -37,24 +35,14 @@ campana_tests::on_both! {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_matches_its_recording() {
-    let Some(executable) = peer("alertmanager") else {
-        eprintln!("skipped: CAMPANA_PEERS names no folder with alertmanager");
-        return;
-    };
+    let executable = tool("alertmanager");
     events_match_the_alertmanager_recording(&executable);
 }
 
-fn command(executable: &Path, directory: &Path) -> Command {
-    let mut command = Command::new(executable);
-    let config = format!("--config.file={}", directory.join("config.yml").display());
-    let data = format!("--storage.path={}", directory.join("data").display());
-    command.args([&*config, &*data, "--web.listen-address=127.0.0.1:0"]);
-    command.args(["--cluster.listen-address=", "--enable-feature=event-recorder"]);
-    if !executable.ends_with("alertmanager") {
-        command.args(EXACT);
-    }
-    command
+fn launcher(executable: &Path, directory: &Path) -> Launcher {
+    Launcher::new(executable, directory).exact_timing().flags(["--enable-feature=event-recorder"])
 }
 
 fn time(seconds: i64) -> String {
@@ -148,8 +136,7 @@ fn events_match_the_alertmanager_recording(executable: &Path) {
     let posts = format!("  webhook_outputs: [{{url: '{url}', retry_backoff: 100ms}}]\n");
     fs::write(directory.path().join("config.yml"), config + FILE + &posts).expect("written");
     let file = directory.path().join("events.jsonl");
-    let mut program = Program::spawn(command(executable, directory.path()), "msg=\"Listening on\"")
-        .expect("it runs");
+    let mut program = launcher(executable, directory.path()).start();
     let read = || fs::read_to_string(&file).unwrap_or_default();
     wait(read, "alertmanagerStartupEvent", 1);
     // A failed post is retried.
@@ -194,8 +181,7 @@ fn a_rotated_file_is_reopened(executable: &Path) {
         .expect("written");
     let file = directory.path().join("events.jsonl");
     let old = directory.path().join("old");
-    let mut program = Program::spawn(command(executable, directory.path()), "msg=\"Listening on\"")
-        .expect("it runs");
+    let mut program = launcher(executable, directory.path()).start();
     let read = || fs::read_to_string(&file).unwrap_or_default();
     wait(read, "alertmanagerStartupEvent", 1);
     fs::rename(&file, &old).expect("moved");
@@ -219,11 +205,7 @@ fn writes_to_standard_output(executable: &Path) {
     let config = format!("{SCENARIO_CONFIG}  stdout_outputs: [{{}}]\n");
     fs::write(directory.path().join("config.yml"), config).expect("written");
     let out = directory.path().join("out");
-    let inner = command(executable, directory.path());
-    let mut shell = Command::new("sh");
-    shell.args(["-c", "out=$1; shift; exec \"$@\" >\"$out\"", "sh"]).arg(&out);
-    shell.arg(inner.get_program()).args(inner.get_args());
-    let mut program = Program::spawn(shell, "msg=\"Listening on\"").expect("it runs");
+    let mut program = launcher(executable, directory.path()).script("exec \"$@\" >out").start();
     silence(&program, None, "me", "c", &time(0));
     wait(|| fs::read_to_string(&out).unwrap_or_default(), "silenceCreated", 1);
     assert_eq!(program.stop().expect("it ends"), 0);

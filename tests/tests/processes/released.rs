@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command, thread, time::Duration};
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::{Ctl, Launcher, Output, Program};
 use serde_json::Value;
 
 campana_tests::on_both! {
@@ -52,17 +52,15 @@ fn a_released_bundle_exports_the_same_history() {
 
 fn export(release: &str) {
     let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released").join(release);
-    let mut command = Command::new(built_program("campanactl"));
-    command.current_dir(&release).env_clear().args(["history", "export"]);
-    command.args(["--history=sample.campana", "--since=2026-01-01T00:00:00Z"]);
-    let output = command.arg("--until=2027-01-01T00:00:00Z").output().expect("it runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let mut command =
+        Ctl::new(&release).command(&["history", "export", "--history=sample.campana"]);
+    command.env_clear().args(["--since=2026-01-01T00:00:00Z", "--until=2027-01-01T00:00:00Z"]);
     let events = |text: &[u8]| -> Value {
         let values = serde_json::Deserializer::from_slice(text).into_iter::<Value>();
         values.map(|value| value.expect("JSON")).collect()
     };
     let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
-    let exported = events(&output.stdout);
+    let exported = events(Output::of(&mut command).success().as_bytes());
     assert!(holds(&exported, &expected), "{exported:#}");
 }
 
@@ -85,15 +83,8 @@ fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
     assert!(unpack.status().expect("there is tar").success());
-    let mut command = Command::new(executable);
-    command.current_dir(directory.path()).args(flags).args([
-        "--storage.path=data",
-        "--data.retention=876000h",
-        "--dispatch.warm-up=0s",
-        "--cluster.listen-address=",
-        "--web.listen-address=127.0.0.1:0",
-    ]);
-    (Program::spawn(command, "msg=\"Listening on\"").expect("it starts"), directory)
+    let launcher = Launcher::new(executable, &directory).flags(flags);
+    (launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start(), directory)
 }
 
 fn open(executable: &Path, sample: &Path, recorded: &Path) {

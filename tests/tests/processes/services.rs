@@ -1,21 +1,23 @@
 //! DingTalk, Feishu, Matrix, ntfy and Twilio on both servers, against mocks that check requests.
 
+mod mocks;
 mod real;
 
 use std::{
     collections::BTreeMap,
     path::Path,
-    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Ctl, Output},
     host::Host,
     scenario::{AlertSpec, alert},
 };
 use serde_json::{Value, json};
+
+use self::mocks::Mocks;
 
 campana_tests::on_both! {
     firing_and_resolved_notifications_arrive_once,
@@ -39,27 +41,9 @@ const DESTINATIONS: [&str; 8] = [
     "ntfy",
 ];
 
-fn start_mocks() -> Program {
-    let mut command = Command::new("python3");
-    command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/services.py"));
-    Program::spawn(command, "listening").expect("the mocks start")
-}
-
-/// Returns the texts that the mocks accepted, by destination.
-fn accepted(mocks: &Program) -> BTreeMap<String, Vec<String>> {
-    let mut texts = BTreeMap::<_, Vec<_>>::new();
-    for line in &mocks.log()[1..] {
-        let message: Value = serde_json::from_str(line)
-            .unwrap_or_else(|_| panic!("a mock failed:\n{}", mocks.log().join("\n")));
-        let text = |key: &str| message[key].as_str().expect("a string").to_owned();
-        texts.entry(text("service")).or_default().push(text("text"));
-    }
-    texts
-}
-
 /// Returns a receiver with every service. Of the four SMS numbers, the mock always refuses the
 /// first, and fails once for the second and the third.
-fn receiver(mocks: &Program, secret: &str) -> Value {
+fn receiver(mocks: &Mocks, secret: &str) -> Value {
     let url = |path: &str| format!("{}/{path}", mocks.url());
     let twilio = |mode: &str, to: &[&str]| {
         json!({
@@ -89,7 +73,7 @@ fn config(mut receiver: Value, repeat_interval: &str) -> String {
 }
 
 fn start(executable: &Path, config: &str) -> Host {
-    let flags = ["--cluster.listen-address=", "--dispatch.warm-up=0s"].map(String::from);
+    let flags = ["--dispatch.warm-up=0s".into()];
     Host::start(executable, config, &flags).unwrap_or_else(|why| panic!("{why}"))
 }
 
@@ -129,12 +113,12 @@ fn resolved(alerts: Vec<AlertSpec>) -> Vec<AlertSpec> {
 }
 
 fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
-    let mocks = start_mocks();
+    let mocks = Mocks::start();
     let host = start(executable, &config(receiver(&mocks, "s3cret"), "1h"));
     let metrics = || host.program().request("GET", "/metrics", b"").expect("a response").text();
     assert!(metrics().contains("alertmanager_notifications_total{integration=\"ntfy\"} 0"));
     let have = |count: usize| {
-        let texts = accepted(&mocks);
+        let texts = mocks.accepted();
         DESTINATIONS.iter().all(|it| texts.get(*it).is_some_and(|texts| texts.len() >= count))
     };
     host.post(&small_group());
@@ -142,7 +126,7 @@ fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
     host.post(&resolved(small_group()));
     wait_until(&host, || have(2));
 
-    let texts = accepted(&mocks);
+    let texts = mocks.accepted();
     assert!(texts.keys().eq(DESTINATIONS), "{texts:?}");
     for (destination, texts) in texts {
         let [firing, resolved] = &texts[..] else { panic!("{destination}: {texts:#?}") };
@@ -162,35 +146,32 @@ fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
 
     let output = test_receiver(&host);
     let error = "not every recipient was notified: Twilio rejected the request for +15555550101";
-    assert!(String::from_utf8_lossy(&output.stdout).contains(error), "{output:?}");
-    assert_eq!(output.status.code(), Some(1));
+    assert!(output.out.contains(error), "{output:?}");
+    assert_eq!(output.code, 1);
 }
 
-fn test_receiver(host: &Host) -> std::process::Output {
-    Command::new(built_program("campanactl"))
-        .args([&format!("--alertmanager.url={}", host.program().url()), "--no-version-check"])
-        .args(["receiver", "test", "team"])
-        .output()
-        .expect("it runs")
+fn test_receiver(host: &Host) -> Output {
+    let client = Ctl::new(env!("CARGO_TARGET_TMPDIR")).server(&host.program().url());
+    client.run(&["--no-version-check", "receiver", "test", "team"])
 }
 
 /// The mocks check the sizes. The long `group_interval` gives a busy machine time to render.
 fn large_groups_are_shortened(executable: &Path) {
-    let mocks = start_mocks();
+    let mocks = Mocks::start();
     let host = start(
         executable,
         &config(receiver(&mocks, "s3cret"), "1h")
             .replace(r#""group_interval":"1s""#, r#""group_interval":"5m""#),
     );
     host.post(&large_group());
-    wait_until(&host, || accepted(&mocks).keys().eq(DESTINATIONS));
-    for text in accepted(&mocks).values().flatten() {
+    wait_until(&host, || mocks.accepted().keys().eq(DESTINATIONS));
+    for text in mocks.accepted().values().flatten() {
         assert!(text.contains("DiskFull db00: 磁盘") && text.contains(" more"), "{text}");
     }
 }
 
 fn refusals_show_in_health_until_a_reload_corrects_the_secrets(executable: &Path) {
-    let mocks = start_mocks();
+    let mocks = Mocks::start();
     let mut host = start(executable, &config(receiver(&mocks, "wrong-secret"), "1h"));
     host.post(&[alert("DiskFull")]);
     wait_until(&host, || is_every_integration(&host, "fails"));
@@ -207,10 +188,9 @@ fn refusals_show_in_health_until_a_reload_corrects_the_secrets(executable: &Path
     for (integration, (name, error)) in health.iter().map(Value::to_string).zip(expected) {
         assert!(integration.contains(name) && integration.contains(error), "{integration}");
     }
-    assert_eq!(accepted(&mocks), BTreeMap::new());
+    assert_eq!(mocks.accepted(), BTreeMap::new());
 
-    let output = test_receiver(&host);
-    let output = String::from_utf8_lossy(&output.stdout);
+    let output = test_receiver(&host).out;
     for (name, error) in expected {
         assert!(output.lines().any(|it| it.contains(name) && it.contains(error)), "{output}");
     }
@@ -218,14 +198,14 @@ fn refusals_show_in_health_until_a_reload_corrects_the_secrets(executable: &Path
 
     host.reload(&config(receiver(&mocks, "s3cret"), "1h"));
     wait_until(&host, || is_every_integration(&host, "works"));
-    wait_until(&host, || accepted(&mocks).keys().eq(DESTINATIONS));
+    wait_until(&host, || mocks.accepted().keys().eq(DESTINATIONS));
 }
 
 fn a_matrix_repeat_is_a_new_message(executable: &Path) {
-    let mocks = start_mocks();
+    let mocks = Mocks::start();
     let matrix = json!({"matrix_configs": receiver(&mocks, "s3cret")["matrix_configs"]});
     let host = start(executable, &config(matrix, "1s"));
     host.post(&[alert("DiskFull")]);
-    wait_until(&host, || accepted(&mocks).get("matrix").is_some_and(|texts| texts.len() > 1));
+    wait_until(&host, || mocks.accepted().get("matrix").is_some_and(|texts| texts.len() > 1));
     assert!(is_every_integration(&host, "works"));
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program},
     sink::Sink,
 };
 use serde_json::{Value, json};
@@ -64,8 +64,7 @@ fn a_notification_is_sent_although_its_templates_fail(executable: &Path) {
     let file = directory.path().join("config.yml");
     let write = |text: &str| fs::write(&file, text).expect("the directory is writable");
     write(&format!("{ROUTE}receivers: [{{name: team}}]\n"));
-    let data = directory.path().join("data");
-    let program = Program::start(executable, &file, &data, &[]).expect("it runs");
+    let program = Launcher::new(executable, &directory).start();
     assert_eq!(metric(&program, "campana_config_broken_templates"), 0.0);
 
     write(&format!(
@@ -138,8 +137,7 @@ fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {
         sink.url()
     );
     fs::write(&file, text).expect("the directory is writable");
-    let data = directory.path().join("data");
-    let program = Program::start(executable, &file, &data, &[]).expect("it runs");
+    let program = Launcher::new(executable, &directory).start();
     post(&program, "Long", "123456789");
     post(&program, "Short", "123");
     assert!(wait(|| sink.count() == 2), "{}", program.log().join("\n"));

@@ -5,16 +5,14 @@ mod on_call;
 mod reports;
 mod strictness;
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
-use campana_tests::drivers::built_program;
+use campana_tests::drivers::{Output, ctl};
 
 /// Runs `campanactl test` in a directory, and returns its exit code and output.
-fn test(directory: &Path, words: &[&str]) -> (Option<i32>, String) {
-    let mut command = Command::new(built_program("campanactl"));
-    command.current_dir(directory).env("HOME", directory).arg("test").args(words);
-    let output = command.output().expect("it runs");
-    (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+fn test(directory: &Path, words: &[&str]) -> (i32, String) {
+    let Output { code, out, .. } = ctl(directory, &[&["test"], words].concat());
+    (code, out)
 }
 
 /// Returns a directory with the example test file and its configuration.
@@ -31,14 +29,14 @@ fn example() -> tempfile::TempDir {
 fn the_example_passes_and_another_configuration_fails() {
     let directory = example();
     let (code, out) = test(directory.path(), &["alerts.test.yml"]);
-    assert_eq!((code, out.lines().last()), (Some(0), Some("9 tests, 0 failed")), "{out}");
+    assert_eq!((code, out.lines().last()), (0, Some("9 tests, 0 failed")), "{out}");
     let config =
         fs::read_to_string(directory.path().join("alertmanager.yml")).expect("just copied");
     let changed = config.replacen("severity=\"page\"", "severity=\"critical\"", 1);
     fs::write(directory.path().join("new.yml"), changed).expect("the directory is writable");
     let words = ["alerts.test.yml", "--config.file=new.yml", "--run=on-call hears"];
     let (code, out) = test(directory.path(), &words);
-    assert_eq!(code, Some(1));
+    assert_eq!(code, 1);
     assert_eq!(
         out,
         "alerts.test.yml\n  FAILED  on-call hears of a page after 30 seconds, and of its end
@@ -61,7 +59,7 @@ fn file_errors_are_reported_with_their_location() {
                 - {at: 5m, receiver: mial, firing: C}\n- name: y\n";
     fs::write(directory.path().join("bad.yml"), text).expect("the directory is writable");
     let (code, out) = test(directory.path(), &["bad.yml", "missing.yml"]);
-    assert_eq!(code, Some(1));
+    assert_eq!(code, 1);
     let lines: Vec<&str> = out.lines().filter(|line| line.contains(".yml:")).collect();
     assert_eq!(
         lines,
@@ -86,11 +84,8 @@ fn an_incident_can_be_anonymised() {
     let directory = tempfile::tempdir().expect("a directory");
     let history_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon/campana");
     let history = format!("--history={}", history_dir.display());
-    let mut command = Command::new(built_program("campanactl"));
     let words = ["history", "test", "team=db", "severity=page", "--since=2000-01-01T00:00:00Z"];
-    command.env("HOME", directory.path()).args(words).args([&history, "--anonymise"]);
-    let output = command.output().expect("it runs");
-    let text = String::from_utf8_lossy(&output.stdout);
+    let text = ctl(&directory, &[&words[..], &[&history, "--anonymise"]].concat()).success();
     // Routes match on these labels, so they are not anonymised, and the file says so.
     assert!(text.contains("because the configuration matches on them: severity=page, team=db"));
     assert!(text.contains("alertname: alertname-1"), "{text}");
@@ -98,5 +93,5 @@ fn an_incident_can_be_anonymised() {
     assert!(!tests.contains("Fast") && !tests.contains("example:9100"), "{tests}");
     fs::write(directory.path().join("incident.yml"), &*text).expect("the directory is writable");
     let (code, out) = test(directory.path(), &["incident.yml"]);
-    assert_eq!(code, Some(0), "{out}");
+    assert_eq!(code, 0, "{out}");
 }

@@ -15,7 +15,7 @@ use std::{
 
 use campana_core::wire::protobuf::{Reader, Value};
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program},
     http::raw,
     sink::Sink,
 };
@@ -283,10 +283,7 @@ impl Test {
             sink.url(),
             collector.address.port()
         );
-        let file = directory.path().join("config.yml");
-        fs::write(&file, config).expect("written");
-        let data = directory.path().join("data");
-        let program = Program::start(executable, &file, &data, &[]).expect("it runs");
+        let program = Launcher::new(executable, &directory).config(&config).start();
         Self { collector, _sink: sink, _directory: directory, program }
     }
 

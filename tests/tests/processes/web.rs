@@ -1,6 +1,5 @@
 //! Web security on real sockets, in both servers: TLS, basic auth, limits, socket activation and
 //! egress restrictions.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod access;
 mod egress;
@@ -10,7 +9,6 @@ mod limits;
 mod long;
 mod origins;
 mod peers;
-mod pki;
 mod targets;
 mod users;
 
@@ -26,20 +24,20 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::{Program, built_program, peer};
+use campana_tests::drivers::{Launcher, Output, Program, built_program, tool};
 use rustls::version::{TLS12, TLS13};
 use tempfile::TempDir;
 
-use self::pki::Pki;
+use crate::pki::{self, Pki};
 
 /// Generates each test for both servers.
 macro_rules! on_both {
-    ($($place:ident :: $name:ident),* $(,)?) => {
+    ($($place:ident :: $name:ident $(: $needs:literal)?),* $(,)?) => {
         mod campana {
-            $(#[test] fn $name() { super::$place::$name("campana"); })*
+            $(#[test] $(#[ignore = $needs])? fn $name() { super::$place::$name("campana"); })*
         }
         mod campana_std {
-            $(#[test] fn $name() { super::$place::$name("campana-std"); })*
+            $(#[test] $(#[ignore = $needs])? fn $name() { super::$place::$name("campana-std"); })*
         }
     };
 }
@@ -51,6 +49,7 @@ on_both! {
     access::only_verified_certificates_name_users,
     access::other_origins_cannot_write_as_a_user,
     access::clients_work_with_a_password,
+    access::amtool_works_with_a_password: "needs amtool",
     access::names_stay_text_and_rules_stay_private,
     tls::certificates_are_reloaded,
     tls::client_auth_types_are_enforced,
@@ -68,7 +67,6 @@ on_both! {
     limits::limits_hold_under_tls,
     limits::debug_endpoints_do_not_exist,
     eviction::the_longest_idle_connection_is_evicted,
-    eviction::idle_http2_connections_are_evicted,
     origins::cross_origin_requests_change_nothing,
     origins::an_allowed_origin_uses_the_api,
     targets::targets_need_no_escapes,
@@ -77,7 +75,7 @@ on_both! {
     egress::denied_addresses_are_not_contacted,
     egress::redirects_proxies_and_mail_are_guarded,
     peers::campanactl_authenticates,
-    peers::amtool_and_prometheus_authenticate,
+    peers::amtool_and_prometheus_authenticate: "needs amtool and Prometheus",
 }
 
 /// The timeout for a change to take effect.
@@ -100,7 +98,7 @@ impl Test {
         fs::write(directory.path().join("config.yml"), CONFIG).expect("the directory is writable");
         let test = Self { directory, name };
         test.pki().authority("ca");
-        test.pki().issue("ca", "server", "IP:127.0.0.1,DNS:localhost");
+        test.pki().issue("ca", "server", &["127.0.0.1", "localhost"]);
         test
     }
 
@@ -126,13 +124,15 @@ impl Test {
     }
 
     fn run(&self, flags: &[&str]) -> Result<Program, String> {
+        self.launcher().flags(flags).try_start()
+    }
+
+    fn launcher(&self) -> Launcher {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
         // Each server gets its own data directory, because several may run at once.
         let data = self.directory.path().join(format!("data{}", COUNT.fetch_add(1, Relaxed)));
-        let flags: Vec<String> = flags.iter().map(|flag| (*flag).to_owned()).collect();
-        let config = self.directory.path().join("config.yml");
-        let executable = peer(self.name).unwrap_or_else(|| built_program(self.name));
-        Program::start(&executable, &config, &data, &flags)
+        let find = if self.name == "alertmanager" { tool } else { built_program };
+        Launcher::new(&find(self.name), &self.directory).path("--storage.path", &data)
     }
 }
 
@@ -179,7 +179,7 @@ mod tls {
         };
         ask();
 
-        pki.issue("ca", "server", "IP:127.0.0.1");
+        pki.issue("ca", "server", &["127.0.0.1"]);
         let second = pki.certificate("server");
         wait("the second certificate is shown", || shown() == second);
         assert!(program.wait_log("Reloaded the web configuration", TIMEOUT));
@@ -197,7 +197,7 @@ mod tls {
         });
         assert!(program.wait_log("keeping the previous one", TIMEOUT));
         test.write("web.yml", TLS);
-        pki.issue("ca", "server", "IP:127.0.0.1");
+        pki.issue("ca", "server", &["127.0.0.1"]);
         let third = pki.certificate("server");
         wait("the third certificate is shown", || shown() == third);
         ask();
@@ -206,10 +206,10 @@ mod tls {
     pub(super) fn client_auth_types_are_enforced(name: &'static str) {
         let test = Test::new(name);
         let pki = test.pki();
-        pki.issue("ca", "good", "DNS:good.example,URI:spiffe://x/good");
-        pki.issue("ca", "other", "DNS:other.example,DNS:*.good.example");
+        pki.issue("ca", "good", &["good.example", "spiffe://x/good"]);
+        pki.issue("ca", "other", &["other.example", "*.good.example"]);
         pki.authority("strangers");
-        pki.issue("strangers", "stranger", "DNS:good.example");
+        pki.issue("strangers", "stranger", &["good.example"]);
         let ca = "client_ca_file: ca.pem";
         let sans = "client_allowed_sans: [me@good.example, 'spiffe://x/good']";
         // The expected admission without a certificate, and with `good`, `other` and `stranger`.
@@ -298,13 +298,10 @@ mod tls {
             let mut command = Command::new("curl");
             command.args(["-sS", "--max-time", "20", "--cacert"]).arg(test.pki().path("ca.pem"));
             command.args(["-w", " %{http_version} %{http_code}\n", "--http2"]).args(arguments);
-            command.output().map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
+            Output::of(&mut command).out
         };
         let url = |path: &str| format!("https://{}{path}", program.address());
-        let Ok(response) = curl(&[&url("/-/healthy")]) else {
-            eprintln!("skipped: there is no curl");
-            return;
-        };
+        let response = curl(&[&url("/-/healthy")]);
         let version = if name == "campana" { "2" } else { "1.1" };
         assert_eq!(response, format!("OK {version} 200\n"));
         // Requests with bodies, one that is too large, and many concurrent ones on one connection.
@@ -312,16 +309,16 @@ mod tls {
         let alerts = r#"[{"labels": {"alertname": "Two"}}]"#;
         let to = url("/api/v2/alerts");
         let post = [&json[..], &[alerts, &to]].concat();
-        assert_eq!(curl(&post).expect("it runs"), format!(" {version} 200\n"));
+        assert_eq!(curl(&post), format!(" {version} 200\n"));
         let large = test.pki().path("large");
         fs::write(&large, vec![b'['; 40 << 20]).expect("the directory is writable");
         let large = format!("@{}", large.display());
         let post = [&json[..2], &["--data-binary", &large, &to]].concat();
-        let response = curl(&post).expect("it runs");
+        let response = curl(&post);
         assert!(response.ends_with("413\n") || response.ends_with(" 000\n"), "{response}");
         let many = vec![to.clone(); 40];
         let many: Vec<&str> = ["-Z"].into_iter().chain(many.iter().map(String::as_str)).collect();
-        let response = curl(&many).expect("it runs");
+        let response = curl(&many);
         assert_eq!(response.matches("\"alertname\":\"Two\"").count(), 40, "{response}");
         assert_eq!(response.matches(" 200\n").count(), 40, "{response}");
     }
@@ -352,17 +349,11 @@ mod tls {
     pub(super) fn activated_sockets_are_used(name: &'static str) {
         let test = Test::new(name);
         test.write("web.yml", TLS);
-        let start = |standard_input: Stdio| {
-            let mut command = Command::new("sh");
-            // The shell's process id carries over to the server through `exec`.
-            let script = "exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 exec \"$@\"";
-            command.args(["-c", script, "sh"]).arg(built_program(name));
-            command.arg(format!("--config.file={}", test.pki().path("config.yml").display()));
-            command.arg(format!("--storage.path={}", test.pki().path("data").display()));
-            command.args(["--web.systemd-socket", "--web.listen-address=127.0.0.1:1"]);
-            command.args(["--cluster.listen-address=", &test.web_flag()]);
-            spawn(command, standard_input)
-        };
+        // The shell's process id carries over to the server through `exec`.
+        let script = "exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 exec \"$@\"";
+        let flags = ["--web.systemd-socket", "--web.listen-address=127.0.0.1:1", &test.web_flag()];
+        let launcher = test.launcher().script(script).flags(flags);
+        let start = |standard_input: Stdio| launcher.try_start_with(standard_input);
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let at = listener.local_addr().expect("bound");
         // Like a service manager, keep the socket and pass it to the next process too.
@@ -376,11 +367,6 @@ mod tls {
         let file = fs::File::open(test.pki().path("config.yml")).expect("it was written");
         let error = start(file.into()).expect_err("a file is no socket");
         assert!(error.contains("is not a listening TCP socket"), "{error}");
-    }
-
-    /// Starts a server with a standard input, which the drivers otherwise set to null.
-    fn spawn(command: Command, standard_input: Stdio) -> Result<Program, String> {
-        Program::spawn_with(command, standard_input, "msg=\"Listening on\"")
     }
 }
 

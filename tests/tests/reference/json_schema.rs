@@ -3,7 +3,6 @@
 use std::{
     fs::{self, File},
     path::Path,
-    process::Command,
     time::Duration,
 };
 
@@ -14,7 +13,7 @@ use campana_core::{
     yaml,
 };
 use campana_sim::scenario::notation;
-use campana_tests::drivers::built_program;
+use campana_tests::drivers::{Output, ctl, python};
 use serde_json::{Value, json};
 
 use super::{config_schema, root};
@@ -141,21 +140,13 @@ fn make_finite(value: &mut Any) {
 
 /// Returns the validator's error messages for each sample.
 fn validate(kind: &str, samples: &[Sample]) -> Vec<Vec<String>> {
-    let has_module = |python: &&str| {
-        let output = Command::new(python).args(["-c", "import jsonschema"]).output();
-        output.is_ok_and(|output| output.status.success())
-    };
-    let python = ["python3", "/usr/bin/python3"].into_iter().find(has_module);
-    let python = python.expect("this test needs the Python module jsonschema (python3-jsonschema)");
     let schema: Value = config_schema(&[kind]).expect("it prints").parse().expect("it is JSON");
     let documents: Vec<Value> = samples.iter().map(Sample::to_json).collect();
     let input = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&input, json!([schema, documents]).to_string()).expect("it is writable");
-    let mut command = Command::new(python);
-    command.arg(root().join("tests/tests/reference/validate.py"));
-    let output = command.stdin(File::open(&input).expect("it exists")).output().expect("it runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let errors: Vec<Vec<String>> = serde_json::from_slice(&output.stdout).expect("lists of errors");
+    let mut command = python("jsonschema", "reference/validate.py");
+    let output = Output::of(command.stdin(File::open(&input).expect("it exists"))).success();
+    let errors: Vec<Vec<String>> = serde_json::from_str(&output).expect("lists of errors");
     assert_eq!(errors.len(), samples.len());
     errors
 }
@@ -226,6 +217,7 @@ fn collect(path: &Path, samples: &mut Vec<Sample>) {
 }
 
 #[test]
+#[ignore = "needs the Python module jsonschema"]
 fn every_valid_configuration_of_the_repository_is_accepted() {
     let mut samples = repository_samples();
     samples.retain(|sample| sample.text.contains("route") && sample.is_valid_config());
@@ -234,6 +226,7 @@ fn every_valid_configuration_of_the_repository_is_accepted() {
 }
 
 #[test]
+#[ignore = "needs the Python module jsonschema"]
 fn every_test_file_of_the_repository_is_accepted() {
     let mut samples = repository_samples();
     samples.retain(|sample| sample.text.contains("tests:") || sample.text.contains("\nroutes:"));
@@ -248,18 +241,16 @@ fn every_test_file_of_the_repository_is_accepted() {
     // The forms that `history test` writes.
     let data = root().join("tests/data/afternoon");
     for flags in [vec![], vec!["--anonymise"], vec!["--config.file=changed.yml"]] {
-        let mut command = Command::new(built_program("campanactl"));
-        command.current_dir(&data).args(["history", "test", "team=db", "severity=page"]);
-        command.args(["--since=2000-01-01T00:00:00Z", "--history=campana"]).args(&flags);
-        let output = command.output().expect("it runs");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let args = ["history", "test", "team=db", "severity=page", "--since=2000-01-01T00:00:00Z"];
+        let text = ctl(&data, &[&args[..], &["--history=campana"], &flags].concat()).success();
         let name = format!("history test {flags:?}");
-        samples.push(Sample::new(&name, &String::from_utf8_lossy(&output.stdout)));
+        samples.push(Sample::new(&name, &text));
     }
     assert_accepted("test", &samples);
 }
 
 #[test]
+#[ignore = "needs the Python module jsonschema"]
 fn mistakes_in_a_configuration_are_rejected() {
     let edits = [
         ("inhibit_rules", "inhibit_rule"),
@@ -287,6 +278,7 @@ fn mistakes_in_a_configuration_are_rejected() {
 }
 
 #[test]
+#[ignore = "needs the Python module jsonschema"]
 fn mistakes_in_a_test_file_are_rejected() {
     let edits = [
         ("templates", "template"),

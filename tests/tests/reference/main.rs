@@ -9,10 +9,9 @@ mod metrics;
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
-use campana_tests::drivers::built_program;
+use campana_tests::drivers::{Output, ctl};
 
 const REGENERATE: &str = "UPDATE_GOLDEN=1 cargo test --workspace --test reference";
 
@@ -23,10 +22,8 @@ fn root() -> PathBuf {
 
 /// Runs `campanactl config schema`, and returns its standard output or its error message.
 fn config_schema(args: &[&str]) -> Result<String, String> {
-    let mut command = Command::new(built_program("campanactl"));
-    let output = command.args(["config", "schema"]).args(args).output().expect("it runs");
-    let text = |bytes| String::from_utf8(bytes).expect("it prints UTF-8");
-    if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+    let Output { code, out, err } = ctl(root(), &[&["config", "schema"], args].concat());
+    if code == 0 { Ok(out) } else { Err(err) }
 }
 
 /// Compares a page with its generated text, or writes it.

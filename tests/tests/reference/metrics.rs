@@ -4,7 +4,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::Path,
-    process::Command,
     sync::Arc,
 };
 
@@ -17,7 +16,7 @@ use campana_core::{
     view::ClusterView,
 };
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, built_program},
     host::flags_for_all_metrics,
 };
 
@@ -85,11 +84,8 @@ fn the_metrics_page_is_current() {
 /// Scrapes a server, for the metrics that the API adds.
 fn scrape_server() -> String {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut command = Command::new(built_program("campana"));
-    command.current_dir(&directory);
-    command.args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address=127.0.0.1:0"]);
-    command.args(flags_for_all_metrics(directory.path()));
-    let server = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
+    let flags = flags_for_all_metrics(directory.path());
+    let server = Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
     server.request("GET", "/metrics", b"").expect("it responds").text()
 }
 

@@ -1,11 +1,10 @@
 //! Scenarios in which a notification must be sent despite a fault, and no false resolution may be
 //! sent. Each is one test per server binary, with real processes.
 //!
-//! They also run against Alertmanager if it is available (`oracle::`), which validates their
+//! With `--ignored` they run against Alertmanager (`oracle::`), which validates their
 //! expectations; if it behaves differently, the list gives the reason. The arguments are those of
 //! libtest. Timeouts are generous, because the machine may be loaded, but far shorter than the wait
 //! for the next flush or for a flush to time out.
-#![allow(clippy::print_stdout, reason = "it reports as test programs do")]
 
 mod delivery;
 mod integrations;
@@ -17,10 +16,8 @@ mod state;
 
 use std::{path::Path, process::ExitCode};
 
-use campana_tests::{
-    drivers::{PEERS, built_program, peer},
-    runner::{self, Test},
-};
+use campana_tests::{drivers::built_program, trials};
+use libtest_mimic::Trial;
 
 /// One scenario, which panics if its expectations are not met.
 struct Scenario {
@@ -42,8 +39,6 @@ macro_rules! list {
 }
 use list;
 
-/// Enough threads to overlap the waits, and few enough for two cores to keep up.
-const THREADS: usize = 24;
 const PROGRAMS: [&str; 2] = ["campana", "campana-std"];
 
 fn all() -> Vec<Scenario> {
@@ -62,37 +57,28 @@ fn all() -> Vec<Scenario> {
 
 /// Returns the flags for a server without gossip. Alertmanager has no warm-up flag.
 fn alone(executable: &Path, warm_up: &str) -> Vec<String> {
-    let mut flags = vec!["--cluster.listen-address=".to_owned()];
-    if !executable.ends_with("alertmanager") {
-        flags.push(format!("--dispatch.warm-up={warm_up}"));
-    }
-    flags
+    let is_campana = !executable.ends_with("alertmanager");
+    Vec::from_iter(is_campana.then(|| format!("--dispatch.warm-up={warm_up}")))
 }
 
 fn main() -> ExitCode {
-    let alertmanager = peer("alertmanager");
-    if alertmanager.is_none() {
-        println!("the oracle is skipped: {PEERS} does not name the folder of the real programs");
-    }
+    let arguments = trials::arguments();
     let (mut tests, mut oracle_tests) = (Vec::new(), Vec::new());
     for Scenario { name, run, differs_on_oracle } in all() {
         for program in PROGRAMS {
-            tests.push(Test::new(format!("{program}::{name}"), move || {
+            tests.push(Trial::test(format!("{program}::{name}"), move || {
                 run(&built_program(program));
-                Ok(None)
+                Ok(())
             }));
         }
-        if let Some(alertmanager) = alertmanager.clone() {
-            oracle_tests.push(Test::new(format!("oracle::{name}"), move || {
-                if differs_on_oracle.is_none() {
-                    run(&alertmanager);
-                }
-                Ok(differs_on_oracle)
-            }));
-        }
+        oracle_tests.push(trials::on_oracle(&arguments, name, differs_on_oracle, move |oracle| {
+            run(oracle);
+            Ok(())
+        }));
     }
     // Alertmanager reports that it is ready even if its state transfer timed out, so it must not
     // compete with the debug builds for the CPU.
-    let results = [tests, oracle_tests].map(|tests| runner::run(tests, THREADS));
+    let results =
+        [tests, oracle_tests].map(|tests| libtest_mimic::run(&arguments, tests).exit_code());
     if results == [ExitCode::SUCCESS; 2] { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

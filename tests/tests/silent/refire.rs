@@ -30,7 +30,7 @@ fn a_node_without_peers_notifies_a_refiring_alert(executable: &Path) {
 }
 
 fn a_node_without_gossip_notifies_a_refiring_alert(executable: &Path) {
-    fires_again(executable, &["--cluster.listen-address=".into()]);
+    fires_again(executable, &[]);
 }
 
 fn fires_again(executable: &Path, flags: &[String]) {

@@ -2,6 +2,7 @@
 //! that fails lists every place and says what to do; exceptions stand here, each with its reason.
 
 mod environment;
+mod ignored;
 mod layers;
 mod manifests;
 mod shape;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
-use campana_tests::drivers::{PEERS, Program, built_program, peer};
+use campana_tests::drivers::{Program, built_program, tool};
 use serde_json::{Value, json};
 
 use super::Workdir;
@@ -27,9 +27,7 @@ fn known(server: &Program) -> Vec<Value> {
 /// Imports a file with one expired silence, and then imports the server's own export.
 fn imports(executable: &Path) {
     let workdir = Workdir::new();
-    let config = workdir.directory.path().join("tree.yml");
-    let data = workdir.directory.path().join("data");
-    let start = || Program::start(executable, &config, &data, &[]).expect("it starts");
+    let start = || workdir.serve(executable, "tree.yml");
     let mut server = start();
     let run = |server: &Program, args: &[&str], input: &str| {
         let url = format!("--alertmanager.url={}", server.url());
@@ -80,19 +78,15 @@ fn campana_std_imports_a_file() {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn alertmanager_imports_a_file() {
-    match peer("alertmanager") {
-        Some(alertmanager) => imports_one_by_one(&alertmanager),
-        None => eprintln!("skipped: {PEERS} does not name the folder of the real programs"),
-    }
+    imports_one_by_one(&tool("alertmanager"));
 }
 
 /// Imports into a server that accepts only one silence per request.
 fn imports_one_by_one(executable: &Path) {
     let workdir = Workdir::new();
-    let config = workdir.directory.path().join("tree.yml");
-    let data = workdir.directory.path().join("data");
-    let server = Program::start(executable, &config, &data, &[]).expect("it starts");
+    let server = workdir.serve(executable, "tree.yml");
     let file = workdir.directory.path().join("silences.json");
     let far = "2099-01-01T00:00:00Z";
     let id = "00000000-0000-4000-8000-000000000000";

@@ -8,9 +8,7 @@ use serde_json::{Value, json};
 use super::Workdir;
 
 fn serve(workdir: &Workdir) -> (Program, String) {
-    let path = |name| workdir.directory.path().join(name);
-    let server = Program::start(&built_program("campana"), &path("small.yml"), &path("data"), &[]);
-    let server = server.expect("it starts");
+    let server = workdir.serve(&built_program("campana"), "small.yml");
     let flag = format!("--alertmanager.url={}", server.url());
     (server, flag)
 }

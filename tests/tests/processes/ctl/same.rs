@@ -1,8 +1,8 @@
 //! Every command compared with the real amtool, on the same files and the same server.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use campana_tests::drivers::{PEERS, Program, built_program, peer};
+use campana_tests::drivers::{built_program, tool};
 
 use super::{
     Expect::{self, Differs, Same},
@@ -14,22 +14,14 @@ fn assert_no_problems(problems: Vec<String>) {
     assert!(problems.is_empty(), "{} differ:\n{}", problems.len(), problems.join("\n"));
 }
 
-/// Returns the path of amtool, or prints a skip notice.
-fn amtool() -> Option<PathBuf> {
-    let found = peer("amtool");
-    if found.is_none() {
-        eprintln!("skipped: {PEERS} names no folder with amtool");
-    }
-    found
-}
-
 const WARNS: &str = "Alertmanager warns of its own default URL; here only of one that is given";
 
 const STDERR: &str = "old syntax is warned of on standard error";
 
 #[test]
+#[ignore = "needs amtool"]
 fn offline_commands_match_amtool() {
-    let Some(amtool) = amtool() else { return };
+    let amtool = tool("amtool");
     let workdir = Workdir::new();
     let texts = "errors name line and column";
     let render = |text: &'static str| {
@@ -129,11 +121,9 @@ fn offline_commands_match_amtool() {
 
 /// Runs all commands that need a server against this binary.
 fn online(server: &Path) {
-    let Some(amtool) = amtool() else { return };
+    let amtool = tool("amtool");
     let workdir = Workdir::new();
-    let config = workdir.directory.path().join("tree.yml");
-    let server = Program::start(server, &config, &workdir.directory.path().join("data"), &[]);
-    let server = server.unwrap_or_else(|e| panic!("{e}"));
+    let server = workdir.serve(server, "tree.yml");
     let url = format!("--alertmanager.url={}", server.url());
     let mut problems = Vec::new();
     let mut both = |args: &[&str], input: &str, expect: &Expect| {
@@ -309,18 +299,19 @@ fn reads() -> Vec<(Vec<&'static str>, Expect)> {
 }
 
 #[test]
+#[ignore = "needs amtool"]
 fn commands_on_campana_match_amtool() {
     online(&built_program("campana"));
 }
 
 #[test]
+#[ignore = "needs amtool"]
 fn commands_on_campana_std_match_amtool() {
     online(&built_program("campana-std"));
 }
 
 #[test]
+#[ignore = "needs Alertmanager and amtool"]
 fn commands_on_alertmanager_match_amtool() {
-    if let Some(alertmanager) = peer("alertmanager") {
-        online(&alertmanager);
-    }
+    online(&tool("alertmanager"));
 }

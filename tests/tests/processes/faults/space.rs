@@ -14,9 +14,9 @@ use campana_host::clock;
 use super::*;
 
 campana_tests::on_both! {
-    busy_state_does_not_fill_a_small_volume,
-    a_volume_full_of_journal_recovers,
-    old_history_makes_room_before_a_write_is_refused,
+    busy_state_does_not_fill_a_small_volume: "needs user namespaces",
+    a_volume_full_of_journal_recovers: "needs user namespaces",
+    old_history_makes_room_before_a_write_is_refused: "needs user namespaces",
     a_kill_during_a_size_triggered_checkpoint_loses_nothing,
 }
 
@@ -39,7 +39,7 @@ impl Test {
 }
 
 fn busy_state_does_not_fill_a_small_volume(executable: &Path) {
-    let Some(test) = Test::on_volume(executable, VOLUME, |_| {}) else { return };
+    let test = Test::on_volume(executable, VOLUME, |_| {});
     for value in 0..400 {
         assert_eq!(test.update(value), 200, "update {value}: {:#?}", test.program.log());
     }
@@ -71,7 +71,7 @@ fn a_volume_full_of_journal_recovers(executable: &Path) {
         }
         fs::write(directory.join("campana.journal.00000001"), bytes).expect("written");
     };
-    let Some(mut test) = Test::on_volume(executable, VOLUME, fill) else { return };
+    let mut test = Test::on_volume(executable, VOLUME, fill);
     let values = |test: &Test| -> Vec<Value> {
         test.alerts().iter().map(|it| it["annotations"].clone()).collect()
     };
@@ -98,7 +98,7 @@ fn old_history_makes_room_before_a_write_is_refused(executable: &Path) {
             fs::write(directory.join(history::file_name(number)), bytes).expect("written");
         }
     };
-    let Some(mut test) = Test::on_volume(executable, VOLUME, fill) else { return };
+    let mut test = Test::on_volume(executable, VOLUME, fill);
     for value in 0..60 {
         assert_eq!(
             (test.update(value), test.silence("S")),
@@ -115,7 +115,7 @@ fn old_history_makes_room_before_a_write_is_refused(executable: &Path) {
 }
 
 fn a_kill_during_a_size_triggered_checkpoint_loses_nothing(executable: &Path) {
-    let Some(mut test) = Test::with_shim(executable) else { return };
+    let mut test = Test::with_shim(executable);
     let (data, mut values) = (test.data(), 0..2000);
     let temporary = data.join("campana.checkpoint.tmp");
     for round in 0..4 {

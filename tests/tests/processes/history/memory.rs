@@ -17,7 +17,7 @@ use campana_core::{
     time::{Stamp, Timestamp},
 };
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program, built_program},
     http,
 };
 use serde_json::json;
@@ -81,9 +81,7 @@ fn write_history(directory: &Path, bytes: usize, distinct: u64, padding: usize) 
 }
 
 fn start(executable: &Path, directory: &Path) -> Program {
-    let config = directory.join("c.yml");
-    fs::write(&config, CONFIG).expect("a file");
-    Program::start(executable, &config, directory, &[]).expect("it starts")
+    Launcher::new(executable, directory).config(CONFIG).flags(["--storage.path=."]).start()
 }
 
 /// Returns the peak resident memory, or 0 on a system without `/proc`.
@@ -162,9 +160,9 @@ fn clients_that_do_not_read_keep_no_post_out(executable: &Path) {
 }
 
 #[test]
-#[ignore = "writes and reads twice the default maximum of history"]
+#[ignore = "measures readers of twice the default maximum of history"]
 #[allow(clippy::print_stdout, reason = "it measures")]
-fn readers_of_the_largest_history() {
+fn measurement_of_readers_of_the_largest_history() {
     for (name, distinct) in [("ever-new", u64::MAX), ("flapping", 50)] {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         fs::remove_dir_all(&directory).ok();

@@ -9,7 +9,7 @@ use campana_sim::{
 };
 use serde_json::json;
 
-use super::{ctl, json_of};
+use super::{Output, ctl, json_of};
 
 /// Returns which webhook got which alert as firing.
 fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
@@ -50,7 +50,8 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
             ["--since=1970-01-02T00:00:00Z", "--until=2200-01-01T00:00:00Z", "--history", &history];
         let run = |words: &[&[&str]]| ctl(directory.path(), &words.concat());
 
-        let (_, out, err) = run(&[&["what-if", &config, "-ojson", period[0]], &period[2..]]);
+        let Output { out, err, .. } =
+            run(&[&["what-if", &config, "-ojson", period[0]], &period[2..]]);
         assert_eq!(err, "", "seed {seed}");
         // The files come from a running server, so they do not cover the time after the last
         // record.
@@ -60,7 +61,7 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         if !json_of(out.as_bytes())["changed"].as_array().expect("a list").iter().any(is_moved) {
             missed.push(format!("seed {seed}: what-if misses {mistake}"));
         }
-        let (_, test, err) = run(&[&["history", "test"], &period]);
+        let Output { out: test, err, .. } = run(&[&["history", "test"], &period]);
         assert_eq!(err, "", "seed {seed}");
         // A test may lack notifications of history, and says so.
         let is_announced =
@@ -68,13 +69,13 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         let is_covered = before.symmetric_difference(&after).any(|(hook, _)| !is_announced(hook));
         let test = write("a.test.yml", test.as_bytes());
         let original = write("old.yml", workload.setup.text().as_bytes());
-        let (code, out, err) = run(&[&["test", &test, "--config.file", &original]]);
-        assert_eq!(code, Some(0), "seed {seed}: {out}{err}");
-        let (code, out, _) = run(&[&["test", &test, "--config.file", &config]]);
-        if is_covered && (code != Some(1) || !out.contains("<--")) {
+        let Output { code, out, err } = run(&[&["test", &test, "--config.file", &original]]);
+        assert_eq!(code, 0, "seed {seed}: {out}{err}");
+        let Output { code, out, .. } = run(&[&["test", &test, "--config.file", &config]]);
+        if is_covered && (code != 1 || !out.contains("<--")) {
             missed.push(format!("seed {seed}: the test misses {mistake}: {out}"));
         }
-        found.extend((code == Some(1)).then_some(mistake));
+        found.extend((code == 1).then_some(mistake));
     }
     assert!(missed.is_empty(), "{missed:#?}");
     assert_eq!(found.len(), 5, "{found:?}");
@@ -92,12 +93,12 @@ fn a_test_of_outages_and_crashes_passes_for_its_own_configuration() {
             fs::write(home.join(name), bytes).expect("a file");
         }
         let history = format!("--history={}", home.display());
-        let (_, test, err) =
+        let Output { out: test, err, .. } =
             ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
         let path = home.join("a.test.yml");
         fs::write(&path, &test).expect("a file");
-        let (code, out, _) = ctl(home, &["test", &path.display().to_string()]);
-        assert_eq!(code, Some(0), "seed {seed}: {err}{out}");
+        let Output { code, out, .. } = ctl(home, &["test", &path.display().to_string()]);
+        assert_eq!(code, 0, "seed {seed}: {err}{out}");
         retries += test.matches("between:").count();
         crashes += test.matches("restart: kill").count();
     }
@@ -131,7 +132,8 @@ fn a_generated_test_acknowledges_the_firing_that_was_acknowledged() {
         fs::write(home.join(name), bytes).expect("a file");
     }
     let history = format!("--history={}", home.display());
-    let (_, test, err) = ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
+    let Output { out: test, err, .. } =
+        ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
     assert!(test.contains(" resolve:"), "{err}{test}");
     let (first_firing, _) = test.split_once(" resolve:").expect("the alert resolves");
     assert!(first_firing.contains(" ack:"), "{test}");

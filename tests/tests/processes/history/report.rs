@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{ctl, json_of, recording::Recording};
+use super::{Output, ctl, json_of, recording::Recording};
 
 const CONFIG: &str = "
 route:
@@ -44,8 +44,9 @@ fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
     // POSIX zones in which the period is around 03:00 and around 15:00.
     let [night, day] = [21, 9].map(|shift| format!("--timezone=ZZZ{}", (hour + shift) % 24));
     let report = |words: &[&str]| {
-        let (code, out, err) = ctl(directory.path(), &[&["report", &history], words].concat());
-        assert_eq!((code, &*err), (Some(0), ""));
+        let Output { code, out, err } =
+            ctl(directory.path(), &[&["report", &history], words].concat());
+        assert_eq!((code, &*err), (0, ""));
         out
     };
 
@@ -79,6 +80,7 @@ fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
         ["pager", "Flap", "8", "0", "0", "4", "3", "1", "unknown"]
     );
     assert!(text.contains("Note: the change is unknown") && text.contains("=1+1\\n"), "{text}");
-    let (code, _, err) = ctl(directory.path(), &["report", &history, "--since=3d", "--until=2d"]);
-    assert!(code == Some(1) && err.contains("history has no record of this period"), "{err}");
+    let Output { code, err, .. } =
+        ctl(directory.path(), &["report", &history, "--since=3d", "--until=2d"]);
+    assert!(code == 1 && err.contains("history has no record of this period"), "{err}");
 }

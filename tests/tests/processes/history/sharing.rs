@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use campana_core::{cli::Options, node::load_config, notify::integration::LISTS};
 use serde_json::{Value, json};
 
-use super::{DOWN, afternoon, ctl, recording::Recording};
+use super::{DOWN, Output, afternoon, ctl, recording::Recording};
 
 const MARKER: &str = "s3cret";
 
@@ -110,8 +110,8 @@ fn marked_config() -> String {
 /// Runs a command on the history in a directory, which must succeed.
 fn run(directory: &Path, history: &Path, args: &[&str]) -> String {
     let history = format!("--history={}", history.display());
-    let (code, out, err) = ctl(directory, &[args, &[&history]].concat());
-    assert_eq!(code, Some(0), "{args:?}\n{out}{err}");
+    let Output { code, out, err } = ctl(directory, &[args, &[&history]].concat());
+    assert_eq!(code, 0, "{args:?}\n{out}{err}");
     out
 }
 
@@ -122,8 +122,8 @@ fn shared_files(directory: &Path, since: &str, test_args: &[&str]) -> [String; 2
     run(directory, &bundle, &["replay"]);
     let test = run(directory, directory, &[&["history", "test", since], test_args].concat());
     fs::write(&file, &test).expect("a file");
-    let (code, out, _) = ctl(directory, &["test", &file.to_string_lossy()]);
-    assert_eq!(code, Some(0), "{out}\n{test}");
+    let Output { code, out, .. } = ctl(directory, &["test", &file.to_string_lossy()]);
+    assert_eq!(code, 0, "{out}\n{test}");
     [String::from_utf8_lossy(&fs::read(bundle).expect("a bundle")).into_owned(), test]
 }
 

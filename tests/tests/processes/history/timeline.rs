@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{DOWN, ctl, recording::Recording};
+use super::{DOWN, Output, ctl, recording::Recording};
 
 const CONFIG: &str = "
 route: {receiver: pager, group_by: [alertname], group_wait: 10s, group_interval: 1m}
@@ -11,9 +11,9 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://h/'}]}]";
 /// Returns the lines of the timeline without their times, with single spaces.
 fn timeline(directory: &Path, words: &[&str]) -> Vec<String> {
     let history = format!("--history={}", directory.display());
-    let (code, out, err) =
+    let Output { code, out, err } =
         ctl(directory, &[&["history", "show", &history, "--date.format=T"], words].concat());
-    assert_eq!((code, &*err), (Some(0), ""));
+    assert_eq!((code, &*err), (0, ""));
     out.lines().map(|line| line.split_whitespace().skip(1).collect::<Vec<_>>().join(" ")).collect()
 }
 
@@ -99,22 +99,22 @@ fn every_command_reports_the_gaps() {
         &["bundle", bundle],
     ];
     for command in commands {
-        let (code, out, err) = ctl(directory, &[command, &[&history]].concat());
-        assert_eq!(code, Some(0), "{command:?}: {out}{err}");
+        let Output { code, out, err } = ctl(directory, &[command, &[&history]].concat());
+        assert_eq!(code, 0, "{command:?}: {out}{err}");
         assert!(
             causes[1..].iter().all(|it| out.contains(it) || err.contains(it)),
             "{command:?}: {out}{err}"
         );
     }
-    let (code, _, err) = ctl(directory, &["replay", &history, "--since=5m"]);
-    assert!(code == Some(1) && err.contains("history has no record of this period"), "{err}");
+    let Output { code, err, .. } = ctl(directory, &["replay", &history, "--since=5m"]);
+    assert!(code == 1 && err.contains("history has no record of this period"), "{err}");
     for (words, error) in [
         (&["bundle", config][..], "it exists and is not a bundle"),
         (&["what-if", config, "--fail-if="], "--fail-if has no condition"),
         (&["history", "--since=1h", "--until=2h"], "--since must be before --until"),
     ] {
-        let (code, _, err) = ctl(directory, &[words, &[&history]].concat());
-        assert!(code == Some(1) && err.contains(error), "{words:?}: {err}");
+        let Output { code, err, .. } = ctl(directory, &[words, &[&history]].concat());
+        assert!(code == 1 && err.contains(error), "{words:?}: {err}");
     }
     std::fs::remove_file(directory.join("campana.history.00000002")).expect("it is there");
     assert!(timeline(directory, &["Other"])[1].ends_with("a history file is damaged or missing"));

@@ -13,10 +13,10 @@ use campana_core::{
     simulation::what_if::{Candidate, Job, Period},
     time::Timestamp,
 };
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::Launcher;
 use serde_json::{Value, json};
 
-use super::{ctl, json_of, recording::Recording};
+use super::{Output, ctl, json_of, recording::Recording};
 
 campana_tests::on_both! {
     a_job_that_exceeds_its_budget_fails,
@@ -42,11 +42,7 @@ fn one_page() -> Recording {
 }
 
 /// Compares a recording with [`CONFIG`] after one replacement.
-fn what_if(
-    directory: &Path,
-    [from, to]: [&str; 2],
-    args: &[&str],
-) -> (Option<i32>, String, String) {
+fn what_if(directory: &Path, [from, to]: [&str; 2], args: &[&str]) -> Output {
     assert!(CONFIG.contains(from));
     let new = directory.join("new.yml");
     fs::write(&new, CONFIG.replacen(from, to, 1)).expect("a file");
@@ -60,8 +56,8 @@ fn a_message_template_that_always_fails_is_noted() {
     for (text, is_noted) in [("{{ .Status }}", false), ("{{ nope . }}", true)] {
         let slack =
             format!("slack_configs: [{{api_url: 'http://h/', text: '{text}'}}], log_configs");
-        let (code, out, err) = what_if(directory.path(), ["log_configs", &slack], &[]);
-        assert_eq!((code, out.contains("always fail")), (Some(0), is_noted), "{out}{err}");
+        let Output { code, out, err } = what_if(directory.path(), ["log_configs", &slack], &[]);
+        assert_eq!((code, out.contains("always fail")), (0, is_noted), "{out}{err}");
         assert!(!out.contains("differ from history"), "{out}");
     }
 }
@@ -82,13 +78,13 @@ fn the_first_line_names_the_worst_change() {
         ([wait, "group_wait: 0s"], false, "earlier."),
         ([wait, wait], false, "and no notification would be added or rescheduled."),
     ] {
-        let (code, out, err) = what_if(directory.path(), change, &["--fail-if=dropped"]);
+        let Output { code, out, err } = what_if(directory.path(), change, &["--fail-if=dropped"]);
         assert!(out.lines().next().is_some_and(|it| it.contains(first)), "{change:?}\n{out}{err}");
-        assert_eq!(code, Some(i32::from(dropped)), "{change:?}\n{out}{err}");
+        assert_eq!(code, i32::from(dropped), "{change:?}\n{out}{err}");
     }
     let args = ["--fail-if=lost", "-o", "json"];
-    let (code, out, err) = what_if(directory.path(), ["=page", "=pgae"], &args);
-    assert_eq!(code, Some(0), "the chat still gets it: {err}");
+    let Output { code, out, err } = what_if(directory.path(), ["=page", "=pgae"], &args);
+    assert_eq!(code, 0, "the chat still gets it: {err}");
     assert_eq!(json_of(out.as_bytes())["losses"], json!([{"name": "pager", "alerts": 1}]));
 }
 
@@ -100,7 +96,7 @@ fn a_loss_names_the_inhibit_rule_that_may_cause_it() {
   - {source_matchers: [alertname=Down], target_matchers: [alertname=Other]}
   - {source_matchers: [alertname=Down], target_matchers: [severity=page]}
 receivers:";
-    let (_, out, _) = what_if(recording.stop().path(), ["receivers:", rules], &[]);
+    let Output { out, .. } = what_if(recording.stop().path(), ["receivers:", rules], &[]);
     assert!(out.contains("it is muted (inhibit_rules[1] targets it)"), "{out}");
 }
 
@@ -137,9 +133,10 @@ fn both_runs_continue_until_pending_notifications_are_sent() {
     let mut recording = Recording::begin(CONFIG, 3600);
     recording.at(3599).fire(&PAGE);
     let directory = recording.stop();
-    let (_, out, _) = what_if(directory.path(), ["=page", "=pgae"], &[]);
+    let Output { out, .. } = what_if(directory.path(), ["=page", "=pgae"], &[]);
     assert!(out.starts_with("1 alert: pager WOULD LOSE 1."), "{out}");
-    let (_, out, _) = what_if(directory.path(), ["group_by: [alertname]", "group_wait: 9h"], &[]);
+    let Output { out, .. } =
+        what_if(directory.path(), ["group_by: [alertname]", "group_wait: 9h"], &[]);
     assert!(out.contains("up to 8h59m30s later"), "{out}");
     assert!(out.lines().any(|it| it.split_whitespace().take(3).eq(["all", "3", "3"])), "{out}");
 }
@@ -150,7 +147,7 @@ fn an_alert_that_was_delivered_before_the_period_can_be_lost() {
     // The second alert comes after a day, and so begins a new file.
     recording.at(23 * 3600).fire(&PAGE).at(24 * 3600 + 60).fire(&[("alertname", "B")]);
     recording.at(26 * 3600);
-    let (_, out, _) = what_if(recording.stop().path(), ["=page", "=pgae"], &["--since=1h"]);
+    let Output { out, .. } = what_if(recording.stop().path(), ["=page", "=pgae"], &["--since=1h"]);
     assert!(out.starts_with("2 alerts: pager WOULD LOSE 1."), "{out}");
 }
 
@@ -158,9 +155,9 @@ fn an_alert_that_was_delivered_before_the_period_can_be_lost() {
 fn a_route_without_alerts_is_named_as_untested() {
     let mut recording = Recording::begin(CONFIG, 3600);
     recording.fire(&[("alertname", "B")]).at(3600);
-    let (_, out, _) = what_if(recording.stop().path(), ["=page", "=pgae"], &[]);
+    let Output { out, .. } = what_if(recording.stop().path(), ["=page", "=pgae"], &[]);
     assert!(out.contains("are not tested: {}/{severity=\"pgae\"} to pager\n"), "{out}");
-    let (_, out, _) = what_if(one_page().stop().path(), ["", ""], &[]);
+    let Output { out, .. } = what_if(one_page().stop().path(), ["", ""], &[]);
     assert!(!out.contains("not tested"), "{out}");
 }
 
@@ -171,25 +168,26 @@ fn commands_say_what_they_could_not_check() {
     recording.at(3560).fire(&PAGE).at(3592);
     let directory = recording.stop();
     let (home, history) = (directory.path(), format!("--history={}", directory.path().display()));
-    let (code, _, err) = ctl(home, &["replay", &history]);
-    assert!(code == Some(1) && err.contains("nothing was compared"), "{err}");
+    let Output { code, err, .. } = ctl(home, &["replay", &history]);
+    assert!(code == 1 && err.contains("nothing was compared"), "{err}");
     assert!(err.contains("in the first and last 5s were not compared: 3"), "{err}");
-    let (_, out, _) = ctl(home, &["history", "--receiver=pagr", &history]);
+    let Output { out, .. } = ctl(home, &["history", "--receiver=pagr", &history]);
     assert!(out.ends_with("receivers with notifications: chat, pager\n"), "{out}");
 
     let config = home.join("empty.yml");
     fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
     let config = format!("--config.file={}", config.display());
-    let (code, _, err) = ctl(home, &["receiver", "test", "--all", &config]);
-    assert!(code == Some(1) && err.contains("nothing was tested"), "{err}");
+    let Output { code, err, .. } = ctl(home, &["receiver", "test", "--all", &config]);
+    assert!(code == 1 && err.contains("nothing was tested"), "{err}");
 }
 
 #[test]
 fn a_check_fails_if_it_could_not_check() {
     let same = ["", ""];
     let check = |directory: &Path, change, args: &[&str], failure: &str| {
-        let (code, out, err) = what_if(directory, change, &[&["--fail-if=lost"], args].concat());
-        assert_eq!(code, Some(i32::from(!failure.is_empty())), "{args:?}\n{out}{err}");
+        let Output { code, out, err } =
+            what_if(directory, change, &[&["--fail-if=lost"], args].concat());
+        assert_eq!(code, i32::from(!failure.is_empty()), "{args:?}\n{out}{err}");
         assert!(err.contains(failure), "{args:?}\n{err}");
         out
     };
@@ -222,9 +220,10 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     }
     recording.fire(&[("alertname", "B")]).at(590);
     let directory = recording.stop();
-    let config = directory.path().join("c.yml");
-    fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
-    let server = Program::start(executable, &config, directory.path(), &[]).expect("it starts");
+    let server = Launcher::new(executable, &directory)
+        .config("route: {receiver: a}\nreceivers: [{name: a}]")
+        .flags(["--storage.path=."])
+        .start();
     let failure = |route: Value, integrations: usize| {
         let receivers = json!([{"name": "a", "log_configs": vec![json!({}); integrations]}]);
         let config = json!({"route": route, "receivers": receivers}).to_string();

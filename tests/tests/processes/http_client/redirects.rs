@@ -1,13 +1,12 @@
 //! Which redirected notifications count as delivered, and that those are posted only once.
 
 use std::{
-    fs,
     path::Path,
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::Launcher;
 
 use super::{
     TIMEOUT, post,
@@ -74,15 +73,12 @@ fn play(executable: &Path, cases: &[(&str, &str)], is_delivered: bool) {
         receivers += &format!("- name: {name}\n  {settings}\n");
     }
     let directory = tempfile::tempdir().expect("a directory");
-    let config = directory.path().join("c.yml");
     let text = format!(
         "route:\n  receiver: case0x\n  group_by: ['...']\n  group_wait: 0s\n  routes:\n{routes}\
          receivers:\n{receivers}"
     );
-    fs::write(&config, text).expect("written");
-    let flags = ["--log.level=debug".into()];
-    let program = Program::start(executable, &config, &directory.path().join("data"), &flags)
-        .expect("it runs");
+    let program =
+        Launcher::new(executable, &directory).config(&text).flags(["--log.level=debug"]).start();
     post(&program, &names.iter().map(String::as_str).collect::<Vec<_>>());
 
     let end = Instant::now() + TIMEOUT;

@@ -43,7 +43,10 @@ impl Received {
 }
 
 /// A request handler, which returns the raw response.
-type Handler = fn(&Received) -> String;
+type Handler = dyn Fn(&Received) -> String + Send + Sync;
+
+/// The result of a handler that closes the connection without a response.
+pub(crate) const DISCONNECT: &str = "disconnect";
 
 /// A server on a port of its own. It lives as long as the test.
 pub(crate) struct Server {
@@ -69,7 +72,11 @@ trait Both: Read + Write + Send {}
 impl<T: Read + Write + Send> Both for T {}
 
 impl Server {
-    pub(crate) fn start(tls: Tls, handler: Handler) -> Self {
+    pub(crate) fn start(
+        tls: Tls,
+        handler: impl Fn(&Received) -> String + Send + Sync + 'static,
+    ) -> Self {
+        let handler = Arc::new(handler);
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let port = listener.local_addr().expect("bound").port();
         let received: Arc<Mutex<Vec<Received>>> = Arc::default();
@@ -78,16 +85,16 @@ impl Server {
         thread::spawn(move || {
             for (connection, stream) in listener.incoming().map_while(Result::ok).enumerate() {
                 let shared = shared.clone();
-                let settings = settings.clone();
+                let (settings, handler) = (settings.clone(), handler.clone());
                 stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
                 // A client that disconnects only ends its own connection.
                 thread::spawn(move || match settings {
-                    None => serve(stream, None, connection, &shared, handler).ok(),
+                    None => serve(stream, None, connection, &shared, &*handler).ok(),
                     Some(settings) => {
                         let plain = stream.try_clone().ok()?;
                         let session = ServerConnection::new(settings).ok()?;
                         let both = StreamOwned::new(session, stream);
-                        serve(both, Some(plain), connection, &shared, handler).ok()
+                        serve(both, Some(plain), connection, &shared, &*handler).ok()
                     }
                 });
             }
@@ -133,7 +140,7 @@ fn serve(
     plain: Option<TcpStream>,
     connection: usize,
     shared: &Mutex<Vec<Received>>,
-    handler: Handler,
+    handler: &Handler,
 ) -> io::Result<()> {
     let mut reader = BufReader::new(stream);
     loop {
@@ -158,6 +165,9 @@ fn serve(
         received.body = String::from_utf8_lossy(&body).into_owned();
         let text = handler(&received);
         shared.lock().expect("no panic with the lock held").push(received);
+        if text == DISCONNECT {
+            return Ok(());
+        }
         reader.get_mut().write_all(text.as_bytes())?;
         reader.get_mut().flush()?;
         if text.contains("Connection: close") {

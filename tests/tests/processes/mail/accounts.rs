@@ -11,19 +11,19 @@ use std::{
     time::Duration,
 };
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::{Launcher, Program};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{PASSWORD, Server, WAIT_MAX, wait};
 
 campana_tests::on_both! {
-    a_wrong_password_is_tried_once_for_all_receivers,
-    a_rotated_refresh_token_survives_reloads_and_kills,
-    a_refused_access_token_is_replaced_at_once,
-    an_echoed_refresh_token_is_not_logged,
-    a_damaged_token_file_does_not_stop_mail,
-    a_token_file_of_another_format_is_logged_and_kept,
+    a_wrong_password_is_tried_once_for_all_receivers: "needs aiosmtpd",
+    a_rotated_refresh_token_survives_reloads_and_kills: "needs aiosmtpd",
+    a_refused_access_token_is_replaced_at_once: "needs aiosmtpd",
+    an_echoed_refresh_token_is_not_logged: "needs aiosmtpd",
+    a_damaged_token_file_does_not_stop_mail: "needs aiosmtpd",
+    a_token_file_of_another_format_is_logged_and_kept: "needs aiosmtpd",
 }
 
 const RECEIVERS: usize = 8;
@@ -96,11 +96,11 @@ struct Site {
 }
 
 impl Site {
-    fn new(mechanism: &str, credentials: Value) -> Option<Self> {
-        let server = Server::start(json!({"auth": mechanism}))?;
+    fn new(mechanism: &str, credentials: Value) -> Self {
+        let server = Server::start(json!({"auth": mechanism}));
         let site = Self { server, directory: tempfile::tempdir().expect("a directory") };
         site.configure(credentials);
-        Some(site)
+        site
     }
 
     fn configure(&self, mut global: Value) {
@@ -125,9 +125,7 @@ impl Site {
     }
 
     fn start(&self, executable: &Path) -> Program {
-        let flags = ["--log.level=debug".into()];
-        Program::start(executable, &self.path("config.yml"), &self.path("data"), &flags)
-            .expect("it runs")
+        Launcher::new(executable, &self.directory).flags(["--log.level=debug"]).start()
     }
 
     /// Waits until every receiver has a mail about an alert.
@@ -154,7 +152,7 @@ fn fire(program: &Program, name: &str) {
 }
 
 fn a_wrong_password_is_tried_once_for_all_receivers(executable: &Path) {
-    let Some(site) = Site::new("PLAIN", json!({"smtp_auth_password": "wrong"})) else { return };
+    let site = Site::new("PLAIN", json!({"smtp_auth_password": "wrong"}));
     let program = site.start(executable);
     fire(&program, "First");
     assert!(program.wait_log("refused the login of user", WAIT_MAX), "{:#?}", program.log());
@@ -168,7 +166,7 @@ fn a_wrong_password_is_tried_once_for_all_receivers(executable: &Path) {
 
 fn a_rotated_refresh_token_survives_reloads_and_kills(executable: &Path) {
     let tokens = TokenServer::start(0);
-    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let site = Site::new("XOAUTH2", tokens.settings("one"));
     let mut program = site.start(executable);
     fire(&program, "First");
     site.expect_mails(&program, "First");
@@ -196,7 +194,7 @@ fn a_rotated_refresh_token_survives_reloads_and_kills(executable: &Path) {
 fn an_echoed_refresh_token_is_not_logged(executable: &Path) {
     let mut settings = TokenServer::start(0).settings("one");
     settings["smtp_auth_oauth2"]["refresh_token"] = "1//r3fresh-old".into();
-    let Some(site) = Site::new("XOAUTH2", settings) else { return };
+    let site = Site::new("XOAUTH2", settings);
     let program = site.start(executable);
     fire(&program, "First");
     assert!(program.wait_log("bad token", WAIT_MAX));
@@ -206,7 +204,7 @@ fn an_echoed_refresh_token_is_not_logged(executable: &Path) {
 
 fn a_refused_access_token_is_replaced_at_once(executable: &Path) {
     let tokens = TokenServer::start(1);
-    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let site = Site::new("XOAUTH2", tokens.settings("one"));
     let program = site.start(executable);
     fire(&program, "First");
     site.expect_mails(&program, "First");
@@ -216,7 +214,7 @@ fn a_refused_access_token_is_replaced_at_once(executable: &Path) {
 
 fn a_damaged_token_file_does_not_stop_mail(executable: &Path) {
     let tokens = TokenServer::start(0);
-    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let site = Site::new("XOAUTH2", tokens.settings("one"));
     fs::create_dir(site.path("data")).expect("the directory is ours");
     fs::write(site.path("data/campana.tokens"), r#"["r3fresh-9"#).expect("the directory is ours");
     let program = site.start(executable);
@@ -227,7 +225,7 @@ fn a_damaged_token_file_does_not_stop_mail(executable: &Path) {
 
 fn a_token_file_of_another_format_is_logged_and_kept(executable: &Path) {
     let tokens = TokenServer::start(0);
-    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let site = Site::new("XOAUTH2", tokens.settings("one"));
     let file = site.path("data/campana.tokens");
     let newer = r#"{"format":2,"accounts":["r3fresh-9"]}"#;
     fs::create_dir(site.path("data")).expect("the directory is ours");

@@ -1,9 +1,7 @@
 //! `campana` reuses SMTP connections in a burst, and no reused connection costs an email.
 
-use std::fs;
-
 use campana_tests::{
-    drivers::{Program, built_program},
+    drivers::{Launcher, Program, built_program},
     mail_sink::{LaterMails, MailSink, Record},
 };
 use serde_json::{Value, json};
@@ -25,10 +23,10 @@ fn burst(later: LaterMails, pipelines: bool) -> (MailSink, Program, tempfile::Te
         "route": {"receiver": "mail", "group_by": ["alertname"], "group_wait": "0s"},
         "receivers": [{"name": "mail", "email_configs": [email]}],
     });
-    let [file, data] = ["config.yml", "data"].map(|name| directory.path().join(name));
-    fs::write(&file, config.to_string()).expect("the directory is writable");
-    let flags = ["--log.level=debug".into()];
-    let program = Program::start(&built_program("campana"), &file, &data, &flags).expect("it runs");
+    let program = Launcher::new(&built_program("campana"), &directory)
+        .config(&config.to_string())
+        .flags(["--log.level=debug"])
+        .start();
     let name = |n| format!("Group{n:03}");
     let alerts: Value = (0..GROUPS).map(|n| json!({"labels": {"alertname": name(n)}})).collect();
     let response = program.request("POST", "/api/v2/alerts", alerts.to_string().as_bytes());

@@ -1,20 +1,20 @@
 //! Outgoing TLS: which certificates are accepted, which are refused, and what the errors say.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
-use campana_tests::{cluster::alertmanager, drivers::built_program};
+use campana_tests::drivers::tool;
 use serde_json::{Value, json};
 
 use super::{CA, LEAF, SELF_SIGNED, Site, Spec, post, wait, wait_log};
 use crate::{http_client::servers::pem, mail};
 
 campana_tests::on_both! {
-    every_form_is_accepted_and_still_verified,
-    a_version_1_client_certificate_is_presented,
-    mail_accepts_the_same_certificates,
-    the_variables_replace_one_half_of_the_trust_store_each,
-    old_versions_and_suites_are_named_as_the_cause,
-    unusable_files_are_named_with_the_mistake,
+    every_form_is_accepted_and_still_verified: "needs python3 and openssl",
+    a_version_1_client_certificate_is_presented: "needs python3 and openssl",
+    mail_accepts_the_same_certificates: "needs aiosmtpd and openssl",
+    the_variables_replace_one_half_of_the_trust_store_each: "needs python3 and user namespaces",
+    old_versions_and_suites_are_named_as_the_cause: "needs python3",
+    unusable_files_are_named_with_the_mistake: "needs openssl",
 }
 
 /// Where the client's trust in a server comes from.
@@ -45,10 +45,9 @@ fn every_form_is_accepted_and_still_verified(executable: &Path) {
 }
 
 #[test]
+#[ignore = "needs Alertmanager, python3 and openssl"]
 fn alertmanager_accepts_and_refuses_the_same() {
-    if let Some(alertmanager) = alertmanager("certificates") {
-        check_forms(&alertmanager, false);
-    }
+    check_forms(&tool("alertmanager"), false);
 }
 
 fn check_forms(executable: &Path, checks_messages: bool) {
@@ -99,9 +98,10 @@ fn check_forms(executable: &Path, checks_messages: bool) {
 
     let servers = site.serve(&cases.iter().map(|case| case.0.clone()).collect::<Vec<_>>());
     let hooks: Value = cases.iter().enumerate().map(|(i, it)| servers.webhook(i, &it.1)).collect();
-    let mut command = Command::new(executable);
-    command.env("SSL_CERT_FILE", site.path("store.pem"));
-    let program = site.spawn(command, json!({"webhook_configs": hooks})).expect("it runs");
+    let program = site
+        .launcher(executable, json!({"webhook_configs": hooks}))
+        .env("SSL_CERT_FILE", site.path("store.pem"))
+        .start();
     post(&program, &["A"]);
     for (index, (server, tls, error)) in cases.iter().enumerate() {
         let case = format!("{server} with {tls}");
@@ -157,7 +157,7 @@ fn issuer_cases(site: &Site) -> Vec<(Value, Value, Option<&'static str>)> {
 
 fn a_version_1_client_certificate_is_presented(executable: &Path) {
     let site = Site::new();
-    site.issue("server", LEAF);
+    site.leaf("server");
     site.issue("p521", Spec { curve: "P-521", ..LEAF });
     let servers = site.serve(&[
         json!({"cert": "server", "client_ca": pem("v1/ca.pem")}),
@@ -168,7 +168,7 @@ fn a_version_1_client_certificate_is_presented(executable: &Path) {
         servers.webhook(0, &tls(pem("v1/good.pem"), pem("v1/client.key"))),
         servers.webhook(1, &tls(site.path("p521.pem"), site.path("p521.key"))),
     ];
-    let program = site.start(executable, json!({"webhook_configs": hooks}));
+    let program = site.launcher(executable, json!({"webhook_configs": hooks})).start();
     post(&program, &["A"]);
     wait("version 1", &program, || servers.received(0) == ["A from v1-client"]);
     wait("P-521", &program, || servers.received(1) == ["A from p521"]);
@@ -178,17 +178,14 @@ fn mail_accepts_the_same_certificates(executable: &Path) {
     let site = Site::new();
     site.issue("relay", Spec { curve: "P-521", digest: "sha512", ..LEAF });
     let (cert, key) = (site.path("relay.pem"), site.path("relay.key"));
-    let Some(relay) = mail::Server::start(json!({"tls": "starttls", "cert": cert, "key": key}))
-    else {
-        return;
-    };
+    let relay = mail::Server::start(json!({"tls": "starttls", "cert": cert, "key": key}));
     let smarthost = relay.program.address();
     let email = |to: &str, name: &str| {
         let tls = json!({"ca_file": "relay.pem", "server_name": name});
         json!({"smarthost": smarthost, "from": "am@b.test", "to": to, "tls_config": tls})
     };
     let emails = [email("good@b.test", "127.0.0.1"), email("bad@b.test", "other.test")];
-    let program = site.start(executable, json!({"email_configs": emails}));
+    let program = site.launcher(executable, json!({"email_configs": emails})).start();
     post(&program, &["A"]);
     assert_eq!(relay.mail(&program)["to"], json!(["good@b.test"]));
     wait_log(
@@ -205,7 +202,7 @@ fn the_variables_replace_one_half_of_the_trust_store_each(executable: &Path) {
     }
     let places = ["system/ca-certificates.crt", "system/x.pem", "file.crt", "a/x.crt", "b/any"];
     for (name, place) in names.into_iter().zip(places) {
-        site.issue(name, CA);
+        site.pki().authority(name);
         site.write(place, &site.read(&format!("{name}.pem")));
     }
     site.write("a/README", "not a certificate");
@@ -217,12 +214,13 @@ fn the_variables_replace_one_half_of_the_trust_store_each(executable: &Path) {
         ("Directories", "", "a:missing:b", [true, false, false, true, true]),
         ("Both", "file.crt", "b", [false, false, true, false, true]),
     ] {
-        let Some(mut command) = site.with_mount("system", "/etc/ssl/certs", executable) else {
-            return;
-        };
-        command.env("SSL_CERT_FILE", file).env("SSL_CERT_DIR", directories);
-        command.arg(format!("--storage.path={alert}"));
-        let program = site.spawn(command, json!({"webhook_configs": hooks})).expect("it runs");
+        let program = site
+            .launcher(executable, json!({"webhook_configs": hooks}))
+            .in_namespace("mount --bind system /etc/ssl/certs")
+            .env("SSL_CERT_FILE", file)
+            .env("SSL_CERT_DIR", directories)
+            .flags([format!("--storage.path={alert}")])
+            .start();
         post(&program, &[alert]);
         for (index, is_trusted) in trusted.into_iter().enumerate() {
             let has_arrived = || servers.received(index).iter().any(|it| it == alert);
@@ -234,7 +232,7 @@ fn the_variables_replace_one_half_of_the_trust_store_each(executable: &Path) {
 
 fn old_versions_and_suites_are_named_as_the_cause(executable: &Path) {
     let site = Site::new();
-    site.issue("server", LEAF);
+    site.leaf("server");
     let servers = site.serve(&[
         json!({"cert": "server", "version": "TLSv1"}),
         json!({"cert": "server", "version": "TLSv1_2", "ciphers": "ECDHE-ECDSA-AES128-SHA"}),
@@ -245,7 +243,7 @@ fn old_versions_and_suites_are_named_as_the_cause(executable: &Path) {
         servers.webhook(1, &json!({"ca_file": "ca.pem"})),
         servers.webhook(2, &json!({"ca_file": "ca.pem", "max_version": "TLS11"})),
     ];
-    let program = site.start(executable, json!({"webhook_configs": hooks}));
+    let program = site.launcher(executable, json!({"webhook_configs": hooks})).start();
     wait_log(&program, "min_version: campana does not support TLS 1.0 and 1.1; the server must");
     wait_log(&program, "max_version: campana does not support TLS 1.0 and 1.1, so every");
     post(&program, &["A"]);
@@ -286,11 +284,10 @@ fn unusable_files_are_named_with_the_mistake(executable: &Path) {
     ] {
         let pair = json!({"cert_file": cert, "key_file": key_file});
         let hook = json!({"url": "https://127.0.0.1:1/", "http_config": {"tls_config": pair}});
-        let as_client = site.spawn(Command::new(executable), json!({"webhook_configs": [hook]}));
+        let as_client = site.launcher(executable, json!({"webhook_configs": [hook]})).try_start();
         site.write("web.yml", &json!({"tls_server_config": pair}).to_string());
-        let mut command = Command::new(executable);
-        command.arg("--web.config.file=web.yml");
-        for result in [as_client, site.spawn(command, json!({}))] {
+        let as_server = site.launcher(executable, json!({})).flags(["--web.config.file=web.yml"]);
+        for result in [as_client, as_server.try_start()] {
             let error = result.expect_err(expected);
             assert!(error.contains(expected), "{expected}: {error}");
             assert!(key.lines().all(|line| !error.contains(line)), "{error}");

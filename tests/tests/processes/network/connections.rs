@@ -9,10 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::{
-    cluster::{Member, free_address},
-    drivers::{Program, built_program},
-};
+use campana_tests::cluster::Member;
 use serde_json::json;
 use socket2::{Domain, Socket, Type};
 
@@ -23,8 +20,8 @@ use crate::{
 };
 
 campana_tests::on_both! {
-    a_black_holed_address_delays_no_protocol,
-    a_black_holed_address_does_not_delay_gossip,
+    a_black_holed_address_delays_no_protocol: "needs aiosmtpd, IPv6 and user namespaces",
+    a_black_holed_address_does_not_delay_gossip: "needs IPv6 and user namespaces",
     dropped_connections_cost_one_attempt,
     errors_name_host_and_port_only,
 }
@@ -38,17 +35,13 @@ const PROMPTLY: Duration = Duration::from_secs(7);
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 
 /// Makes `[::1]:port` drop connection attempts, as a listener with a full queue does.
-fn black_hole(port: u16) -> Option<(Socket, Vec<TcpStream>)> {
+fn black_hole(port: u16) -> (Socket, Vec<TcpStream>) {
     let address = SocketAddr::from((Ipv6Addr::LOCALHOST, port));
-    let bound = Socket::new(Domain::IPV6, Type::STREAM, None)
-        .and_then(|socket| socket.bind(&address.into()).map(|()| socket));
-    let Ok(socket) = bound else {
-        eprintln!("skipped: {address} is not available");
-        return None;
-    };
+    let socket = Socket::new(Domain::IPV6, Type::STREAM, None).expect("the host has IPv6");
+    socket.bind(&address.into()).expect("the port is free on ::1");
     socket.listen(0).expect("it is bound");
     let connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();
-    Some((socket, (0..8).map_while(connect).collect()))
+    (socket, (0..8).map_while(connect).collect())
 }
 
 fn a_black_holed_address_delays_no_protocol(executable: &Path) {
@@ -62,10 +55,9 @@ fn a_black_holed_address_delays_no_protocol(executable: &Path) {
         let head = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close";
         format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
     });
-    let Some(relay) = mail::Server::start(json!({})) else { return };
+    let relay = mail::Server::start(json!({}));
     let (port, smtp) = (server.port, relay.program.address().port());
-    let Some(_holes) = black_hole(port).zip(black_hole(smtp)) else { return };
-    let Some(command) = site.with_mount("hosts", "/etc/hosts", executable) else { return };
+    let _holes = [port, smtp].map(black_hole);
     let dual = format!("http://dual.test:{port}");
     let oauth2 =
         json!({"client_id": "a", "client_secret": "b", "token_url": format!("{dual}/token")});
@@ -80,7 +72,8 @@ fn a_black_holed_address_delays_no_protocol(executable: &Path) {
             "from": "am@b.test", "to": "a@b.test",
         }],
     });
-    let program = site.spawn(command, receiver).expect("it runs");
+    let program =
+        site.launcher(executable, receiver).in_namespace("mount --bind hosts /etc/hosts").start();
     let began = Instant::now();
     post(&program, &["A"]);
     for path in ["/direct", "/proxied", "/oauth2"] {
@@ -93,15 +86,15 @@ fn a_black_holed_address_delays_no_protocol(executable: &Path) {
 fn a_black_holed_address_does_not_delay_gossip(executable: &Path) {
     let site = Site::new();
     site.write("hosts", HOSTS);
-    site.write("config.yml", "{route: {receiver: a}, receivers: [{name: a}]}");
     let first = Member::start(executable, "a", &[], &[]);
     let silence = format!("/api/v2/silence/{}", first.silence("A"));
-    let Some(_hole) = black_hole(first.gossip.port()) else { return };
-    let Some(mut command) = site.with_mount("hosts", "/etc/hosts", executable) else { return };
-    command.args(["--config.file=config.yml", "--web.listen-address=127.0.0.1:0"]);
-    command.arg(format!("--cluster.listen-address={}", free_address()));
-    command.arg(format!("--cluster.peer=dual.test:{}", first.gossip.port()));
-    let second = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+    let _hole = black_hole(first.gossip.port());
+    let second = site
+        .launcher(executable, json!({}))
+        .gossip()
+        .flags([format!("--cluster.peer=dual.test:{}", first.gossip.port())])
+        .in_namespace("mount --bind hosts /etc/hosts")
+        .start();
     let began = Instant::now();
     let has_silence = || second.request("GET", &silence, b"").is_ok_and(|it| it.status == 200);
     wait("the silence arrives", &second, has_silence);
@@ -127,7 +120,7 @@ fn dropped_connections_cost_one_attempt(executable: &Path) {
     let site = Site::new();
     let server = Server::start(Tls::None, firewall);
     let hook = json!({"url": format!("http://127.0.0.1:{}/", server.port), "timeout": "3s"});
-    let program = site.start(executable, json!({"webhook_configs": [hook]}));
+    let program = site.launcher(executable, json!({"webhook_configs": [hook]})).start();
     post(&program, &["Storm1", "Storm2", "Storm3", "Storm4", "Storm5"]);
     wait("the storm is delivered", &program, || server.received().len() == 5);
     let last_pooled = server.received().iter().map(|received| received.connection).max();
@@ -161,7 +154,7 @@ fn errors_name_host_and_port_only(executable: &Path) {
         ],
         "email_configs": [email],
     });
-    let program = site.start(executable, receiver);
+    let program = site.launcher(executable, receiver).start();
     post(&program, &["A"]);
     let refused = format!("dial tcp {closed}: connect: connection refused");
     wait_log(&program, &format!("Post \\\"<redacted>\\\": {refused}"));

@@ -2,14 +2,14 @@
 
 use std::{path::Path, process::Command};
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::Program;
 use serde_json::{Value, json};
 
 use super::{CA, LEAF, SELF_SIGNED, Site, Spec, wait, wait_log};
 use crate::http_client::servers::pem;
 
 campana_tests::on_both! {
-    every_form_of_client_certificate_is_accepted_and_still_verified,
+    every_form_of_client_certificate_is_accepted_and_still_verified: "needs openssl",
     cipher_and_curve_lists_are_never_widened,
     a_broken_file_does_not_keep_a_withdrawn_ca_in_use,
 }
@@ -21,9 +21,8 @@ fn start(site: &Site, executable: &Path, mut tls: Value) -> Result<Program, Stri
     tls["cert_file"] = "server.pem".into();
     tls["key_file"] = "server.key".into();
     site.write("web.yml", &json!({"tls_server_config": tls}).to_string());
-    let mut command = Command::new(executable);
-    command.args(["--web.config.file=web.yml", "--log.level=debug"]);
-    site.spawn(command, json!({}))
+    let flags = ["--web.config.file=web.yml", "--log.level=debug"];
+    site.launcher(executable, json!({})).flags(flags).try_start()
 }
 
 fn is_admitted(site: &Site, program: &Program, options: &str) -> bool {
@@ -93,9 +92,9 @@ fn every_form_of_client_certificate_is_accepted_and_still_verified(executable: &
 fn a_broken_file_does_not_keep_a_withdrawn_ca_in_use(executable: &Path) {
     for broken in ["server.key", "web.yml"] {
         let site = Site::new();
-        site.issue("server", LEAF);
-        site.issue("first", LEAF);
-        site.issue("second", CA);
+        site.leaf("server");
+        site.leaf("first");
+        site.pki().authority("second");
         site.write("clients.pem", &site.read("ca.pem"));
         let tls = json!({"client_ca_file": "clients.pem", "client_auth_type": "RequireAndVerifyClientCert"});
         let program = start(&site, executable, tls).expect("it runs");
@@ -111,7 +110,7 @@ fn a_broken_file_does_not_keep_a_withdrawn_ca_in_use(executable: &Path) {
 
 fn cipher_and_curve_lists_are_never_widened(executable: &Path) {
     let site = Site::new();
-    site.issue("server", LEAF);
+    site.leaf("server");
     let admitted = |tls: Value, clients: [&str; 2]| {
         let program = start(&site, executable, tls).expect("it runs");
         clients.map(|options| is_admitted(&site, &program, options))

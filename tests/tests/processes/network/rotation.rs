@@ -1,18 +1,18 @@
 //! Certificate, key and CA files that change while a program runs.
 
-use std::{fs, path::Path, process::Command, thread, time::Duration};
+use std::{fs, path::Path, thread, time::Duration};
 
 use campana_tests::{
     cluster::{self, Member},
-    drivers::{Program, built_program},
+    drivers::Program,
 };
 use serde_json::json;
 
-use super::{CA, LEAF, Site, Spec, TIMEOUT, post, wait, wait_log};
+use super::{LEAF, Site, Spec, TIMEOUT, post, wait, wait_log};
 
 campana_tests::on_both! {
-    a_receiver_reloads_its_tls_files_and_survives_broken_ones,
-    the_trust_store_is_reloaded,
+    a_receiver_reloads_its_tls_files_and_survives_broken_ones: "needs python3 and openssl",
+    the_trust_store_is_reloaded: "needs python3",
     gossip_reloads_its_tls_files_and_survives_broken_ones,
 }
 
@@ -27,8 +27,8 @@ fn complaints(program: &Program, mistake: &str) -> usize {
 
 fn a_receiver_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {
     let site = Site::new();
-    site.issue("server", LEAF);
-    site.issue("other", CA);
+    site.leaf("server");
+    site.pki().authority("other");
     site.issue("me", Spec { subject: Some("first"), ..LEAF });
     site.write("trusted.pem", &site.read("ca.pem"));
     let server = json!({"cert": "server", "client_ca": "ca.pem"});
@@ -37,7 +37,7 @@ fn a_receiver_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) 
     let first = servers.webhook(0, &tls);
     tls["min_version"] = "TLS13".into();
     let hooks = [first, servers.webhook(1, &tls)];
-    let program = site.start(executable, json!({"webhook_configs": hooks}));
+    let program = site.launcher(executable, json!({"webhook_configs": hooks})).start();
     let deliver = |alert: &str, client: &str| {
         post(&program, &[alert]);
         let line = format!("{alert} from {client}");
@@ -67,14 +67,12 @@ fn a_receiver_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) 
 
 fn the_trust_store_is_reloaded(executable: &Path) {
     let site = Site::new();
-    site.issue("server", LEAF);
-    site.issue("other", CA);
+    site.leaf("server");
+    site.pki().authority("other");
     site.write("store.pem", &site.read("other.pem"));
     let servers = site.serve(&[json!({"cert": "server"})]);
-    let mut command = Command::new(executable);
-    command.env("SSL_CERT_FILE", "store.pem");
     let receiver = json!({"webhook_configs": [servers.webhook(0, &json!({}))]});
-    let program = site.spawn(command, receiver).expect("it runs");
+    let program = site.launcher(executable, receiver).env("SSL_CERT_FILE", "store.pem").start();
     post(&program, &["A"]);
     wait_log(&program, "not signed by a trusted CA");
     site.write("store.pem", &site.read("ca.pem"));
@@ -107,14 +105,14 @@ fn gossip_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {
             },
             "tls_client_config": {"cert_file": cert, "key_file": key, "ca_file": "ca.pem"},
         });
-        site.issue(name, LEAF);
+        site.leaf(name);
         site.write(&format!("{name}.yml"), &settings.to_string());
         format!("--cluster.tls-config={}", site.path(&format!("{name}.yml")).display())
     };
     let a = Member::start(executable, "a", &[], &[&flag("a")]);
     // Later members trust only the new CA, and are signed by it.
-    site.issue("ca", CA);
-    site.issue("a", LEAF);
+    site.pki().authority("ca");
+    site.leaf("a");
     thread::sleep(TWO_CHECKS);
     site.write("a.pem", "nonsense");
     wait_log(&a.program, "a.pem is not PEM");

@@ -1,22 +1,18 @@
 //! The Compose example with a real Prometheus, which sees only the files that are mounted.
 
-use std::{fs, process::Command, thread, time::Duration};
+use std::{fs, thread, time::Duration};
 
 use campana_core::yaml::{self, Node, Value};
-use campana_tests::drivers::{Program, built_program, peer};
+use campana_tests::drivers::{Launcher, built_program, start_prometheus};
 
-use super::{LISTENING, command, field, packaging};
+use super::{field, packaging};
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn prometheus_scrapes_campana_and_sends_it_alerts() {
-    let Some(prometheus) = peer("prometheus") else {
-        eprintln!("skipped: CAMPANA_PEERS is not set");
-        return;
-    };
     let directory = tempfile::tempdir().expect("a directory");
     let root = directory.path();
-    let campana = Program::spawn(command(&built_program("campana"), root), LISTENING);
-    let campana = campana.expect("it starts");
+    let campana = Launcher::new(&built_program("campana"), root).start();
     let read =
         |name: &str| fs::read_to_string(packaging().join("examples").join(name)).expect(name);
     let compose = yaml::load(&read("compose.yml")).expect("YAML").expect("a document");
@@ -35,10 +31,7 @@ fn prometheus_scrapes_campana_and_sends_it_alerts() {
         let path = root.join(target.trim_end_matches(":ro"));
         fs::write(path, text.replace("_interval: 15s", "_interval: 1s")).expect("a file");
     }
-    let mut command = Command::new(prometheus);
-    command.current_dir(root).args(["--config.file=prometheus.yml", "--storage.tsdb.path=tsdb"]);
-    command.args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
-    let prometheus = Program::spawn(command, LISTENING).expect("it starts");
+    let prometheus = start_prometheus(root, "1s");
     let has_arrived = (0..300).any(|_| {
         thread::sleep(Duration::from_millis(200));
         campana

@@ -1,5 +1,4 @@
 //! The Debian package against Debian's policy, and its maintainer scripts.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
     env, fs,
@@ -8,32 +7,28 @@ use std::{
     process::Command,
 };
 
-use super::{packaging, run};
+use super::{Output, packaging, run};
 
 /// Checks a package, which is unpacked in `root`.
 pub(super) fn check_policy(package: &Path, root: &Path) {
-    let output = |command: &mut Command| run(command).expect("it is installed").1;
-    let depends = output(Command::new("dpkg-deb").arg("--field").arg(package).arg("Depends"));
+    let version = run(Command::new("dpkg-deb").arg("--field").arg(package).arg("Version"));
+    assert_eq!(version.trim(), env!("CARGO_PKG_VERSION").replace('-', "~"));
+    let depends = run(Command::new("dpkg-deb").arg("--field").arg(package).arg("Depends"));
     assert!(depends.contains("libc6 (>= ") && depends.contains("ca-certificates"), "{depends}");
     let licenses = root.join("usr/share/doc/campana/THIRD-PARTY-LICENSES.gz");
-    let licenses = output(Command::new("zcat").arg(licenses));
+    let licenses = run(Command::new("zcat").arg(licenses));
     for part in ["\nrustls ", "\njiff ", "Permission is hereby granted"] {
         assert!(licenses.contains(part), "{part:?} is missing");
     }
     assert!(!licenses.contains("\nproptest "), "test dependencies are not shipped");
-    match run(Command::new("lintian").args(["--fail-on", "error"]).arg(package)) {
-        Some((is_fine, report)) => assert!(is_fine, "{report}"),
-        None => eprintln!("skipped: there is no lintian"),
-    }
+    run(Command::new("lintian").args(["--fail-on", "error"]).arg(package));
 }
 
 /// Runs the scripts on an empty root directory, with the real `deb-systemd-helper`.
 #[test]
+#[ignore = "needs deb-systemd-helper"]
 fn only_the_first_installation_enables_the_service() {
-    if !Path::new("/usr/bin/deb-systemd-helper").exists() {
-        eprintln!("skipped: there is no deb-systemd-helper");
-        return;
-    }
+    assert!(Path::new("/usr/bin/deb-systemd-helper").exists(), "install init-system-helpers");
     let directory = tempfile::tempdir().expect("a directory");
     let root = directory.path();
     for path in ["lib/systemd/system", "etc/campana", "stubs"] {
@@ -51,7 +46,8 @@ fn only_the_first_installation_enables_the_service() {
         let mut command = Command::new("sh");
         command.arg(packaging().join(name)).args(args).env("PATH", path).env("DPKG_ROOT", root);
         command.env("DPKG_MAINTSCRIPT_PACKAGE", "campana");
-        assert_eq!(run(&mut command), Some((true, String::new())), "{name} {args:?}");
+        let output = Output::of(&mut command);
+        assert_eq!((output.code, &*output.text()), (0, ""), "{name} {args:?}");
     };
     let link = root.join("etc/systemd/system/multi-user.target.wants/campana.service");
     script("postinst", &["configure", ""]);

@@ -1,44 +1,39 @@
 //! Socket activation within the system call filter of the packaged unit.
-#![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
     collections::BTreeSet, fs, net::TcpListener, os::fd::OwnedFd, path::Path, process::Command,
 };
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::drivers::Launcher;
 
-use super::{LISTENING, packaging, run};
+use super::{packaging, run};
 
 campana_tests::on_both! {
-    socket_activation_needs_only_system_calls_that_the_unit_allows,
+    socket_activation_needs_only_system_calls_that_the_unit_allows:
+        "needs strace and systemd-analyze",
 }
 
 /// Expands a system call or a set of them, such as `@system-service`.
-fn expand(name: &str) -> Option<BTreeSet<String>> {
+fn expand(name: &str) -> BTreeSet<String> {
     if !name.starts_with('@') {
-        return Some([name.to_owned()].into());
+        return [name.to_owned()].into();
     }
-    let (_, text) = run(Command::new("systemd-analyze").args(["syscall-filter", name]))?;
+    let text = run(Command::new("systemd-analyze").args(["syscall-filter", name]));
     let members = text.lines().skip(1).map(str::trim).filter(|line| !line.starts_with('#'));
-    Some(members.filter_map(expand).flatten().collect())
+    members.flat_map(expand).collect()
 }
 
 fn socket_activation_needs_only_system_calls_that_the_unit_allows(executable: &Path) {
     let unit = fs::read_to_string(packaging().join("campana.service")).expect("it is there");
     let filters = unit.lines().filter_map(|line| line.strip_prefix("SystemCallFilter="));
-    let allowed: Option<Vec<_>> = filters.flat_map(str::split_whitespace).map(expand).collect();
-    let (Some(allowed), Some(_)) = (allowed, run(Command::new("strace").arg("-V"))) else {
-        eprintln!("skipped: there is no systemd-analyze or no strace");
-        return;
-    };
+    let allowed: Vec<_> = filters.flat_map(str::split_whitespace).map(expand).collect();
     let directory = tempfile::tempdir().expect("a directory");
     // With -D the server keeps the process id of the shell.
     let script = "exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 exec strace -Dfo trace \"$@\"";
-    let mut command = Command::new("sh");
-    command.current_dir(directory.path()).args(["-c", script, "sh"]).arg(executable);
-    command.args(["--web.systemd-socket", "--storage.path=data", "--cluster.listen-address="]);
+    let launcher =
+        Launcher::new(executable, &directory).script(script).flags(["--web.systemd-socket"]);
     let listener = OwnedFd::from(TcpListener::bind("127.0.0.1:0").expect("a port"));
-    let mut server = Program::spawn_with(command, listener.into(), LISTENING).expect("it starts");
+    let mut server = launcher.try_start_with(listener.into()).expect("it starts");
     let response = server.request("POST", "/api/v2/alerts", br#"[{"labels":{"a":"b"}}]"#);
     assert_eq!(response.expect("a response").status, 200);
     assert_eq!(server.stop(), Ok(0));

@@ -1,11 +1,11 @@
 //! Matrix against a real Synapse, and ntfy against a real ntfy server. Both listen on loopback and
-//! contact no other server. `.ci/services` installs them.
+//! contact no other server. `.ci/setup` installs them.
 
 use std::{
-    env, fs,
+    fs,
     io::{Read as _, Write as _},
     net::{Shutdown, SocketAddr, TcpListener, TcpStream},
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Stdio},
     thread,
     time::{Duration, Instant},
@@ -13,7 +13,7 @@ use std::{
 
 use campana_tests::{
     cluster::free_address,
-    drivers::{Program, built_program},
+    drivers::{Program, built_program, tool},
     http,
 };
 use serde_json::{Value, json};
@@ -23,16 +23,6 @@ use super::{
 };
 
 const SERVERS: [&str; 2] = ["campana", "campana-std"];
-
-/// Returns the program that an environment variable names, or reports that the test is skipped.
-#[allow(clippy::print_stderr, reason = "the harness cannot report a skipped test")]
-fn program_in(variable: &str) -> Option<PathBuf> {
-    let path = env::var_os(variable).map(PathBuf::from);
-    if path.is_none() {
-        eprintln!("skipped: {variable} is not set; .ci/services runs this test");
-    }
-    path
-}
 
 /// Starts a server and waits until `path` responds with 200.
 fn serve(command: Command, address: SocketAddr, path: &str) -> Program {
@@ -107,8 +97,9 @@ fn lose_first_response(upstream: SocketAddr) -> SocketAddr {
 }
 
 #[test]
+#[ignore = "needs Synapse"]
 fn synapse_stores_each_notification_once() {
-    let Some(executable) = program_in("CAMPANA_SYNAPSE") else { return };
+    let executable = tool("synapse_homeserver");
     let directory = tempfile::tempdir().expect("a directory");
     let synapse = start_synapse(&executable, directory.path());
     let account = json!({"username": "bot", "password": "test", "auth": {"type": "m.login.dummy"}});
@@ -151,8 +142,9 @@ fn synapse_stores_each_notification_once() {
 }
 
 #[test]
+#[ignore = "needs ntfy"]
 fn ntfy_accepts_the_largest_messages() {
-    let Some(executable) = program_in("CAMPANA_NTFY") else { return };
+    let executable = tool("ntfy");
     let (directory, address) = (tempfile::tempdir().expect("a directory"), free_address());
     // Without `upstream-base-url` and Firebase, the server forwards nothing.
     let settings = json!({

@@ -9,12 +9,12 @@ fn uncovered_items_are_listed() {
     let directory = example();
     let (code, out) =
         test(directory.path(), &["alerts.test.yml", "--coverage", "--coverage-min=100"]);
-    assert_eq!((code, out.lines().last()), (Some(0), Some("coverage: 100% (8 of 8)")), "{out}");
+    assert_eq!((code, out.lines().last()), (0, Some("coverage: 100% (8 of 8)")), "{out}");
 
     // The alert is muted by `nights`, but a test of routes does not check that.
     let (code, out) = test(directory.path(), &["alerts.test.yml", "--coverage", "--run=team=db"]);
     let (_, coverage) = out.split_once("0 failed\n").expect("the test passes");
-    assert_eq!(code, Some(0));
+    assert_eq!(code, 0);
     assert_eq!(
         coverage,
         r#"coverage: 37.5% (3 of 8)
@@ -29,7 +29,7 @@ not reached in alertmanager.yml:
     for (minimum, expected) in [("37.5", 0), ("38%", 1), ("101", 1), ("", 1)] {
         let flag = format!("--coverage-min={minimum}");
         let (code, out) = test(directory.path(), &["alerts.test.yml", "--run=team=db", &flag]);
-        assert_eq!(code, Some(expected), "{flag}\n{out}");
+        assert_eq!(code, expected, "{flag}\n{out}");
     }
 }
 
@@ -49,5 +49,5 @@ tests: [{name: down, events: [{fails: a}, {post: A}], expect: [{receiver: b, fir
     let (_, out) = test(directory.path(), &["t.yml", "--coverage", "--run=x=y"]);
     assert!(out.ends_with("not reached in t.yml:2:\n  receiver b\n"), "{out}");
     let (code, out) = test(directory.path(), &["t.yml", "--coverage-min=100"]);
-    assert_eq!(code, Some(0), "{out}");
+    assert_eq!(code, 0, "{out}");
 }

@@ -24,7 +24,7 @@ maintenance_windows: [{name: backup, matchers: [alertname=Slow], during: [night]
 ";
 
 /// Runs the tests of a file that begins with both configuration files.
-fn run(tests: &str, words: &[&str]) -> (Option<i32>, String) {
+fn run(tests: &str, words: &[&str]) -> (i32, String) {
     let directory = tempfile::tempdir().expect("a directory");
     let tests = format!("config: main.yml\nextensions: more.yml\ntests:{tests}");
     for (name, text) in
@@ -64,7 +64,7 @@ fn steps_follow_acknowledgements_and_reloads() {
   expect: [{at: 30s, receiver: chat, firing: A}, {at: 90s, receiver: lead, firing: A}]
 ";
     let (code, out) = run(tests, &[]);
-    assert_eq!((code, out.lines().last()), (Some(0), Some("4 tests, 0 failed")), "{out}");
+    assert_eq!((code, out.lines().last()), (0, Some("4 tests, 0 failed")), "{out}");
     let (_, out) = run(tests, &["--run=early", "--coverage"]);
     assert!(out.contains("  escalations[0].steps[1]: chat to lead\n"), "{out}");
     assert!(!out.contains("chat to phone"), "{out}");
@@ -93,7 +93,7 @@ fn only_the_heartbeats_of_a_test_go_missing() {
   expect: [{at: 2h, receiver: chat, firing: Slow}]
 ";
     let (code, out) = run(tests, &["--coverage"]);
-    assert!(code == Some(0) && out.contains("4 tests, 0 failed"), "{out}");
+    assert!(code == 0 && out.contains("4 tests, 0 failed"), "{out}");
     let parts = ["  heartbeat site\n", "  maintenance window backup\n", "  time interval night\n"];
     assert!(!parts.iter().any(|it| out.contains(it)), "{out}");
     let (_, out) = run(tests, &["--coverage", "--run=late"]);
@@ -128,6 +128,6 @@ fn failures_name_their_cause() {
     ] {
         let tests = format!("\n- {{events: [{{post: A}}, {events}], expect: [{chat}, {expect}]}}");
         let (code, out) = run(&tests, &[]);
-        assert!(code == Some(1) && out.contains(cause), "{tests}\n{out}");
+        assert!(code == 1 && out.contains(cause), "{tests}\n{out}");
     }
 }

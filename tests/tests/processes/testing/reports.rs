@@ -4,7 +4,7 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::json;
 
-use super::test;
+use super::{Output, test};
 
 /// Runs a file with a failing and a passing test, and one that cannot be read.
 fn write_report(directory: &Path, form: &str) {
@@ -21,17 +21,16 @@ fn write_report(directory: &Path, form: &str) {
     fs::write(directory.join("t.yml"), file.to_string()).expect("a file");
     let (code, out) =
         test(directory, &["t.yml", "missing.yml", "--coverage", &format!("--report={form}")]);
-    assert_eq!(code, Some(1), "{out}");
+    assert_eq!(code, 1, "{out}");
     fs::write(directory.join("report"), out).expect("a file");
 }
 
 fn run(directory: &Path, program: &str, args: &[&str]) -> String {
-    let output = Command::new(program).current_dir(directory).args(args).output();
-    let output = output.unwrap_or_else(|error| panic!("{program} is needed: {error}"));
-    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).trim_end().to_owned()
+    Output::of(Command::new(program).current_dir(directory).args(args)).text().trim_end().to_owned()
 }
 
 #[test]
+#[ignore = "needs prove"]
 fn prove_reads_the_tap_report() {
     let directory = tempfile::tempdir().expect("a directory");
     write_report(directory.path(), "tap");
@@ -44,6 +43,7 @@ fn prove_reads_the_tap_report() {
 }
 
 #[test]
+#[ignore = "needs xmllint"]
 fn an_xml_parser_reads_the_junit_report() {
     let directory = tempfile::tempdir().expect("a directory");
     write_report(directory.path(), "junit");

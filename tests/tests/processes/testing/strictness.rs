@@ -23,7 +23,7 @@ receivers:
 ";
 
 /// Runs a test file in a directory with `c.yml` and other files.
-fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
+fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (i32, String) {
     let directory = tempfile::tempdir().expect("a directory");
     let file = format!("config: c.yml\n{file}\n");
     for (name, text) in [("c.yml", config), ("t.yml", &file)].iter().chain(others) {
@@ -36,7 +36,7 @@ fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (Opt
 fn check(config: &str, cases: &[(impl AsRef<str>, &str)]) {
     let wrong = cases.iter().filter_map(|(file, failure)| {
         let (code, out) = run(config, file.as_ref(), &[], &[]);
-        let is_right = code == Some(i32::from(!failure.is_empty())) && out.contains(failure);
+        let is_right = code == i32::from(!failure.is_empty()) && out.contains(failure);
         (!is_right).then(|| format!("{}\nexpected {failure:?}:\n{out}\n", file.as_ref()))
     });
     let wrong: String = wrong.collect();
@@ -110,7 +110,7 @@ fn everything_in_a_file_is_checked_or_refused() {
         ],
     );
     let (code, out) = run(CONFIG, "routes: {a=b: pager}", &[], &["--run=misspelt"]);
-    assert!(code == Some(1) && out.contains("no test has \"misspelt\" in its name"), "{out}");
+    assert!(code == 1 && out.contains("no test has \"misspelt\" in its name"), "{out}");
 }
 
 fn with_integration(integration: &str) -> String {
@@ -149,10 +149,10 @@ fn template_files_are_read_and_a_missing_one_fails_the_test() {
     };
     let files = [("a.tmpl", "{{ define \"path\" }}x{{ end }}")];
     let (code, out) = run(&config("*.tmpl"), NOTIFIED, &files, &[]);
-    assert_eq!(code, Some(0), "{out}");
+    assert_eq!(code, 0, "{out}");
     let elsewhere = config("/nowhere/*.tmpl");
     let (code, out) = run(&elsewhere, &format!("templates: [a.tmpl]\n{NOTIFIED}"), &files, &[]);
-    assert_eq!(code, Some(0), "{out}");
+    assert_eq!(code, 0, "{out}");
     let quiet = "tests: [{events: [{post: A}], expect: []}]";
     check(&elsewhere, &[(quiet, "no file matches /nowhere/*.tmpl"), (NOTIFIED, "cannot check")]);
 }

@@ -1,10 +1,10 @@
 //! Access rules: identities, the permission of every route, reloads and the audit trail.
 
-use std::process::Command;
+use std::path::Path;
 
 use campana_core::config::join_extensions;
 use campana_tests::{
-    drivers::{Program, built_program, peer},
+    drivers::{Ctl, Output, Program, built_program, ctl, tool},
     http::{self, Response},
 };
 use serde_json::{Value, json};
@@ -119,17 +119,6 @@ fn silence(team: &str) -> Value {
     })
 }
 
-/// Runs a client, and returns its standard output, or its standard error if it fails.
-fn run(command: &mut Command, test: &Test) -> Result<String, String> {
-    let output = command.env("HOME", test.pki().path("home")).output().expect("it runs");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
-}
-
-fn campanactl() -> Command {
-    Command::new(built_program("campanactl"))
-}
-
 pub(super) fn every_route_needs_its_permission(name: &'static str) {
     let test = Test::new(name);
     let grants = PERMISSIONS.map(|it| format!("{{users: [{it}], may: [{it}]}}")).join(", ");
@@ -242,7 +231,7 @@ pub(super) fn rules_come_and_go_with_reloads(name: &'static str) {
 
 pub(super) fn only_verified_certificates_name_users(name: &'static str) {
     let test = Test::new(name);
-    test.pki().issue("ca", "ann", "DNS:ann.example");
+    test.pki().issue("ca", "ann", &["ann.example"]);
     let rules = ["grants: [{users: [ann], may: [read]}]"];
     for (settings, expected) in [
         (", client_ca_file: ca.pem, client_auth_type: VerifyClientCertIfGiven}", 200),
@@ -274,24 +263,30 @@ pub(super) fn other_origins_cannot_write_as_a_user(name: &'static str) {
 }
 
 pub(super) fn clients_work_with_a_password(name: &'static str) {
+    use_a_password(name, &built_program("campanactl"));
+}
+
+pub(super) fn amtool_works_with_a_password(name: &'static str) {
+    use_a_password(name, &tool("amtool"));
+}
+
+fn use_a_password(name: &'static str, client: &Path) {
     let test = Test::new(name);
     let grant = "grants: [{users: [ann], may: [read, silence], scope: {team: [db, storage]}}]";
     let program = start(&test, &[grant], USERS, &[]);
     let url = format!("--alertmanager.url=http://ann:secret@{}", program.address());
     assert_eq!(
-        run(campanactl().args([&url, "whoami"]), &test).expect("it succeeds"),
+        ctl(&test.directory, &[&url, "whoami"]).success(),
         "User:              ann (by password)\nPermissions:       read, silence\n\
          Scope of silence:  team=\"db\" or team=\"storage\"\n"
     );
-    for client in peer("amtool").into_iter().chain([built_program("campanactl")]) {
-        let call = |words: &[&str]| run(Command::new(&client).arg(&url).args(words), &test);
-        let add = |matcher| call(&["silence", "add", "-a", "forged", "-c", "c", matcher]);
-        let id = add("team=db").expect("it is within the scope");
-        let listed = call(&["silence", "query"]).expect("ann may read");
-        assert!(listed.contains("ann") && !listed.contains("forged"), "{listed}");
-        call(&["silence", "expire", id.trim()]).expect("it is within the scope");
-        assert!(add("team=web").expect_err("it is outside the scope").contains("403"));
-    }
+    let client = Ctl::of(client, &test.directory).flag(&url);
+    let add = |matcher| client.run(&["silence", "add", "-a", "forged", "-c", "c", matcher]);
+    let id = add("team=db").success();
+    let listed = client.run(&["silence", "query"]).success();
+    assert!(listed.contains("ann") && !listed.contains("forged"), "{listed}");
+    client.run(&["silence", "expire", id.trim()]).success();
+    assert!(add("team=web").failure().contains("403"));
 }
 
 pub(super) fn names_stay_text_and_rules_stay_private(name: &'static str) {
@@ -320,12 +315,10 @@ pub(super) fn names_stay_text_and_rules_stay_private(name: &'static str) {
     let entries = std::fs::read_dir(test.pki().path("")).expect("the directory exists").flatten();
     let mut data = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with("data"));
     let history = format!("--history={}", data.next().expect("one").path().display());
-    let export = |history: &str| {
-        run(campanactl().args(["history", "export", history]), &test).expect("it succeeds")
-    };
+    let export = |history: &str| ctl(&test.directory, &["history", "export", history]).success();
     assert!(export(&history).contains(r#""kind":"audit","user":"unlisted""#));
     let bundle = test.pki().path("bundle");
-    run(campanactl().args(["bundle", &history]).arg(&bundle), &test).expect("it succeeds");
+    ctl(&test.directory, &["bundle", &history, "bundle"]).success();
     assert!(!export(&format!("--history={}", bundle.display())).contains("audit"));
     let bytes = std::fs::read(bundle).expect("it was written");
     assert!(!String::from_utf8_lossy(&bytes).contains("unlisted"));
@@ -337,29 +330,21 @@ fn ways_around_the_rules_are_reported() {
     let grants = "grants: [{users: [prometheus], may: [post]}]";
     write_rules(&test, &[&PROXY.replace("127.0.0.1", "0.0.0.0/0"), grants]);
     let file = format!("--config.extensions-file={}", test.pki().path("extensions.yml").display());
-    let config = test.pki().path("config.yml");
     let [main, rules] = ["config.yml", "extensions.yml"].map(|it| read(&test.pki().path(it)));
     let joined = join_extensions(main.as_bytes(), "extensions.yml", rules.as_bytes());
     test.write("joined.yml", &String::from_utf8_lossy(&joined));
-    let joined = test.pki().path("joined.yml");
     let warnings = |flags: &[&str]| {
-        let output = campanactl().arg("check-config").args(flags).arg(&joined).output();
-        let output = output.expect("it runs");
-        let text = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{text}");
+        let args = [&["check-config"], flags, &["joined.yml"]].concat();
+        let Output { code, err: text, .. } = ctl(&test.directory, &args);
+        assert_eq!(code, 0, "{text}");
         ["covers every address", "gossip has no TLS"].map(|part| text.contains(part))
     };
     assert_eq!(warnings(&[]), [true, true]);
     assert_eq!(warnings(&["--cluster.listen-address="]), [true, false]);
     assert_eq!(warnings(&["--cluster.tls-config=gossip.yml"]), [true, false]);
     for (address, is_open) in [("127.0.0.1:0", true), ("", false)] {
-        let mut command = Command::new(built_program("campana"));
-        command
-            .args([&file, "--web.listen-address=127.0.0.1:0"])
-            .arg(format!("--config.file={}", config.display()))
-            .arg(format!("--storage.path={}", test.pki().path("data").display()))
-            .arg(format!("--cluster.listen-address={address}"));
-        let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
+        let gossip = format!("--cluster.listen-address={address}");
+        let program = test.launcher().flags([&file, &gossip]).start();
         // This warning is the later one.
         assert!(program.wait_log("covers every address", TIMEOUT));
         assert_eq!(program.log().iter().any(|it| it.contains("gossip has no TLS")), is_open);

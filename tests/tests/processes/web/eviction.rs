@@ -37,14 +37,7 @@ const ALERT: &[u8] = br#"[{"labels": {"alertname": "Slow"}}]"#;
 impl Test {
     /// Starts the server with a low open file limit.
     fn start_with_few_files(&self, flags: &[&str]) -> Program {
-        let mut command = std::process::Command::new("sh");
-        command.args(["-c", "ulimit -n \"$0\"; exec \"$@\"", FILES]);
-        command.arg(campana_tests::drivers::built_program(self.name));
-        command.arg(format!("--config.file={}", self.pki().path("config.yml").display()));
-        command.arg(format!("--storage.path={}", self.pki().path("cramped").display()));
-        command.args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="]);
-        command.args(flags);
-        Program::spawn(command, "msg=\"Listening on\"").expect("it runs")
+        self.launcher().script(&format!("ulimit -n {FILES}; exec \"$@\"")).flags(flags).start()
     }
 }
 
@@ -153,11 +146,10 @@ fn request(method: &str, path: &str) -> (channel::Sender<&'static [u8]>, Request
     (sender, request.expect("a request"))
 }
 
-pub(super) fn idle_http2_connections_are_evicted(name: &'static str) {
-    if name != "campana" {
-        return;
-    }
-    let test = Test::new(name);
+/// `campana-std` does not serve HTTP/2.
+#[test]
+fn idle_http2_connections_are_evicted() {
+    let test = Test::new("campana");
     test.write("web.yml", TLS);
     let program = test.start_with_few_files(&[&test.web_flag()]);
     let settings = Builder::new(Tasks);

@@ -1,14 +1,9 @@
 //! campanactl, amtool and Prometheus over HTTPS, with a password and a client certificate.
 
-use std::{
-    path::Path,
-    process::{Command, Output},
-    thread,
-    time::Duration,
-};
+use std::{path::Path, thread, time::Duration};
 
 use campana_tests::{
-    drivers::{PEERS, Program, built_program, peer},
+    drivers::{Ctl, Program, built_program, start_prometheus, tool},
     http::{self, Response},
 };
 
@@ -21,7 +16,7 @@ use super::{
 /// Starts a server that requires both a password and a certificate, and writes the client
 /// configurations.
 fn start(test: &Test) -> Program {
-    test.pki().issue("ca", "good", "DNS:good.example");
+    test.pki().issue("ca", "good", &["good.example"]);
     let verify = ", client_ca_file: ca.pem, client_auth_type: RequireAndVerifyClientCert}";
     test.write(
         "http.yml",
@@ -33,66 +28,38 @@ fn start(test: &Test) -> Program {
     test.start(&format!("{}{USERS}", TLS.replace('}', verify)))
 }
 
-struct Tool<'a> {
-    executable: &'a Path,
-    test: &'a Test,
-    url: String,
-}
-
-impl Tool<'_> {
-    fn output(&self, file: &str, arguments: &[&str]) -> Output {
-        let mut command = Command::new(self.executable);
-        let file = self.test.pki().path(file);
-        command.env("HOME", self.test.pki().path("home")).current_dir(self.test.pki().path(""));
-        command.arg(format!("--alertmanager.url={}", self.url));
-        command.arg(format!("--http.config.file={}", file.display()));
-        command.args(arguments).output().expect("it runs")
+/// Checks that a client is admitted only with both credentials, and returns it with them.
+fn assert_authenticates(executable: &Path, test: &Test, server: &Program) -> Ctl {
+    let client =
+        Ctl::of(executable, &test.directory).server(&format!("https://{}", server.address()));
+    let with = |file: &str| client.clone().flag(&format!("--http.config.file={file}"));
+    let run = |args: &[&str]| with("http.yml").run(args).success();
+    run(&["alert", "add", "Extra", "service=db", "--annotation=summary=by hand"]);
+    assert!(run(&["alert", "query"]).contains("by hand"));
+    let add = ["silence", "add", "-a", "me", "-c", "quiet", "-d", "1h", "alertname=Extra"];
+    let id = run(&add).trim().to_owned();
+    assert!(run(&["silence", "query"]).contains(&id));
+    assert!(!run(&["alert", "query"]).contains("Extra"));
+    run(&["silence", "expire", &id]);
+    assert!(run(&["config", "show"]).contains("receiver: team"));
+    for (file, part) in [("wrong.yml", "401"), ("bare.yml", "")] {
+        let error = with(file).run(&["alert", "query"]).failure();
+        assert!(error.contains(part) && !error.contains("guess"), "{file}: {error}");
     }
-
-    #[track_caller]
-    fn run(&self, arguments: &[&str]) -> String {
-        let output = self.output("http.yml", arguments);
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{arguments:?}: {text}{error}");
-        text
-    }
-
-    fn assert_authenticates(&self) {
-        self.run(&["alert", "add", "Extra", "service=db", "--annotation=summary=by hand"]);
-        assert!(self.run(&["alert", "query"]).contains("by hand"));
-        let add = ["silence", "add", "-a", "me", "-c", "quiet", "-d", "1h", "alertname=Extra"];
-        let id = self.run(&add).trim().to_owned();
-        assert!(self.run(&["silence", "query"]).contains(&id));
-        assert!(!self.run(&["alert", "query"]).contains("Extra"));
-        self.run(&["silence", "expire", &id]);
-        assert!(self.run(&["config", "show"]).contains("receiver: team"));
-        for (file, part) in [("wrong.yml", "401"), ("bare.yml", "")] {
-            let output = self.output(file, &["alert", "query"]);
-            let error = String::from_utf8_lossy(&output.stderr).into_owned();
-            assert!(!output.status.success(), "{file}");
-            assert!(error.contains(part) && !error.contains("guess"), "{file}: {error}");
-        }
-    }
+    with("http.yml")
 }
 
 pub(super) fn campanactl_authenticates(name: &'static str) {
     let test = Test::new(name);
     let program = start(&test);
-    let url = format!("https://{}", program.address());
-    Tool { executable: &built_program("campanactl"), test: &test, url }.assert_authenticates();
+    assert_authenticates(&built_program("campanactl"), &test, &program);
 }
 
 pub(super) fn amtool_and_prometheus_authenticate(name: &'static str) {
-    let (Some(prometheus), Some(amtool)) = (peer("prometheus"), peer("amtool")) else {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    };
+    let amtool = tool("amtool");
     let test = Test::new(name);
     let program = start(&test);
-    let url = format!("https://{}", program.address());
-    let tool = Tool { executable: &amtool, test: &test, url };
-    tool.assert_authenticates();
+    let amtool = assert_authenticates(&amtool, &test, &program);
 
     test.write(
         "rules.yml",
@@ -109,15 +76,10 @@ pub(super) fn amtool_and_prometheus_authenticate(name: &'static str) {
             http.concat()
         ),
     );
-    let mut command = Command::new(prometheus);
-    command
-        .arg(format!("--config.file={}", test.pki().path("prometheus.yml").display()))
-        .arg(format!("--storage.tsdb.path={}", test.pki().path("tsdb").display()))
-        .args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
-    let prometheus = Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs");
+    let prometheus = start_prometheus(test.directory.path(), "1s");
     wait(&format!("Prometheus authenticates: {:#?}", prometheus.log()), || {
         thread::sleep(Duration::from_millis(400));
-        tool.run(&["alert", "query"]).contains("Always")
+        amtool.run(&["alert", "query"]).success().contains("Always")
     });
 }
 
@@ -168,11 +130,8 @@ fn responses(name: &'static str) -> Vec<(String, GuardResponse)> {
 }
 
 #[test]
+#[ignore = "needs Alertmanager"]
 fn rejections_match_those_of_alertmanager() {
-    if peer("alertmanager").is_none() {
-        eprintln!("skipped: {PEERS} does not name the folder of the real programs");
-        return;
-    }
     let expected = responses("alertmanager");
     for name in ["campana", "campana-std"] {
         for (ours, theirs) in responses(name).iter().zip(&expected) {

@@ -4,12 +4,15 @@ use std::{
     fs, io,
     net::{SocketAddr, TcpStream},
     path::{Path, PathBuf},
-    process::{Command, Stdio},
     sync::Arc,
     time::Duration,
 };
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use campana_tests::http::{self, Response};
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair, SanType,
+};
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned, SupportedProtocolVersion,
     crypto::aws_lc_rs,
@@ -27,39 +30,37 @@ impl Pki<'_> {
         self.0.join(name)
     }
 
-    /// Creates a CA: `NAME.pem` and `NAME.key`.
+    /// Creates a CA, which is also a certificate for 127.0.0.1: `NAME.pem` and `NAME.key`.
     pub(crate) fn authority(&self, name: &str) {
-        let subject = format!("/CN={name}");
-        self.openssl(&["req", "-x509", "-days", "3650", "-subj", &subject], name, &[]);
+        let mut params = params(name, &["127.0.0.1"]);
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let key = KeyPair::generate().expect("a key");
+        self.write(name, params.self_signed(&key).expect("a certificate").der(), &key);
     }
 
-    /// Creates a certificate signed by a CA: `NAME.pem` and `NAME.key`.
-    pub(crate) fn issue(&self, authority: &str, name: &str, names: &str) {
-        let pem = format!("{authority}.pem");
-        let key = format!("{authority}.key");
-        let names = format!("subjectAltName={names}");
-        let subject = format!("/CN={name}");
-        let first = ["req", "-x509", "-days", "3650", "-subj", &subject, "-CA", &pem, "-CAkey"];
-        let constraint = ["-addext", "basicConstraints=critical,CA:FALSE", "-addext", &names];
-        self.openssl(&[&first[..], &[&*key]].concat(), name, &constraint);
+    /// Creates a certificate for IP addresses, DNS names and URIs: `NAME.pem` and `NAME.key`.
+    pub(crate) fn issue(&self, authority: &str, name: &str, names: &[&str]) {
+        let signer = KeyPair::try_from(&self.key(authority)).expect("a supported key");
+        let issuer = Issuer::new(params(authority, &[]), signer);
+        let key = KeyPair::generate().expect("a key");
+        let certificate = params(name, names).signed_by(&key, &issuer).expect("a certificate");
+        self.write(name, certificate.der(), &key);
     }
 
-    fn openssl(&self, first: &[&str], name: &str, more: &[&str]) {
-        let pem = format!("{name}.new");
-        let key = format!("{name}.key.new");
-        let output = Command::new("openssl")
-            .current_dir(self.0)
-            .args(first)
-            .args(["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"])
-            .args(["-out", &pem, "-keyout", &key])
-            .args(more)
-            .stdin(Stdio::null())
-            .output()
-            .expect("openssl is there");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        // Replace the files atomically, as certificate renewal tools do.
-        fs::rename(self.path(&pem), self.path(&format!("{name}.pem"))).expect("it was made");
-        fs::rename(self.path(&key), self.path(&format!("{name}.key"))).expect("it was made");
+    /// Replaces the files atomically, as certificate renewal tools do.
+    fn write(&self, name: &str, certificate: &[u8], key: &KeyPair) {
+        for (extension, label, der) in
+            [("pem", "CERTIFICATE", certificate), ("key", "PRIVATE KEY", key.serialized_der())]
+        {
+            let lines: String = der.chunks(48).map(|line| STANDARD.encode(line) + "\n").collect();
+            let pem = format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n");
+            fs::write(self.path("new"), pem).expect("the directory is writable");
+            fs::rename(self.path("new"), self.path(&format!("{name}.{extension}"))).expect("moved");
+        }
+    }
+
+    fn key(&self, name: &str) -> PrivateKeyDer<'static> {
+        PrivateKeyDer::from_pem_file(self.path(&format!("{name}.key"))).expect("a key")
     }
 
     pub(crate) fn certificate(&self, name: &str) -> CertificateDer<'static> {
@@ -88,15 +89,26 @@ impl Pki<'_> {
         let mut made = match shown {
             None => builder.with_no_client_auth(),
             Some(name) => {
-                let key = fs::read(self.path(&format!("{name}.key"))).expect("it was made");
-                let key = PrivateKeyDer::from_pem_slice(&key).expect("a key");
                 let chain = vec![self.certificate(name)];
-                builder.with_client_auth_cert(chain, key).expect("they fit")
+                builder.with_client_auth_cert(chain, self.key(name)).expect("they fit")
             }
         };
         made.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
         Client(Arc::new(made))
     }
+}
+
+fn params(subject: &str, names: &[&str]) -> CertificateParams {
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::ExplicitNoCa;
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, subject);
+    params.subject_alt_names.extend(names.iter().map(|name| match name.parse() {
+        Ok(address) => SanType::IpAddress(address),
+        Err(_) if name.contains("://") => SanType::URI(name.parse().expect("ASCII")),
+        Err(_) => SanType::DnsName(name.parse().expect("ASCII")),
+    }));
+    params
 }
 
 /// An HTTPS client.
