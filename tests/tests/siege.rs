@@ -79,7 +79,8 @@ impl Pair {
         let start = |name, peers: &[&Member]| {
             let gossip = free_address();
             let config = &*config;
-            Member::start_as(Setup { executable, name, gossip, config, log: "info" }, peers, &[])
+            let setup = Setup { executable, name, gossip, config, log: "info" };
+            Member::start_as(setup, peers, &["--cluster.settle-timeout=1s"])
         };
         let a = start("a", &[]);
         let b = start("b", &[&a]);
