@@ -1,7 +1,8 @@
 //! The server's command line: Alertmanager's flags and flag syntax, parsed into typed options.
 //!
-//! [`Settings::parse`] turns the arguments into settings or into text to print. It does no I/O: the caller
-//! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
+//! [`Settings::parse`] turns the arguments into settings or into text to print. It does no I/O: the
+//! caller reads the files of `@file` arguments. Both runtimes use it, so they accept the same
+//! flags.
 
 pub(crate) mod activation;
 mod command;

@@ -136,19 +136,19 @@ enum Handled {
 
 // The public interface.
 impl Engine {
-    /// Runs one iteration of the event loop: handles the available inputs, executes the node's outputs,
-    /// and returns the next deadline.
+    /// Runs one iteration of the event loop: handles the available inputs, executes the node's
+    /// outputs, and returns the next deadline.
     ///
     /// At most 16 inputs are handled. A passed deadline is then handled in every
-    /// turn, so that a flood of inputs cannot starve timers. Inputs come first so that timers see all
-    /// available information: a flush must not send an alert whose silence or inhibiting alert has
-    /// already arrived, and a request must not time out if its response has arrived. Call the function
-    /// again at the returned deadline or on the next input, whichever is first; `None` means that only
-    /// an input can make the node act.
+    /// turn, so that a flood of inputs cannot starve timers. Inputs come first so that timers see
+    /// all available information: a flush must not send an alert whose silence or inhibiting alert
+    /// has already arrived, and a request must not time out if its response has arrived. Call the
+    /// function again at the returned deadline or on the next input, whichever is first; `None`
+    /// means that only an input can make the node act.
     ///
-    /// [Light](Work::is_light) jobs run inline, because a round trip to another thread costs more than
-    /// the job. Beyond 64 per turn they go to a worker anyway, so that a burst
-    /// cannot delay inputs.
+    /// [Light](Work::is_light) jobs run inline, because a round trip to another thread costs more
+    /// than the job. Beyond 64 per turn they go to a worker anyway, so that a burst cannot delay
+    /// inputs.
     pub fn turn(
         &mut self,
         now: Now,
@@ -335,7 +335,7 @@ impl Engine {
     /// Makes use of a capability of the runtime.
     pub(crate) fn enable(&mut self, capability: Capability) {
         match capability {
-            Capability::AccessControl => self.auditor.trust_calls(),
+            Capability::AccessControl => self.auditor.trust_requests(),
             Capability::OrderedWrites => self.storage.allow_overtaking(),
         }
     }
@@ -522,7 +522,7 @@ impl Engine {
         if self.phase() == Phase::Stopping {
             return Err(RequestError::Stopping);
         }
-        if !self.auditor.trusts_calls() && self.access_rules().is_some() {
+        if !self.auditor.trusts_requests() && self.access_rules().is_some() {
             return Err(RequestError::Unchecked);
         }
         let Some(actor) = actor else { return Ok(()) };

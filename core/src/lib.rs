@@ -2,8 +2,8 @@
 //!
 //! An [`Engine`] stores, groups, silences, inhibits and routes alerts, sends notifications and
 //! replicates its state to peers. It uses no clock, entropy, socket, file or thread. A runtime
-//! passes it events and the current time, and executes the commands that it returns. [`Engine::turn`] is
-//! the event loop that both servers and the simulator share.
+//! passes it events and the current time, and executes the commands that it returns.
+//! [`Engine::turn`] is the event loop that both servers and the simulator share.
 //!
 //! # API
 //!
@@ -23,23 +23,23 @@
 //! # Contract
 //!
 //! [`Engine::handle`] takes one `Input`, [`Engine::poll`] returns the next `Output`, and
-//! [`Engine::deadline`] returns the time of the next timeout. [`Engine::snapshot`] returns an immutable
-//! snapshot that any thread can read.
+//! [`Engine::deadline`] returns the time of the next timeout. [`Engine::snapshot`] returns an
+//! immutable snapshot that any thread can read.
 //!
 //! 1. Call `handle` any number of times, drain `poll` until it returns `None`, then sleep until the
 //!    deadline or the next input, whichever comes first. Without a deadline, only an input makes
 //!    the engine act. Drain a new engine before its first input.
-//! 2. Each ID gets at most one response. The engine responds to a request with `Output::Response`, and
-//!    the runtime responds to an output with the matching input. A response with an unknown or late
-//!    ID is ignored, counted and logged.
+//! 2. Each ID gets at most one response. The engine responds to a request with `Output::Response`,
+//!    and the runtime responds to an output with the matching input. A response with an unknown or
+//!    late ID is ignored, counted and logged.
 //! 3. An early `Input::Timeout` does nothing, and a late one only delays what was due.
 //! 4. `handle` does a bounded amount of work. If work remains, the deadline is the current time
 //!    ([`Reason::Backlog`](time::Reason::Backlog)), so that inputs are handled in between.
-//! 5. The outputs of one drain may be executed in any order, and concurrently. A snapshot taken after
-//!    `poll` has returned a response includes the change that the response acknowledges.
+//! 5. The outputs of one drain may be executed in any order, and concurrently. A snapshot taken
+//!    after `poll` has returned a response includes the change that the response acknowledges.
 //! 6. The same seed, inputs and times produce the same outputs, byte for byte.
-//! 7. The monotonic clock must not go backwards between calls; the engine panics if it does. The wall
-//!    clock may jump in either direction.
+//! 7. The monotonic clock must not go backwards between calls; the engine panics if it does. The
+//!    wall clock may jump in either direction.
 //! 8. After `Input::Shutdown`, the engine ends the operations in progress, requests a final
 //!    checkpoint, and returns `Output::Stopped` as its last output.
 //!

@@ -1,9 +1,10 @@
 //! Simulates a node in virtual time: which receivers are notified of which alerts, when and why.
 //!
-//! A [`run::Run`] is a node in virtual time, in a [`run::World`] that executes its outputs. [`run::simulate`] is
-//! the shortcut: it feeds inputs to a node whose receivers accept everything, and returns their
-//! notifications. [`reload`] compares two such nodes, [`past`] replays history, [`what_if`] replays
-//! it with another configuration, and [`forecast`] continues from a server's current state.
+//! A [`run::Run`] is a node in virtual time, in a [`run::World`] that executes its outputs.
+//! [`run::simulate`] is the shortcut: it feeds inputs to a node whose receivers accept everything,
+//! and returns their notifications. [`reload`] compares two such nodes, [`past`] replays history,
+//! [`what_if`] replays it with another configuration, and [`forecast`] continues from a server's
+//! current state.
 //!
 //! ```
 //! use std::{sync::Arc, time::Duration};

@@ -45,9 +45,9 @@ fn every_profile_is_deterministic() {
 fn plain_settings_are_the_defaults() {
     let bounds = Bounds { members: Some(2), has_default_flags: true, ..Bounds::default() };
     let Schedule { settings, flags, .. } = generate_within(Profile::Swarm, 5, &bounds);
-    let options = campana_core::cli::Options::default();
-    assert_eq!(settings.peer_timeout, options.cluster.peer_timeout.as_secs_f64());
-    assert_eq!(settings.warm_up, options.dispatch_warm_up.as_secs_f64());
+    let options = campana_core::cli::Settings::default();
+    assert_eq!(settings.peer_timeout, options.cluster().peer_timeout.as_secs_f64());
+    assert_eq!(settings.warm_up, options.dispatch_warm_up().as_secs_f64());
     assert_eq!(flags, [""; 0]);
 }
 

@@ -88,7 +88,7 @@ fn silences(c: &mut Criterion) {
                 })
             });
         });
-        let view = host.0.node.snapshot().view();
+        let view = host.0.engine.snapshot().view();
         let mut scratch = silence::Scratch::default();
         let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
         group.throughput(Throughput::Elements(100));
@@ -224,7 +224,7 @@ fn decode(c: &mut Criterion) {
 /// Taking a snapshot of many alerts for one reader.
 fn view(c: &mut Criterion) {
     let host = Host::with_alerts(CONFIG, 1000, 100);
-    c.bench_function("view of 100000 alerts", |b| b.iter(|| host.0.node.snapshot().view()));
+    c.bench_function("view of 100000 alerts", |b| b.iter(|| host.0.engine.snapshot().view()));
 }
 
 /// Returns the median round time multiplied by the number of rounds, because some rounds are

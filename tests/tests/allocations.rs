@@ -98,7 +98,7 @@ fn a_refresh_under_a_reader_copies_each_chunk_once() {
         allocations(|| host.handle(input))
     };
     refresh(&mut host);
-    let view = host.0.node.snapshot().view();
+    let view = host.0.engine.snapshot().view();
     assert!(refresh(&mut host) <= 4, "a chunk and its parts");
     assert_eq!(refresh(&mut host), 0, "the chunk is the node's own now");
     drop(view);

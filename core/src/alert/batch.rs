@@ -129,14 +129,20 @@ impl AlertBatch {
     /// Returns the alerts in the order they were posted.
     pub fn iter(&self) -> impl Iterator<Item = PostedRef<'_>> {
         // The alerts of one rule share their URL, which is then validated once.
-let mut url = "";
-self.posted.iter().map(
+        let mut url = "";
+        self.posted.iter().map(
             // With several callers, the compiler would call this once per posted alert.
             #[inline(always)]
             move |posted| PostedRef {
                 labels: slice(&self.bytes, &posted.labels),
                 annotations: slice(&self.bytes, &posted.annotations),
-                generator_url: { let bytes = slice(&self.bytes, &posted.generator_url); if bytes != url.as_bytes() { url = core::str::from_utf8(bytes).expect("pushed as a str"); } url },
+                generator_url: {
+                    let bytes = slice(&self.bytes, &posted.generator_url);
+                    if bytes != url.as_bytes() {
+                        url = core::str::from_utf8(bytes).expect("pushed as a str");
+                    }
+                    url
+                },
                 fingerprint: self.fingerprint(posted),
                 starts_at: posted.starts_at,
                 ends_at: posted.ends_at,

@@ -31,9 +31,9 @@ impl ExternalUrl {
 
     /// Determines the external URL and the route prefix.
     ///
-    /// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is the
-    /// one that the first listener is bound to. The prefix is `--web.route-prefix` or the URL's path.
-    /// Fails if the scheme is not http or https.
+    /// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is
+    /// the one that the first listener is bound to. The prefix is `--web.route-prefix` or the URL's
+    /// path. Fails if the scheme is not http or https.
     pub fn resolve(settings: &Settings, hostname: &str, bound_port: u16) -> Result<Self, String> {
         resolve(settings, hostname, bound_port).map_err(|error| error.to_string())
     }

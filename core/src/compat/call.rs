@@ -3,6 +3,8 @@
 //! Neither enum can gain a variant. So a later [`Request`] travels as an empty post of alerts, and
 //! gets the reply of a similar call.
 
+#![allow(unreachable_patterns, reason = "a new request needs no change here")]
+
 use alloc::{
     boxed::Box,
     format,
@@ -129,6 +131,8 @@ pub enum Action {
 /// The start of the message of a refused call.
 const FORBIDDEN: &str = "forbidden: ";
 
+const UNSUPPORTED: &str = "this server does not support the request; upgrade it";
+
 impl From<Request> for Call {
     fn from(request: Request) -> Self {
         Self::PostAlerts(AlertBatch::attached(Arc::new(request)))
@@ -136,9 +140,10 @@ impl From<Request> for Call {
 }
 
 impl Call {
-    fn of(request: engine::Request) -> Self {
+    /// Returns `None` for a request that is newer than the released types.
+    fn of(request: engine::Request) -> Option<Self> {
         use engine::Request as New;
-        match request {
+        Some(match request {
             New::Acknowledge(it) => Request::Acknowledge(it).into(),
             New::Beat { name, labels } => Request::Beat { name, labels }.into(),
             New::ExpireAcknowledgement(it) => Request::ExpireAcknowledgement(it).into(),
@@ -149,7 +154,8 @@ impl Call {
             New::Reload { dry_run } => Self::Reload { dry_run },
             New::TestReceiver(it) => Self::Drill(it),
             New::WhatIf(it) => Self::WhatIf(it),
-        }
+            _ => return None,
+        })
     }
 
     pub(super) fn into_input(self, id: CallId, actor: Option<Arc<Actor>>) -> engine::Input {
@@ -203,6 +209,8 @@ impl Reply {
             Err(E::Silence(it)) => Self::SilencePut(Err(it)),
             Err(E::Stopping) => Self::Stopping,
             Err(E::WhatIf(it)) => Self::WhatIf(Err(it)),
+            Err(it) => Self::NotStored(it.to_string()),
+            Ok(_) => unreachable!("no call becomes a newer request"),
         }
     }
 }
@@ -212,10 +220,11 @@ impl Handled {
         let action = match action {
             Next::Respond(it) => Action::Respond(it),
             Next::Query(it) => Action::Query(it),
-            Next::Request(None, it) => Action::Call(Call::of(it)),
-            Next::Request(Some(actor), it) => {
-                Action::Call(Request::As(actor, Box::new(Call::of(it))).into())
-            }
+            Next::Request(actor, it) => match (actor, Call::of(it)) {
+                (None, Some(call)) => Action::Call(call),
+                (Some(actor), Some(call)) => Action::Call(Request::As(actor, call.into()).into()),
+                (_, None) => Action::Respond(api::Response::message(501, UNSUPPORTED)),
+            },
         };
         Self { action, events }
     }

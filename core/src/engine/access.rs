@@ -26,7 +26,7 @@ pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
 #[derive(Debug, Default)]
 pub(super) struct Auditor {
     /// Whether the runtime applies the access rules, so that a request without an actor is allowed.
-    trusts_calls: bool,
+    trusts_requests: bool,
     actor: Option<Arc<Actor>>,
     records: Vec<AuditRecord>,
     refusals: RefusalLimit,
@@ -34,16 +34,16 @@ pub(super) struct Auditor {
 
 impl Auditor {
     /// Allows requests without an actor from now on.
-    pub(super) const fn trust_calls(&mut self) {
-        self.trusts_calls = true;
+    pub(super) const fn trust_requests(&mut self) {
+        self.trusts_requests = true;
     }
 
-    pub(super) const fn trusts_calls(&self) -> bool {
-        self.trusts_calls
+    pub(super) const fn trusts_requests(&self) -> bool {
+        self.trusts_requests
     }
 
-    /// Checks a request against the scopes of its actor, and makes the actor its author. The refused
-    /// silences of an import become errors. [`end`](Self::end) must follow.
+    /// Checks a request against the scopes of its actor, and makes the actor its author. The
+    /// refused silences of an import become errors. [`end`](Self::end) must follow.
     ///
     /// # Errors
     /// The whole request is refused.

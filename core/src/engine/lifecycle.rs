@@ -151,7 +151,7 @@ impl Engine {
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
         self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
         self.drain(now, Scope::Changes);
-        let abandoned = self.move_owed(now, true);
+        let abandoned = self.move_pending(now, true);
         for timer in self.state.resume_groups(now, saved.groups) {
             self.storage.note_timer(now.instant, timer);
         }
@@ -266,10 +266,10 @@ impl Engine {
 
     /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
     /// those that no integration can get any more.
-    fn move_owed(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
+    fn move_pending(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
         let Parts { cx, notifier, .. } = self.parts(now);
         let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let (owed, abandoned) = cx.log.move_owed(&cx.state, may_have_moved, has_digest);
+        let (owed, abandoned) = cx.log.move_pending(&cx.state, may_have_moved, has_digest);
         owed.into_iter().for_each(|id| self.place(now, id));
         abandoned
             .into_iter()
@@ -284,7 +284,7 @@ impl Engine {
         notifier.reconfigure(&mut cx);
         let is_first = cx.cluster.is_none_or(|it| it.position() == 0);
         cx.log.follow_integrations(now.wall, (old, cx.state.config), is_first);
-        self.move_owed(now, is_regrouped)
+        self.move_pending(now, is_regrouped)
             .iter()
             .for_each(|it| self.report(now, &Observation::Abandoned(it)));
         self.drain(now, Scope::Deliveries);

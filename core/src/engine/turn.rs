@@ -1,7 +1,7 @@
 //! The event loop policy: how many inputs one turn handles, and in which order.
 //!
-//! Both runtimes and the simulator call `Engine::turn` and nothing else, so that batching, order and
-//! fairness are decided, and tested, once.
+//! Both runtimes and the simulator call `Engine::turn` and nothing else, so that batching, order
+//! and fairness are decided, and tested, once.
 
 use crate::engine::{Output, Work, WorkResult};
 

@@ -170,7 +170,7 @@ fn dedup() -> Box<dyn FnMut()> {
 fn silence_check(count: usize) -> Box<dyn FnMut()> {
     let mut host = Host::new(CONFIG);
     host.silence(count);
-    let table = host.0.node.snapshot().view().silences.clone();
+    let table = host.0.engine.snapshot().view().silences.clone();
     let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
     let mut scratch = silence::Scratch::default();
     let now = host.0.now.wall;
@@ -206,7 +206,7 @@ fn inhibition_check() -> Box<dyn FnMut()> {
         batch.push_labels(&Labels::from_pairs(pairs), &Labels::empty(), "", (None, None));
     }
     host.post(batch);
-    let view = host.0.node.snapshot().view();
+    let view = host.0.engine.snapshot().view();
     let labels: Vec<Labels> = (0..100).map(|n| load::labels(n, n)).collect();
     let mut scratch = view::Scratch::default();
     let now = host.0.now.wall;
@@ -244,7 +244,7 @@ fn notification() -> Notification {
         group_key: "{}:{alertname=\"HighRequestLatency00000\"}".into(),
         group_labels: Labels::from_pairs([("alertname", "HighRequestLatency00000")]),
         route_labels: Labels::empty(),
-        alerts: host.0.node.snapshot().view().alerts.iter().map(notified).collect(),
+        alerts: host.0.engine.snapshot().view().alerts.iter().map(notified).collect(),
         external_url: "http://alertmanager.example:9093".into(),
         tick: START,
         flush: 1,
@@ -321,7 +321,7 @@ fn serve_post(has_rules: bool) -> Box<dyn FnMut()> {
         };
         assert!(matches!(admit, Admit::Read { .. }));
         assert!(
-            matches!(handled.action, Next::Request(_, Request::PostAlerts(batch)) if batch.len() == POST)
+            matches!(handled.action, Next::Request(_, Request::PostAlerts(it)) if it.len() == POST)
         );
     })
 }
@@ -336,7 +336,7 @@ fn decode_post() -> Box<dyn FnMut()> {
         let head = Head { method: "POST", target: "/api/v2/alerts", headers: &headers };
         let handled = site.route(&head, black_box(body.as_bytes()), None);
         assert!(
-            matches!(handled.action, Next::Request(_, Request::PostAlerts(batch)) if batch.len() == POST)
+            matches!(handled.action, Next::Request(_, Request::PostAlerts(it)) if it.len() == POST)
         );
     })
 }
@@ -352,7 +352,7 @@ fn restart() -> Box<dyn FnMut()> {
     Box::new(move || {
         let recovery = recover(found.take().expect("done once"), false).expect("not damaged");
         let host = Host::again(CONFIG, recovery.saved);
-        assert_eq!(host.0.node.snapshot().view().alerts.len(), 1000);
+        assert_eq!(host.0.engine.snapshot().view().alerts.len(), 1000);
         std::mem::forget(host);
     })
 }
@@ -374,8 +374,8 @@ fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
         let mut inputs = VecDeque::from([Input::Shutdown]);
         let mut is_begun = false;
         while let Some(input) = inputs.pop_front() {
-            host.0.node.handle(host.0.now, input);
-            while let Some(output) = host.0.node.poll() {
+            host.0.engine.handle(host.0.now, input);
+            while let Some(output) = host.0.engine.poll() {
                 match output {
                     Output::Append(append) => inputs.push_back(Input::Appended(append.id, Ok(()))),
                     Output::Work(_, Work::EncodeCheckpoint(_)) => is_begun = true,
@@ -391,7 +391,7 @@ fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
 fn get(target: &'static str) -> Box<dyn FnMut()> {
     let host = Host::with_alerts(CONFIG, 100, 10);
     let site = site();
-    let view = host.0.node.snapshot().view();
+    let view = host.0.engine.snapshot().view();
     let now = host.0.now.wall;
     let traffic = Traffic::new(1);
     Box::new(move || {

@@ -7,7 +7,22 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{alert::AlertBatch, api::{Next, Guard, Head, QueryContext, Site}, engine::{Request, Input, Start, load_config}, cli::{ExternalUrl, Settings}, config::{Origin, web}, id::CallId, label::{Labels, Matcher, Matchers, Op}, metrics::{Process, Traffic}, persist::Saved, rng::Seed, silence::Draft, simulation::{RecordingReceivers, run::Run, forecast}, time::{Instant, Now, Timestamp}, view::View};
+use campana_core::{
+    alert::AlertBatch,
+    api::{Guard, Head, Next, QueryContext, Site},
+    cli::{ExternalUrl, Settings},
+    config::{Origin, web},
+    engine::{Input, Request, Start, load_config},
+    id::CallId,
+    label::{Labels, Matcher, Matchers, Op},
+    metrics::{Process, Traffic},
+    persist::Saved,
+    rng::Seed,
+    silence::Draft,
+    simulation::{RecordingReceivers, forecast, run::Run},
+    time::{Instant, Now, Timestamp},
+    view::View,
+};
 use libfuzzer_sys::fuzz_target;
 
 const NOW: Timestamp = Timestamp::from_parts(1_704_067_200, 0);
@@ -75,7 +90,12 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}]}, {name: b}]
 inhibit_rules: [{source_matchers: [sev=crit], target_matchers: [sev=warn], equal: [job]}]";
     let settings = Arc::new(Settings::default().with_config_file("c.yml"));
     let now = Now { instant: Instant::from_nanos(0), wall: NOW };
-    let start = Start::new(settings.clone(), Arc::new(load_config(config.as_bytes(), &settings).expect("valid")), Seed::from_number(1)).with_address("http://am".into(), "am".into());
+    let start = Start::new(
+        settings.clone(),
+        Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
+        Seed::from_number(1),
+    )
+    .with_address("http://am".into(), "am".into());
     let mut run = Run::begin(now, start, RecordingReceivers::default());
     let mut batch = AlertBatch::new();
     for (name, sev, job) in [("A", "crit", "x"), ("B", "warn", "x"), ("C", "warn", "ÿ <\"&'>")] {

@@ -19,16 +19,18 @@ use std::{
 
 use campana_core::{
     alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    cli::Settings,
     client::HttpResponse,
+    engine::{self, Input, Request, Start, load_config},
     id::CallId,
     label::Labels,
     limits::REPLAY_TOLERANCE,
-    node::{self, Input, Start, load_config},
     persist::Saved,
     rng::Seed,
-    simulation::{Run, World, successful_result, with_logging_integrations},
+    simulation::{
+        run::{Run, World, successful_result},
+        with_logging_integrations,
+    },
     time::{Now, Stamp, Timestamp},
 };
 use campana_tests::{
@@ -234,15 +236,15 @@ struct Files(BTreeMap<String, Vec<u8>>);
 const DOWN: &str = "http://down.invalid/";
 
 impl World for Files {
-    fn carry_out(&mut self, _: Now, output: node::Output) -> Option<Input> {
+    fn carry_out(&mut self, _: Now, output: engine::Output) -> Option<Input> {
         match output {
-            node::Output::Record(id, path, bytes) => {
+            engine::Output::Record(id, path, bytes) => {
                 let name = path.expect("history has files");
                 let name = name.rsplit('/').next().expect("there is a last part").to_owned();
                 self.0.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
-            node::Output::Send(id, request, _) if request.url.expose() == DOWN => {
+            engine::Output::Send(id, request, _) if request.url.expose() == DOWN => {
                 Some(Input::Sent(id, Ok(HttpResponse { status: 500, ..HttpResponse::default() })))
             }
             output => successful_result(output),
@@ -263,18 +265,15 @@ fn measurement_of_a_week_of_history() {
         text.replace("interval: 20s", "interval: 5m").replace("interval: 4m", "interval: 4h")
     };
     let text = at_ease("alertmanager.yml");
-    let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
-    let config = load_config(text.as_bytes(), &options).expect("valid");
+    let settings = Settings::default().with_config_file("c.yml");
+    let config = load_config(text.as_bytes(), &settings).expect("valid");
     let wall = Timestamp::from_parts(BEGINS, 0);
-    let start = Start {
-        options: Arc::new(options),
-        config: Arc::new(with_logging_integrations(config)),
-        external_url: Arc::default(),
-        hostname: Arc::default(),
-        gossip: None,
-        saved: Saved { history: Some(Vec::new()), ..Saved::default() },
-        seed: Seed::from_number(1),
-    };
+    let start = Start::new(
+        Arc::new(settings),
+        Arc::new(with_logging_integrations(config)),
+        Seed::from_number(1),
+    )
+    .with_saved(Saved { history: Some(Vec::new()), ..Saved::default() });
     let first = campana_core::time::Instant::from_nanos(0);
     let mut run = Run::begin(Now { instant: first, wall }, start, Files::default());
     let per_minute = 5000.0 / 1440.0;
@@ -305,7 +304,7 @@ fn measurement_of_a_week_of_history() {
             batch.push_labels(&Labels::from_pairs(labels), &annotations, "http://p/g", times);
         }
         call += 1;
-        run.input(Input::Call(CallId(call), Call::PostAlerts(batch)));
+        run.input(Input::request(CallId(call), Request::PostAlerts(batch)));
     }
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("week");
     fs::create_dir_all(&directory).expect("the directory is writable");

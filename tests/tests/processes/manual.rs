@@ -12,7 +12,7 @@ use std::{
 };
 
 use campana_core::{
-    cli::{self, Invocation},
+    cli::{self, Parsed},
     limits::REPLAY_TOLERANCE,
 };
 use campana_tests::{
@@ -137,8 +137,8 @@ fn check(what: &str, problems: &[String]) {
 /// Returns whether the server accepts a flag.
 fn is_server_flag(flag: &str) -> bool {
     let words = ["campana", flag, "--version"].map(str::to_owned);
-    let parsed = cli::parse(&words, &mut |_| Err("there are no files".to_owned()));
-    matches!(parsed, Ok(Invocation::Print(_)))
+    let parsed = cli::Settings::parse(&words, &mut |_| Err("there are no files".to_owned()));
+    matches!(parsed, Ok(Parsed::Print(_)))
         || parsed.is_err_and(|error| !error.contains("unknown long flag"))
 }
 

@@ -187,7 +187,7 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         K: Borrow<Q>,
     {
         let later = self.chunks.get(1..).unwrap_or_default();
-later.partition_point(|chunk| chunk[0].0.borrow().cmp(key).is_le())
+        later.partition_point(|chunk| chunk[0].0.borrow().cmp(key).is_le())
     }
 }
 

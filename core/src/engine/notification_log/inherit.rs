@@ -314,7 +314,7 @@ impl NotificationLog {
     /// are routed elsewhere, of all their receivers. Returns the alerts that are still owed, and
     /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
     /// integrations are checked.
-    pub(in crate::engine) fn move_owed(
+    pub(in crate::engine) fn move_pending(
         &mut self,
         state: &StateRef<'_>,
         may_have_moved: bool,

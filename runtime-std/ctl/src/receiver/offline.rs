@@ -10,7 +10,21 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{api::{IntegrationTestResult, ReceiverTest}, cli::Settings, client::{HttpResponse, SendError}, config::Config, engine::{Capability, Engine, Execute, Input, Output, Request, RequestResult, Response, Start, Work, WorkResult}, event::{Format, Level}, id::{CallId, SendId}, label::Labels, rng::Seed, simulation::{run::successful_result, simulation_settings}};
+use campana_core::{
+    api::{IntegrationTestResult, ReceiverTest},
+    cli::Settings,
+    client::{HttpResponse, SendError},
+    config::Config,
+    engine::{
+        Capability, Engine, Execute, Input, Output, Request, RequestResult, Response, Start, Work,
+        WorkResult,
+    },
+    event::{Format, Level},
+    id::{CallId, SendId},
+    label::Labels,
+    rng::Seed,
+    simulation::{run::successful_result, simulation_settings},
+};
 use campana_host::{
     client::{Client, Mailer},
     clock::{self, Clock},

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use campana_core::{
-    cli::Options,
+    cli::Settings,
     config::{self, Origin, declarations, raw},
+    engine::load_config,
     label::Mode,
     limits,
-    node::load_config,
     schema::{Context, Fallback, Section},
     time::duration::format_prometheus,
     yaml::{self, Cursor, Log, Problem},
@@ -152,7 +152,7 @@ fn errors(root: &str, document: &Value) -> Vec<String> {
         EXTENSIONS_FILE => {
             let text =
                 config::join_extensions(config::default_text().as_bytes(), "x", text.as_bytes());
-            load_config(&text, &Options::default()).map_or_else(|e| e.problems, |_| vec![])
+            load_config(&text, &Settings::default()).map_or_else(|e| e.problems, |_| vec![])
         }
         "web_config" => {
             config::web(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![])

@@ -2,7 +2,22 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use campana_core::{alert::AlertBatch, cli::Settings, config::Config, engine::{Input, Output, Request, Start}, event::Event, id::{CallId, RouteId}, label::Labels, rng::Seed, simulation::{ForecastNotification, RecordingReceivers, run::{Run, World}, simulation_settings, with_logging_integrations}, time::{Instant, Now, Stamp, Timestamp}};
+use campana_core::{
+    alert::AlertBatch,
+    cli::Settings,
+    config::Config,
+    engine::{Input, Output, Request, Start},
+    event::Event,
+    id::{CallId, RouteId},
+    label::Labels,
+    rng::Seed,
+    simulation::{
+        ForecastNotification, RecordingReceivers,
+        run::{Run, World},
+        simulation_settings, with_logging_integrations,
+    },
+    time::{Instant, Now, Stamp, Timestamp},
+};
 
 /// The scenario of the simulated alert.
 pub(super) struct Plan {

@@ -25,7 +25,7 @@ pub(super) fn escalations() -> Box<dyn FnMut()> {
     );
     host.post(load::batch((0..10_000).map(|group| (group, 0))));
     run_for(&mut host, 60);
-    let view = host.0.node.snapshot().view();
+    let view = host.0.engine.snapshot().view();
     let (id, alert) = view.alerts.iter().next().expect("an alert");
     let steps = view.escalation_steps(campana_core::id::AlertId(id), alert, host.0.now.wall);
     assert_eq!(steps.len(), 2);
@@ -42,7 +42,7 @@ pub(super) fn heartbeats() -> Box<dyn FnMut()> {
     let mut minute = move || {
         host.post(beats.clone());
         run_for(&mut host, 60);
-        assert_eq!(host.0.node.snapshot().view().alerts.len(), 1000, "no heartbeat is missing");
+        assert_eq!(host.0.engine.snapshot().view().alerts.len(), 1000, "no heartbeat is missing");
     };
     (0..6).for_each(|_| minute());
     Box::new(minute)

@@ -8,17 +8,16 @@ use std::{
 
 use campana_core::{
     alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    cli::Settings,
     config::Config,
+    engine::{Input, Request, Start, load_config},
     history::{RecordedHistory, identify_file},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
-    node::{Input, Start, load_config},
     persist::Saved,
     rng::Seed,
     silence::Draft,
-    simulation::{Run, with_logging_integrations},
+    simulation::{run::Run, with_logging_integrations},
     time::{Instant, Now, Stamp, Timestamp},
 };
 use tempfile::TempDir;
@@ -43,7 +42,7 @@ impl Recording {
 
     /// As [`begin`](Self::begin); `adapt` decides which integrations send requests.
     pub(super) fn begin_with(config: &str, age: u64, adapt: fn(Config) -> Config) -> Self {
-        let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
+        let config = load_config(config.as_bytes(), &Settings::default()).expect("valid");
         let config = Arc::new(adapt(config));
         // A build between the recording and a command would shift periods such as `--since=1h`.
         campana_tests::drivers::built_program("campanactl");
@@ -91,7 +90,7 @@ impl Recording {
         let times = (None, Some(Stamp::utc(self.run.now.wall + lasts)));
         let annotations = Labels::from_pairs([("graph", format!("See {LINK} for {word}."))]);
         batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &annotations, LINK, times);
-        self.run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self.run.input(Input::request(CallId(1), Request::PostAlerts(batch)));
         self
     }
 
@@ -107,7 +106,7 @@ impl Recording {
             id: None,
             annotations: Default::default(),
         };
-        self.run.input(Input::Call(CallId(1), Call::PutSilence(Box::new(draft))));
+        self.run.input(Input::request(CallId(1), Request::PutSilence(Box::new(draft))));
         self
     }
 
@@ -144,14 +143,7 @@ impl Recording {
 fn start(config: &Arc<Config>, now: Now, files: Files) -> Run<Files> {
     let found =
         files.0.iter().filter_map(|(name, bytes)| identify_file(name, bytes.len() as u64, bytes));
-    let start = Start {
-        options: Arc::new(Options::default()),
-        config: config.clone(),
-        external_url: Arc::default(),
-        hostname: Arc::default(),
-        gossip: None,
-        saved: Saved { history: Some(found.collect()), ..Saved::default() },
-        seed: Seed::from_number(1),
-    };
+    let start = Start::new(Arc::new(Settings::default()), config.clone(), Seed::from_number(1))
+        .with_saved(Saved { history: Some(found.collect()), ..Saved::default() });
     Run::begin(now, start, files)
 }

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use campana_core::{cli::Options, node::load_config, notify::integration::LISTS};
+use campana_core::{cli::Settings, engine::load_config, notify::integration::LISTS};
 use serde_json::{Value, json};
 
 use super::{DOWN, Output, afternoon, ctl, recording::Recording};
@@ -48,7 +48,7 @@ fn required(list: &str) -> Value {
 /// The loader names the keys when it refuses an unknown one, so a new field is covered too.
 fn mark(config: &mut Value, pointer: &str) {
     let error = |config: &Value| {
-        load_config(config.to_string().as_bytes(), &Options::default())
+        load_config(config.to_string().as_bytes(), &Settings::default())
             .err()
             .map(|it| it.to_string())
     };

@@ -8,8 +8,8 @@ use std::{
 };
 
 use campana_core::{
-    cli::Options,
-    node::load_config,
+    cli::Settings,
+    engine::load_config,
     simulation::what_if::{Candidate, Job, Period},
     time::Timestamp,
 };
@@ -113,7 +113,7 @@ fn a_step_is_short_even_with_a_mistyped_interval() {
     });
     let receivers = json!([{"name": "a", "log_configs": vec![json!({}); 4]}]);
     let config = json!({"route": route, "receivers": receivers}).to_string();
-    let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
+    let config = load_config(config.as_bytes(), &Settings::default()).expect("valid");
     let period = Period { since: Timestamp::EPOCH, until: Timestamp::MAX };
     let candidate = Candidate { config, lacks_templates: false };
     let mut job = Job::new(&recording.history(), candidate, period).expect("there is history");
