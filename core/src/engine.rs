@@ -1092,7 +1092,9 @@ impl Engine {
         if !self.scheduler.begin_shutdown(now.instant) {
             return;
         }
-        self.abort_regrouping(now);
+        if self.phase() == Phase::Regrouping {
+            self.abort_regrouping(now);
+        }
         self.follow_acknowledgements(now);
         self.state.stop(now.wall);
         self.on_call.stop(now, &mut self.records);

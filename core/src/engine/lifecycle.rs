@@ -150,7 +150,9 @@ impl Engine {
         // Alerts that are unknown here may be known to peers.
         let checks_absent = has_alerts && self.settings.cluster.peers.is_empty();
         self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
-        self.drain(now, Scope::Changes);
+        if self.nflog.has_changes() {
+            self.drain(now, Scope::Changes);
+        }
         let abandoned = self.move_pending(now, true);
         for timer in self.state.resume_groups(now, saved.groups) {
             self.storage.note_timer(now.instant, timer);

@@ -1,7 +1,7 @@
 //! Replication: broadcasts and relays records to the cluster, and executes its I/O.
 
-use alloc::{boxed::Box, string::ToString as _, vec::Vec};
-use core::time::Duration;
+use alloc::{boxed::Box, string::String, vec::Vec};
+use core::{fmt::Write as _, time::Duration};
 
 use super::{
     Output, Records, Work,
@@ -112,7 +112,7 @@ impl Replication {
         // Each member writes its own counts, so they need no relaying.
         let is_count = matches!(record::Id::decode(key), Some(record::Id::Count(..)));
         let broadcast = if is_count { Cluster::broadcast_once } else { Cluster::broadcast };
-        broadcast(cluster, now, NFLOG_KEY, key.to_string().as_bytes(), bytes);
+        broadcast(cluster, now, NFLOG_KEY, record_name(key).as_bytes(), bytes);
     }
 
     /// Gossips the current version of a silence.
@@ -134,7 +134,7 @@ impl Replication {
     pub(super) fn broadcast_lease(&mut self, now: Instant, lease: &LeaseMessage) {
         let Some(cluster) = &mut self.cluster else { return };
         let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
-        cluster.broadcast(now, LEASES, lease.key().to_string().as_bytes(), bytes);
+        cluster.broadcast(now, LEASES, record_name(lease.key()).as_bytes(), bytes);
     }
 
     /// Relays a log entry that was new to this node.
@@ -145,7 +145,7 @@ impl Replication {
         source: Source,
         entry: impl FnOnce() -> nflog::Entry,
     ) {
-        self.relay(now, NFLOG_KEY, key.to_string().as_bytes(), source, || {
+        self.relay(now, NFLOG_KEY, record_name(key).as_bytes(), source, || {
             Some(encode_entry(key, &entry()))
         });
     }
@@ -220,4 +220,11 @@ impl Replication {
         }
         None
     }
+}
+
+/// Returns the name of a log entry in the gossip queue, with one allocation.
+fn record_name(key: &nflog::Key) -> String {
+    let mut name = String::with_capacity(key.group_key.len() + key.receiver.len() + 24);
+    write!(name, "{key}").expect("a string accepts any text");
+    name
 }

@@ -18,7 +18,7 @@ use super::{
     types::{Effect, StreamCommand},
 };
 use crate::{
-    id::{Counter, StreamId, WorkId},
+    id::{Counter, StreamId, WorkId, WorkOwner},
     time::Instant,
     wire::{
         gossip::{Frame, FrameCursor},
@@ -189,12 +189,8 @@ impl Streams {
         while self.reading.is_none() {
             let id = self.unread.pop_front()?;
             if let Some(unread) = self.exchanges.get_mut(&id).and_then(|it| it.inbound.lend(id)) {
-                return Some((
-                    *self
-                        .reading
-                        .insert(WorkId::of(campana_base::id::WorkOwner::Cluster, ids.next())),
-                    unread,
-                ));
+                let work = WorkId::of(WorkOwner::Cluster, ids.next());
+                return Some((*self.reading.insert(work), unread));
             }
         }
         None

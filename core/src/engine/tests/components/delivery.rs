@@ -333,7 +333,10 @@ fn observers_mark_a_receiver_as_failing_until_its_next_delivery() {
         integration: integration.clone(),
         err: error,
     };
-    assert_eq!(rig.events(), [fails]);
+    let events = rig.events();
+    assert!(
+        matches!(&events[..], [first, Event::NotifyFailed { num_alerts: 1, .. }] if *first == fails)
+    );
 
     rig.flush(7);
     rig.respond(200);
