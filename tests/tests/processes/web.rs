@@ -290,9 +290,6 @@ mod tls {
         assert_eq!(chosen(&program, &["h2", "http/1.1"]), Ok(best.to_owned()));
         assert_eq!(chosen(&program, &["http/1.1"]), Ok("http/1.1".to_owned()));
         assert_eq!(chosen(&program, &[]), Ok(String::new()));
-        let one = test.start(&format!("{TLS}http_server_config: {{http2: false}}\n"));
-        assert_eq!(chosen(&one, &["h2", "http/1.1"]), Ok("http/1.1".to_owned()));
-        drop(one);
 
         let curl = |arguments: &[&str]| {
             let mut command = Command::new("curl");
@@ -321,6 +318,9 @@ mod tls {
         let response = curl(&many);
         assert_eq!(response.matches("\"alertname\":\"Two\"").count(), 40, "{response}");
         assert_eq!(response.matches(" 200\n").count(), 40, "{response}");
+        // This comes last, because the first server would reload the changed file.
+        let one = test.start(&format!("{TLS}http_server_config: {{http2: false}}\n"));
+        assert_eq!(chosen(&one, &["h2", "http/1.1"]), Ok("http/1.1".to_owned()));
     }
 
     pub(super) fn a_bad_file_is_explained(name: &'static str) {
