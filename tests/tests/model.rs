@@ -157,6 +157,9 @@ fn stable_case(
             |it: &Outage| Span::new(it.span.from - 2.0 * SHIFT, it.span.until + 2.0 * SHIFT);
         !outages.iter().any(|it| it.member == post.member && around(it).contains(post.at))
     });
+    if reloads_a_group_of_mixed_age(&schedule) {
+        return None;
+    }
     let mut expected = predict(&schedule, &mut || 0.5);
     for copy in 0..COPIES {
         let shifted = shift(&schedule, random);
@@ -172,6 +175,19 @@ fn stable_case(
         }
     }
     (!agrees(&expected, &predict(&plain, &mut || 0.5))).then_some((schedule, expected))
+}
+
+/// Alertmanager rebuilds its groups from the alerts in random order, and the age of the first alert
+/// decides whether a group waits for `group_wait`. No model can predict a group with both ages.
+fn reloads_a_group_of_mixed_age(schedule: &Schedule) -> bool {
+    let groups = |from: f64, until: f64| {
+        let begins = move |episode: &Span| Span::new(from, until).contains(episode.from);
+        schedule.alerts.iter().filter(move |it| it.episodes.iter().any(begins)).map(|it| it.group)
+    };
+    schedule.reloads.iter().any(|(at, _)| {
+        let old = at - schedule.settings.group_wait;
+        groups(old - SHIFT, at + SHIFT).any(|young| groups(0.0, old + SHIFT).any(|it| it == young))
+    })
 }
 
 /// Moves every event of a schedule by up to [`SHIFT`]. The posts of one alert keep their order.
