@@ -1,5 +1,5 @@
 //! Embeds an alert manager in a program: one thread owns the engine, and others send it inputs.
-//! Notifications are printed; a program that sends them must also handle `Output::Send`.
+//! Notifications are printed; to send them, also handle the outputs `Send`, `Mail` and `Read`.
 
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -1,7 +1,7 @@
 //! The engine: a deterministic state machine that takes inputs and the current time, and returns
 //! outputs and its next deadline.
 //!
-//! Components never hold references to each other. The node owns them all and lends each one its
+//! Components never hold references to each other. The engine owns them all and lends each one its
 //! dependencies for the duration of a call; a component calls upwards by returning a value. This
 //! file dispatches inputs and timers, `flow` has the path of an alert, and `lifecycle` the start,
 //! reloads, forks and replays.
@@ -136,7 +136,7 @@ enum Handled {
 
 // The public interface.
 impl Engine {
-    /// Runs one iteration of the event loop: handles the available inputs, executes the node's
+    /// Runs one iteration of the event loop: handles the available inputs, executes the engine's
     /// outputs, and returns the next deadline.
     ///
     /// At most 16 inputs are handled. A passed deadline is then handled in every
@@ -144,7 +144,7 @@ impl Engine {
     /// all available information: a flush must not send an alert whose silence or inhibiting alert
     /// has already arrived, and a request must not time out if its response has arrived. Call the
     /// function again at the returned deadline or on the next input, whichever is first; `None`
-    /// means that only an input can make the node act.
+    /// means that only an input can make the engine act.
     ///
     /// [Light](Work::is_light) jobs run inline, because a round trip to another thread costs more
     /// than the job. Beyond 64 per turn they go to a worker anyway, so that a burst cannot delay
@@ -230,7 +230,7 @@ impl Engine {
         self.effects.pop().or_else(|| self.poll_journal())
     }
 
-    /// Returns when the node next needs an [`Input::Timeout`], and why.
+    /// Returns when the engine next needs an [`Input::Timeout`], and why.
     pub fn deadline(&self) -> Option<Deadline> {
         let phase = self.phase();
         if phase == Phase::Regrouping {
@@ -340,7 +340,7 @@ impl Engine {
         }
     }
 
-    /// Reports a new measurement of the data directory's volume, so that the node keeps room for
+    /// Reports a new measurement of the data directory's volume, so that the engine keeps room for
     /// its next checkpoint. Poll afterwards.
     #[doc(hidden)]
     pub fn set_volume(&mut self, volume: Volume) {
@@ -363,16 +363,18 @@ impl Engine {
     /// earlier ones can still make room for it: the journal has failed, and no history is left.
     #[doc(hidden)]
     pub fn replaceable_journal(&self) -> Option<u64> {
-        self.storage
-            .failed_journal()
-            .filter(|_| self.observers.history().is_none_or(|it| it.size().bytes == 0))
+        self.storage.failed_journal().filter(|_| !self.has_history())
+    }
+
+    fn has_history(&self) -> bool {
+        self.observers.history().is_some_and(|it| it.size().bytes > 0)
     }
 
     /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
     /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of
     /// reading it.
     ///
-    /// From then on the node writes that file with [`Output::Save`], and the runtime must make it
+    /// From then on the engine writes that file with [`Output::Save`], and the runtime must make it
     /// readable only by its owner. Without this call the tokens are kept in memory only.
     pub fn persist_refresh_tokens(&mut self, stored: Result<Option<&[u8]>, String>) {
         self.storage.restore_tokens(stored, self.notifier.deliveries_mut(), &mut self.effects);
@@ -909,6 +911,9 @@ impl Engine {
         }
         self.on_checkpoint_ended(now, result.is_ok());
         if result.is_err() {
+            if !self.has_history() {
+                self.storage.stop_blocking_journal();
+            }
             self.free_disk_space(now);
         }
         self.report(now, &Observation::CheckpointSaved(&result));
@@ -1153,7 +1158,7 @@ impl Engine {
         }
     }
 
-    /// Emits the final output, after the state is saved and the node has left the cluster.
+    /// Emits the final output, after the state is saved and the engine has left the cluster.
     fn on_departed(&mut self) {
         self.scheduler.on_departed();
         self.effects.push(Output::Stopped);

@@ -43,6 +43,9 @@
 //! 8. After `Input::Shutdown`, the engine ends the operations in progress, requests a final
 //!    checkpoint, and returns `Output::Stopped` as its last output.
 //!
+//! A runtime that declares a [`Capability`](engine::Capability) promises more than these rules.
+//! A configuration with access rules needs one, or every request is refused.
+//!
 //! `handle` returns nothing. The engine reports an invalid input through its outputs, and panics if
 //! one of its own invariants is broken.
 //!

@@ -16,7 +16,7 @@ use crate::{
     rng::Seed,
 };
 
-/// The inputs for creating a node.
+/// The inputs for creating an engine.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Start {

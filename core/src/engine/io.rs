@@ -1,4 +1,4 @@
-//! The inputs and outputs of a node.
+//! The inputs and outputs of an engine.
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use core::{
@@ -32,7 +32,7 @@ use crate::{
     view::{View, compared::Comparison},
 };
 
-/// An event that the runtime passes to the node.
+/// An event that the runtime passes to the engine.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Input {
@@ -243,9 +243,9 @@ pub struct WhatIf {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ReloadDryRun {
-    /// The current state of the node.
+    /// The current state of the engine.
     pub view: Arc<View>,
-    /// The flags of the node.
+    /// The flags of the engine.
     pub settings: Arc<Settings>,
     /// The new configuration.
     pub config: Box<Config>,

@@ -415,6 +415,14 @@ impl Storage {
         self.error().map(|_| self.covered_to)
     }
 
+    /// After a failed checkpoint, stops a journal that leaves no room for one. The runtime can take
+    /// that room only while no append competes for it.
+    pub(super) fn stop_blocking_journal(&mut self) {
+        if self.error().is_none() && self.space.is_blocked_by_journal() {
+            self.journal.fail("the journal leaves no room for a checkpoint");
+        }
+    }
+
     /// Takes the next maintenance round that is due.
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Round> {
         self.schedule.pop_due(now)

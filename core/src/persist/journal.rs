@@ -534,7 +534,7 @@ impl Journal {
         self.changes.compact_len() > JOURNAL_REPETITIONS
     }
 
-    fn fail(&mut self, err: &str) {
+    pub(crate) fn fail(&mut self, err: &str) {
         self.health = Health::Failed { err: err.into(), covered: false };
         self.in_flight = None;
         self.overtaking = None;

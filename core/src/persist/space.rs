@@ -89,6 +89,14 @@ impl Space {
         self.volume.map_or(0, |it| self.reserve(alerts).saturating_sub(it.free))
     }
 
+    /// Returns whether the last checkpoint did not fit, and the journal has the room that it needs.
+    pub(crate) fn is_blocked_by_journal(&self) -> bool {
+        let bytes = self.checkpoint.0;
+        self.volume.is_some_and(|it| {
+            it.free < bytes && it.journal > 2 * bytes && it.is_filled_by_journal(bytes)
+        })
+    }
+
     /// Returns whether a checkpoint should replace a journal of this size now: at the limit, or
     /// once it has taken half of the room that a checkpoint leaves.
     pub(crate) fn needs_checkpoint(&self, journal: u64, alerts: usize) -> bool {

@@ -53,7 +53,7 @@ pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigEr
     Ok(config)
 }
 
-/// Reads a recorded configuration under the recorded [flags](ReplayInput::flags).
+/// Reads a recorded configuration under the recorded flags.
 ///
 /// # Errors
 /// The configuration is invalid.

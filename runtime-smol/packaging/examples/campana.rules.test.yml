@@ -95,7 +95,7 @@ tests:
   - interval: 1m
     input_series:
       - series: 'campana_storage_free_bytes{instance="a"}'
-        values: 67108864x15 6291456x15
+        values: 6291456x15 4194304x15
       - series: 'campana_storage_reserve_bytes{instance="a"}'
         values: 5242880x30
       - series: 'campana_journal_size_bytes{instance="a"}'
@@ -114,7 +114,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: a has only 6MiB of free disk space
+              summary: a has only 4MiB of free disk space
               description: Enlarge the volume. Otherwise history is deleted, and then writes fail.
       - eval_time: 30m
         alertname: CampanaJournalTooLarge

@@ -36,7 +36,9 @@ groups:
           summary: "{{ $labels.instance }} cannot write its journal to disk"
           description: Posting alerts and silences returns 503. A restart would lose recent changes.
       - alert: CampanaDiskNearlyFull
-        expr: campana_storage_free_bytes < 2 * campana_storage_reserve_bytes
+        expr: |
+          campana_storage_free_bytes < campana_storage_reserve_bytes
+            + clamp_min(campana_journal_size_limit_bytes - campana_journal_size_bytes, 0)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -16,6 +16,7 @@ use super::*;
 campana_tests::on_both! {
     busy_state_does_not_fill_a_small_volume: "needs user namespaces",
     a_volume_full_of_journal_recovers: "needs user namespaces",
+    a_volume_with_room_for_appends_only_recovers: "needs user namespaces",
     old_history_makes_room_before_a_write_is_refused: "needs user namespaces",
     a_kill_during_a_size_triggered_checkpoint_loses_nothing,
 }
@@ -50,6 +51,14 @@ fn busy_state_does_not_fill_a_small_volume(executable: &Path) {
 }
 
 fn a_volume_full_of_journal_recovers(executable: &Path) {
+    assert_recovery_from_journal(executable, VOLUME);
+}
+
+fn a_volume_with_room_for_appends_only_recovers(executable: &Path) {
+    assert_recovery_from_journal(executable, VOLUME - 100_000);
+}
+
+fn assert_recovery_from_journal(executable: &Path, size: usize) {
     // Released versions kept appending until the disk was full.
     let fill = |directory: &Path| {
         let mut journal = Journal::new(Some(Sync::Never), &Saved::default());
@@ -69,6 +78,7 @@ fn a_volume_full_of_journal_recovers(executable: &Path) {
             journal.on_appended(append.id, Ok(()));
             bytes.extend(append.bytes);
         }
+        bytes.truncate(size);
         fs::write(directory.join("campana.journal.00000001"), bytes).expect("written");
     };
     let mut test = Test::on_volume(executable, VOLUME, fill);
