@@ -468,7 +468,7 @@ impl Adapter {
                     let describe = || format!("{receiver}/{}[{}]: {error}", it.name, it.index);
                     self.undefined_template.get_or_init(describe);
                 }
-                unsendable::refuse(*step, error)
+                unsendable::fail_attempt(*step, error)
             }
             (work, _) => match work.run() {
                 WorkResult::Config(loaded) => {

@@ -175,6 +175,10 @@ macro_rules! released_names {
         #[doc(hidden)]
         pub use $crate::compat::simulation::{read_config, replay};
     };
+    (simulation::unsendable) => {
+        #[doc(hidden)]
+        pub use $crate::compat::simulation::refuse;
+    };
     (simulation::what_if) => {
         #[doc(hidden)]
         pub use $crate::compat::simulation::begin;

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     client::HttpResponse,
     config::Config,
+    delivery::StepWork,
     history::{RecordedHistory, ReplayInput},
     persist::Saved,
     simulation::{
@@ -233,4 +234,8 @@ pub fn dry_run_report(job: ReloadDryRun) -> String {
 
 pub fn begin(job: WhatIf) -> PartResult {
     what_if::start(job.into())
+}
+
+pub fn refuse(work: StepWork, error: String) -> WorkResult {
+    simulation::unsendable::fail_attempt(work, error).into()
 }

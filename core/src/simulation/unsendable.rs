@@ -26,6 +26,8 @@ pub fn error(real: &Config, work: &StepWork) -> Option<Unsendable> {
 }
 
 /// Ends an attempt with a permanent failure instead of running its step.
-pub fn refuse(work: StepWork, error: String) -> WorkResult {
+pub fn fail_attempt(work: StepWork, error: String) -> WorkResult {
     WorkResult::Step(Box::new(StepDone { attempt: work.attempt, step: Step::Done(fail(error)) }))
 }
+
+released_names!(simulation::unsendable);

@@ -16,7 +16,6 @@ use campana_core::{
     id::CallId,
     label::{Labels, Matcher, Matchers, Op},
     metrics::{Process, Traffic},
-    persist::Saved,
     rng::Seed,
     silence::Draft,
     simulation::{RecordingReceivers, forecast, run::Run},

@@ -210,7 +210,7 @@ impl World for ReplayWorld {
             let slot = (step.job.notification.receiver.to_string(), who.to_string());
             if !(self.lacks_templates && lacks_template) {
                 self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());
-                return unsendable::refuse(*step, error);
+                return unsendable::fail_attempt(*step, error);
             }
             self.findings.unchecked.entry(slot).or_insert(error);
         }
