@@ -7,7 +7,7 @@ use std::{
 };
 
 use campana_core::access::Peer;
-use campana_host::{listen::WRITE_WAIT, web::Handshake};
+use campana_host::{interrupt, listen::WRITE_WAIT, web::Handshake};
 use rustls::{ServerConnection, Stream};
 
 /// A connection to a client.
@@ -61,9 +61,9 @@ impl<'a> ClientStream<'a> {
 
     /// Returns the next byte from the socket without consuming it.
     pub(crate) fn peek(&mut self) -> io::Result<u8> {
-        self.socket.limit_read()?;
         let mut first = [0];
-        match self.socket.stream.peek(&mut first)? {
+        let peek = || self.socket.limit_read().and_then(|()| self.socket.stream.peek(&mut first));
+        match interrupt::retry(peek)? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
             _ => Ok(first[0]),
         }
@@ -122,19 +122,20 @@ impl Timed<'_> {
 
 impl Read for Timed<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.limit_read()?;
-        self.stream.read(buffer)
+        interrupt::retry(|| self.limit_read().and_then(|()| self.stream.read(buffer)))
     }
 }
 
 impl Write for Timed<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let rest = self.due.saturating_duration_since(Instant::now()).min(WRITE_WAIT);
-        if rest.is_zero() {
-            return Err(io::ErrorKind::TimedOut.into());
-        }
-        self.stream.set_write_timeout(Some(rest))?;
-        self.stream.write(bytes)
+        interrupt::retry(|| {
+            let rest = self.due.saturating_duration_since(Instant::now()).min(WRITE_WAIT);
+            if rest.is_zero() {
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+            self.stream.set_write_timeout(Some(rest))?;
+            self.stream.write(bytes)
+        })
     }
 
     fn flush(&mut self) -> io::Result<()> {

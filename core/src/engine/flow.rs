@@ -845,12 +845,9 @@ impl Engine {
 
     /// Logs a restored or gossiped silence that mutes nothing here, because it applies only to
     /// specific receivers.
-    pub(super) fn warn_if_ignored(&mut self, id: &Id) {
-        let table = self.state.silences().table();
-        if table.get(&id.0).is_some_and(|silence| silence.is_for_some_receivers()) {
-            let err = "the silence applies only to specific receivers".into();
-            self.effects.log(Event::SilenceUnheeded { id: id.0.clone(), err });
-        }
+    pub(super) fn warn_ignored(&mut self, id: &Id) {
+        let err = "the silence applies only to specific receivers".into();
+        self.effects.log(Event::SilenceUnheeded { id: id.0.clone(), err });
     }
 }
 
@@ -978,7 +975,7 @@ impl Engine {
     }
 
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) -> bool {
-        let id = silence.id.clone();
+        let (id, is_ignored) = (silence.id.clone(), silence.is_for_some_receivers());
         let is_new = self.state.merge_silence(now.wall, silence);
         if is_new {
             if let Some(silence) = self.state.silences().table().get(&id.0) {
@@ -987,7 +984,9 @@ impl Engine {
             self.storage.note_silence(now.instant, self.state.silences(), &id);
             self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
             self.report(now, &Observation::SilenceMerged(&id));
-            self.warn_if_ignored(&id);
+            if is_ignored {
+                self.warn_ignored(&id);
+            }
         }
         is_new
     }

@@ -128,7 +128,7 @@ impl Engine {
             .filter(|silence| silence.is_for_some_receivers())
             .map(|silence| silence.id.clone())
             .collect();
-        ignored.iter().for_each(|id| self.warn_if_ignored(id));
+        ignored.iter().for_each(|id| self.warn_ignored(id));
         let logged_at = saved.nflog.iter().map(|(_, it)| it.timestamp).max().unwrap_or_default();
         self.records = OnCallStore::extract(&mut saved.nflog, self.settings.data_retention);
         self.nflog.restore(saved.nflog, self.replication.has_peers());

@@ -18,6 +18,7 @@ pub mod event_loop;
 pub mod files;
 pub mod gossip;
 pub mod history;
+pub mod interrupt;
 pub mod lanes;
 mod lazy_files;
 pub mod listen;

@@ -42,6 +42,7 @@ campana_tests::on_both! {
     a_slow_disk_delays_neither_posts_nor_notifications,
     slow_history_reads_delay_no_post,
     clocks_that_step_by_an_hour,
+    a_connection_survives_a_pause,
 }
 
 /// A server with its own directory, sink and fault injection.
@@ -393,4 +394,17 @@ fn clocks_that_step_by_an_hour(executable: &Path) {
         assert_eq!(state, Some("expired"), "{hours} h");
         assert!(!test.program.log().iter().any(|line| line.contains("panicked")));
     }
+}
+
+fn a_connection_survives_a_pause(executable: &Path) {
+    let test = Test::with_shim(executable);
+    let mut stream = TcpStream::connect(test.program.address()).expect("it listens");
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+    for signal in [Signal::STOP, Signal::CONT, Signal::CONT] {
+        thread::sleep(Duration::from_millis(200));
+        test.program.signal(signal);
+    }
+    let request = b"GET /-/healthy HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+    let response = campana_tests::http::round_trip(&mut stream, request);
+    assert_eq!(response.expect("a response").status, 200);
 }

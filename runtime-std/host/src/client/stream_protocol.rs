@@ -11,6 +11,7 @@ use crate::{
     client::dialer,
     compress,
     dial::CONNECT_WAIT,
+    interrupt,
     log::Log,
     send_error::{self, connection, deadline_exceeded, handshake, io_message},
     trust,
@@ -168,15 +169,19 @@ impl Socket {
 
 impl Read for Socket {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.stream.set_read_timeout(self.remaining()?)?;
-        self.stream.read(buffer)
+        interrupt::retry(|| {
+            self.stream.set_read_timeout(self.remaining()?)?;
+            self.stream.read(buffer)
+        })
     }
 }
 
 impl Write for Socket {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.stream.set_write_timeout(self.remaining()?)?;
-        self.stream.write(bytes)
+        interrupt::retry(|| {
+            self.stream.set_write_timeout(self.remaining()?)?;
+            self.stream.write(bytes)
+        })
     }
 
     fn flush(&mut self) -> io::Result<()> {
