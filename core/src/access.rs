@@ -6,20 +6,25 @@
 
 mod actor;
 pub(crate) mod identity;
+mod names;
 mod permission;
+pub(crate) mod phone;
 pub(crate) mod refusal_limit;
 mod rules;
 mod scope;
+mod token;
 
 pub use self::{
     actor::Actor, identity::Peer, permission::Permission, refusal_limit::RefusalLimit, rules::Rules,
 };
 pub(crate) use self::{
     actor::ScopeError,
-    identity::{InvalidIdentity, Source, fits_a_header, is_valid_name},
+    identity::{InvalidIdentity, Source, is_valid_name},
+    names::{fits_a_header, is_distinguished_name},
     permission::Permissions,
-    rules::{Grant, Grants, Proxy},
+    rules::{ANY_USER, Grant, Grants, Proxy},
     scope::Scope,
+    token::Token,
 };
 
 /// The error for a request that reaches a configuration with rules without having passed them.

@@ -75,6 +75,7 @@ pub use self::{
 use self::{
     decode::{refuse, silence::SILENCE_BODY_MAX},
     history::HistoryQuery,
+    origin::CROSS_ORIGIN,
     params::Params,
     query::QueryKind,
     route::{Endpoint, Operation, Target, route},
@@ -247,6 +248,7 @@ impl Site {
                 respond(page::not_modified(asset).handler(target.handler))
             }
             Endpoint::Asset(asset) => query(QueryKind::Asset(asset)),
+            Endpoint::SignIn => respond(self.return_from_sign_in(head)),
             Endpoint::Healthy => {
                 respond(ok_response(head.method != "HEAD").handler(target.handler))
             }
@@ -326,7 +328,7 @@ impl Site {
                         | Endpoint::AcknowledgeForm
                 ) && self.origins.is_foreign(head) =>
             {
-                let text = "cross-origin request denied; allow the origin with --web.cors.origin\n";
+                let text = format!("{CROSS_ORIGIN}; allow another site with --web.cors.origin\n");
                 Err(Response { handler, ..Response::text(403, text) })
             }
             Err(response) if is_v2 => Err(self.add_api_headers(response, head)),

@@ -6,6 +6,7 @@
 //! lacks is rejected, never partly applied.
 
 mod client;
+mod credentials;
 mod declarations;
 mod documents;
 mod dump;

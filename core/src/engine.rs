@@ -336,6 +336,7 @@ impl Engine {
     pub(crate) fn enable(&mut self, capability: Capability) {
         match capability {
             Capability::AccessControl => self.auditor.trust_requests(),
+            Capability::Credentials => {}
             Capability::OrderedWrites => self.storage.allow_overtaking(),
         }
     }
@@ -500,6 +501,18 @@ impl Engine {
         let handled = admitted.and_then(|()| self.dispatch(now, id, request));
         // The response must follow the journal records of its change.
         self.drain(now, Scope::Changes);
+        if actor.is_some() {
+            match &handled {
+                Ok(Handled::Started) => self.auditor.defer(id),
+                Ok(Handled::Done(it) | Handled::Journaled(Ok(it), _)) => {
+                    self.auditor.end(now.instant, Ok(it))
+                }
+                Ok(Handled::Journaled(Err(it), _)) | Err(it) => {
+                    self.auditor.end(now.instant, Err(it))
+                }
+            }
+            self.report_audit(now);
+        }
         match handled {
             Ok(Handled::Journaled(result, applied)) => {
                 self.acknowledge_when_durable(Ack::Response(id, result, applied));
@@ -510,9 +523,13 @@ impl Engine {
             Ok(Handled::Started) => {}
             Err(error) => self.effects.push(Output::Response(id, Err(error))),
         }
-        if actor.is_some() {
-            self.auditor.end().iter().for_each(|it| self.report(now, &Observation::Audited(it)));
-        }
+    }
+
+    fn report_audit(&mut self, now: Now) {
+        self.auditor
+            .take_records()
+            .iter()
+            .for_each(|it| self.report(now, &Observation::Audited(it)));
     }
 
     fn admit(
@@ -668,7 +685,8 @@ impl Engine {
             }
             WorkResult::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
             WorkResult::Config(result) => {
-                let loading = self.reloader.on_parsed(id, *result, &mut self.effects);
+                let loading =
+                    self.reloader.on_parsed(id, *result, &self.settings, &mut self.effects);
                 self.on_loading(now, loading, ("configuration", id.number()));
             }
             WorkResult::DryRun(report) => {
@@ -1103,6 +1121,8 @@ impl Engine {
         self.follow_acknowledgements(now);
         self.state.stop(now.wall);
         self.on_call.stop(now, &mut self.records);
+        self.auditor.on_shutdown();
+        self.report_audit(now);
         // A replay ends at the next record.
         self.drain(now, Scope::Changes);
         self.report(now, &Observation::Noted(&Detail::Stopping));

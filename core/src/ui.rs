@@ -122,6 +122,15 @@ pub struct RenderInputs<'a> {
     pub foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
 
+/// The inputs for rendering a page that only an HTTP server has.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct HttpInputs<'a> {
+    /// The user, if there are access rules.
+    pub(crate) actor: Option<&'a Actor>,
+    /// The time and the status code of the last refused post.
+    pub(crate) refused_post: Option<(Timestamp, u16)>,
+}
+
 impl fmt::Debug for RenderInputs<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Beside").field("offset", &self.offset).finish_non_exhaustive()
@@ -224,13 +233,20 @@ impl Page {
         mut inputs: RenderInputs<'_>,
     ) -> Rendered {
         let files = inputs.files.drain(..).map(LazyFile::in_memory).collect();
-        self.render_for(None, about, view, now, inputs, &StoredHistory::new(files, false))
+        self.render_for(
+            HttpInputs::default(),
+            about,
+            view,
+            now,
+            inputs,
+            &StoredHistory::new(files, false),
+        )
     }
 
-    /// Renders the page for an actor, which exists if there are access rules.
+    /// Renders the page for a request.
     pub(crate) fn render_for(
         &self,
-        actor: Option<&Actor>,
+        HttpInputs { actor, refused_post }: HttpInputs<'_>,
         about: About<'_>,
         view: &View,
         now: Timestamp,
@@ -238,8 +254,16 @@ impl Page {
         stored: &StoredHistory,
     ) -> Rendered {
         let RenderInputs { offset, remembers, foresee, .. } = inputs;
-        let cx =
-            Context { about, view, now, offset, has_history: remembers, forecast: foresee, actor };
+        let cx = Context {
+            about,
+            view,
+            now,
+            offset,
+            has_history: remembers,
+            forecast: foresee,
+            actor,
+            refused_post,
+        };
         match self {
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),

@@ -67,7 +67,7 @@ impl Server {
     fn observe_refusal(&self, head: &OwnedHead, response: &Response) {
         // Borrowing the head allocates, so skip it for successful requests.
         if response.status >= 400 {
-            head.with(|head| self.refusals.observe(head, response));
+            head.with(|head| self.refusals.observe(head, response, &self.traffic));
         }
     }
 }
@@ -131,6 +131,9 @@ async fn authenticate(
         Some(web) if web.is_due() => smol::unblock(|| web.reload()).await,
         None if !access.has_rules() => return Ok(None),
         _ => {}
+    }
+    if access.are_tokens_due() {
+        smol::unblock(|| access.reload_tokens()).await;
     }
     let actor = match head.with_every_header(|head| access.authenticate(*web, peer, head))? {
         Authentication::Done(actor) => actor,

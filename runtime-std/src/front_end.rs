@@ -303,8 +303,10 @@ impl FrontEnd {
         let head = client.head()?;
         self.enter(id, |_| ConnectionState::Busy);
         let mut frame = frame::parse(&head)?;
+        let with_names = (!head.is_ascii()).then(|| frame::parse_utf8(&head)).transpose()?;
         drop(head);
-        let (body_max, actor) = match frame.with_head(|head| self.server.admit(peer, head)) {
+        let admit = |frame: &Frame| frame.with_head(|head| self.server.admit(peer, head));
+        let (body_max, actor) = match admit(with_names.as_ref().unwrap_or(&frame)) {
             Ok(admitted) => admitted,
             Err(response) => {
                 // Close the connection instead of reading the body of a rejected request.
@@ -626,7 +628,7 @@ mod tests {
         let log = Log { level: Level::Error, format: Format::Logfmt };
         let external = ExternalUrl { text: "http://x".into(), route_prefix: "/".into() };
         let site = Site::with_settings(&Settings::default(), &external, 1);
-        let access = Arc::new(campana_host::access::AccessControl::new(None, Clock::start()));
+        let access = Arc::new(campana_host::access::AccessControl::new(None, Clock::start(), log));
         let server = Arc::new(Server::new(site, Mailbox::new().0, log, None, access));
         let (inner, requests) = Inner::start(&[]).expect("a server");
         server.start(requests).expect("threads");

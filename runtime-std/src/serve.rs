@@ -110,7 +110,8 @@ impl Server {
 
     /// Checks a request head. The error is the response to send without reading the body.
     pub(crate) fn admit(&self, peer: &Peer, head: &Head<'_>) -> Result<Admitted, Response> {
-        self.check(peer, head).inspect_err(|response| self.refusals.observe(head, response))
+        self.check(peer, head)
+            .inspect_err(|response| self.refusals.observe(head, response, &self.traffic))
     }
 
     /// Returns whether a request may have to wait for other readers of history.
@@ -120,13 +121,16 @@ impl Server {
 
     /// Logs that a request body exceeded its limit.
     pub(crate) fn observe_too_large(&self, head: &Head<'_>) {
-        self.refusals.observe(head, &self.site.body_too_large());
+        self.refusals.observe(head, &self.site.body_too_large(), &self.traffic);
     }
 
     fn check(&self, peer: &Peer, head: &Head<'_>) -> Result<Admitted, Response> {
         let web = self.web();
         if let Some(web) = web.filter(|web| web.is_due()) {
             web.reload();
+        }
+        if self.access.are_tokens_due() {
+            self.access.reload_tokens();
         }
         let actor = match self.access.authenticate(web, peer, head)? {
             Authentication::Done(actor) => actor,
@@ -200,7 +204,7 @@ impl Server {
             self.log.write(&Event::WorkPanicked { err });
             (response::internal_error(), None)
         });
-        self.refusals.observe(head, &response);
+        self.refusals.observe(head, &response, &self.traffic);
         let method = head.method;
         let streaming = rest.map(|rest| {
             let status = response.status;

@@ -36,6 +36,7 @@ pub struct Actor {
     user: Option<(Arc<str>, Source)>,
     /// The user's groups that have a grant.
     groups: Vec<Arc<str>>,
+    unmatched_groups: Vec<String>,
     permissions: Permissions,
     /// The subset of the permissions that no scope limits.
     unscoped: Permissions,
@@ -50,7 +51,16 @@ impl Actor {
         permissions: Permissions,
     ) -> Self {
         let (groups, scoped) = (Vec::new(), Vec::new());
-        Self { address, user, groups, permissions, unscoped: permissions, scoped, invalid: None }
+        Self {
+            address,
+            user,
+            groups,
+            unmatched_groups: Vec::new(),
+            permissions,
+            unscoped: permissions,
+            scoped,
+            invalid: None,
+        }
     }
 
     pub(super) fn invalid(address: Option<IpAddr>, reason: InvalidIdentity) -> Self {
@@ -73,6 +83,10 @@ impl Actor {
         }
     }
 
+    pub(super) fn add_unmatched_group(&mut self, group: &str) {
+        self.unmatched_groups.push(group.into());
+    }
+
     /// Returns the user's name; `None` for an anonymous client.
     pub fn user(&self) -> Option<&Arc<str>> {
         self.user.as_ref().map(|(name, _)| name)
@@ -84,6 +98,11 @@ impl Actor {
 
     pub(crate) fn groups(&self) -> &[Arc<str>] {
         &self.groups
+    }
+
+    /// Returns the user's groups that no grant names.
+    pub(crate) fn unmatched_groups(&self) -> &[String] {
+        &self.unmatched_groups
     }
 
     pub(crate) const fn invalid_identity(&self) -> Option<InvalidIdentity> {
@@ -150,8 +169,8 @@ impl Actor {
     }
 
     /// Returns the audit record of an action.
-    pub(crate) fn audit(&self, action: &str, object: &str, refusal: Option<&str>) -> AuditRecord {
+    pub(crate) fn audit(&self, action: &str, object: &str) -> AuditRecord {
         let address = self.address.map(|it| it.to_string()).unwrap_or_default();
-        AuditRecord::new(self.user().map(|it| &**it), address, action, object, refusal)
+        AuditRecord::new(self.user().map(|it| &**it), address, action, object)
     }
 }

@@ -5,7 +5,7 @@ use core::net::IpAddr;
 
 use thiserror::Error;
 
-use super::{Actor, Rules};
+use super::{Actor, Rules, fits_a_header, names};
 
 /// Maximum bytes of a user or group name; an email address has at most 254. A longer name is an
 /// error in the configuration, and gets status 400 in a request.
@@ -32,6 +32,7 @@ impl Peer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
     Proxy,
+    Token,
     Password,
     Certificate,
 }
@@ -40,6 +41,7 @@ impl Source {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Proxy => "proxy",
+            Self::Token => "token",
             Self::Password => "password",
             Self::Certificate => "certificate",
         }
@@ -51,7 +53,10 @@ impl Source {
 pub(crate) enum InvalidIdentity {
     #[error("the user or groups header is repeated; the proxy must replace it, not add to it")]
     Repeated,
-    #[error("the user header must hold one name in printable ASCII, without `,` and `?`")]
+    #[error(
+        "the user header must hold one name in UTF-8 without `?`; only an LDAP distinguished \
+         name may have commas"
+    )]
     Header,
     #[error("the user name must have 1 to {ACCESS_NAME_BYTES_MAX} bytes and no control characters")]
     Name,
@@ -60,12 +65,6 @@ pub(crate) enum InvalidIdentity {
 /// Returns whether a string can name a user or a group.
 pub(crate) fn is_valid_name(name: &str) -> bool {
     (1..=ACCESS_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control)
-}
-
-/// Returns whether a name arrives unchanged in a header. A comma joins repeated headers, and the
-/// servers replace bytes outside ASCII with `?`, which would give two users the same name.
-pub(crate) fn fits_a_header(name: &str) -> bool {
-    name.bytes().all(|byte| matches!(byte, b' '..=b'~') && byte != b',' && byte != b'?')
 }
 
 impl Rules {
@@ -78,14 +77,26 @@ impl Rules {
         }
         let identified = (|| {
             let Some(user) = single(headers, &proxy.user_header)? else { return Ok(None) };
-            if !fits_a_header(user) {
+            // A comma joins repeated headers.
+            if !fits_a_header(user, b',') {
                 return Err(InvalidIdentity::Header);
             }
             let groups = proxy.groups_header.as_ref().map(|name| single(headers, name));
             Ok(Some((user, groups.transpose()?.flatten().unwrap_or_default())))
         })();
         Some(match identified.transpose()? {
-            Ok((user, groups)) => self.user(peer, Source::Proxy, user, groups),
+            Ok((user, groups)) => {
+                let mut actor = self.user(peer, Source::Proxy, user);
+                if actor.user().is_some() {
+                    for name in names::split(groups, proxy.groups_separator) {
+                        match self.groups.get_key_value(name) {
+                            Some((group, grants)) => actor.add_group(group, grants),
+                            None => actor.add_unmatched_group(name),
+                        }
+                    }
+                }
+                actor
+            }
             Err(reason) => Actor::invalid(peer.address, reason),
         })
     }
@@ -94,14 +105,13 @@ impl Rules {
     /// an anonymous client.
     pub fn identify(&self, peer: &Peer, password_user: Option<&str>) -> Actor {
         match (password_user, &peer.certificate_name) {
-            (Some(user), _) => self.user(peer, Source::Password, user, ""),
-            (None, Some(user)) => self.user(peer, Source::Certificate, user, ""),
+            (Some(user), _) => self.user(peer, Source::Password, user),
+            (None, Some(user)) => self.user(peer, Source::Certificate, user),
             (None, None) => Actor::new(peer.address, None, self.anonymous),
         }
     }
 
-    /// `groups` is a comma-separated list.
-    fn user(&self, peer: &Peer, source: Source, name: &str, groups: &str) -> Actor {
+    pub(super) fn user(&self, peer: &Peer, source: Source, name: &str) -> Actor {
         if !is_valid_name(name) {
             return Actor::invalid(peer.address, InvalidIdentity::Name);
         }
@@ -109,17 +119,16 @@ impl Rules {
         let name = known.map_or_else(|| Arc::from(name), |(name, _)| name.clone());
         let mut actor = Actor::new(peer.address, Some((name, source)), self.anonymous);
         known.into_iter().flat_map(|(_, grants)| grants).for_each(|grant| actor.add_grant(grant));
-        for (group, grants) in
-            groups.split(',').filter_map(|group| self.groups.get_key_value(group.trim_ascii()))
-        {
-            actor.add_group(group, grants);
-        }
+        self.any_user.iter().for_each(|grant| actor.add_grant(grant));
         actor
     }
 }
 
 /// Returns the value of a header that may occur once; `None` if it is missing or empty.
-fn single<'a>(headers: &[(&str, &'a str)], name: &str) -> Result<Option<&'a str>, InvalidIdentity> {
+pub(super) fn single<'a>(
+    headers: &[(&str, &'a str)],
+    name: &str,
+) -> Result<Option<&'a str>, InvalidIdentity> {
     let mut values = headers.iter().filter(|(it, _)| it.eq_ignore_ascii_case(name));
     match (values.next(), values.next()) {
         (_, Some(_)) => Err(InvalidIdentity::Repeated),

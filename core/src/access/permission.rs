@@ -1,5 +1,6 @@
 //! The permissions that routes require and that grants give.
 
+use alloc::{string::String, vec::Vec};
 use core::fmt;
 
 /// A class of requests. Every row of the route table names one.
@@ -92,6 +93,15 @@ impl Permissions {
 
     pub(crate) const fn has(self, permission: Permission) -> bool {
         self.0 & (1 << permission as u16) != 0
+    }
+
+    /// Returns the names of the permissions, separated by commas.
+    pub(crate) fn describe(self) -> String {
+        if self.has(Permission::Admin) {
+            return Permission::Admin.as_str().into();
+        }
+        let held = Permission::NAMED.into_iter().filter(|it| self.has(*it));
+        held.map(Permission::as_str).collect::<Vec<_>>().join(", ")
     }
 
     pub(crate) const fn is_empty(self) -> bool {

@@ -51,7 +51,7 @@ mod tests {
     fn refusals_are_limited_per_user_and_in_total() {
         let mut limit = RefusalLimit::default();
         let mut admit = |at, user: Option<&str>| {
-            let record = AuditRecord::new(user, String::new(), "request", "GET /", Some("no"));
+            let record = AuditRecord::new(user, String::new(), "request", "GET /");
             limit.admit(at, record).map(|record| record.suppressed)
         };
         let start = Instant::from_nanos(0);

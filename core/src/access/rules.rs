@@ -1,19 +1,33 @@
 //! The `access` section of the extensions file, resolved.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 
-use super::{Permission, Permissions, Scope};
-use crate::client::egress::Range;
+use super::{Permission, Permissions, Scope, Token};
+use crate::{client::egress::Range, label::quote::quote};
+
+/// The name in a grant's `users` that stands for every client with an identity.
+pub(crate) const ANY_USER: &str = "*";
 
 /// The access rules of a configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
+    /// The name of the extensions file, and `LINE:COLUMN: path` of the section.
+    pub(crate) file: String,
+    pub(crate) location: String,
+    pub(crate) tokens: Vec<Token>,
     pub(crate) proxy: Option<Proxy>,
     /// The permissions of every client, with or without an identity.
     pub(crate) anonymous: Permissions,
     /// The grants of each user and of each group.
     pub(crate) users: Grants,
     pub(crate) groups: Grants,
+    pub(crate) any_user: Vec<Arc<Grant>>,
 }
 
 pub(crate) type Grants = BTreeMap<Arc<str>, Vec<Arc<Grant>>>;
@@ -23,8 +37,11 @@ pub(crate) type Grants = BTreeMap<Arc<str>, Vec<Arc<Grant>>>;
 pub(crate) struct Proxy {
     /// The networks that it connects from.
     pub(crate) from: Vec<Range>,
+    /// The same networks as written.
+    pub(crate) from_texts: BTreeSet<String>,
     pub(crate) user_header: String,
     pub(crate) groups_header: Option<String>,
+    pub(crate) groups_separator: u8,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,7 +85,54 @@ impl Rules {
         self.anonymous.has(permission) || self.grants().any(|it| it.may.has(permission))
     }
 
-    fn grants(&self) -> impl Iterator<Item = &Arc<Grant>> {
-        self.users.values().chain(self.groups.values()).flatten()
+    /// Returns whether a client that may post can prove its identity. `can_log_in` says whether the
+    /// web configuration can identify a user or, for `None`, any user.
+    pub(crate) fn has_sender(&self, can_log_in: impl Fn(Option<&str>) -> bool) -> bool {
+        let may_post = |grants: &[Arc<Grant>]| grants.iter().any(|it| it.may.has(Permission::Post));
+        let has_identity = |user: Option<&str>| {
+            can_log_in(user)
+                || self.tokens.iter().any(|it| user.is_none_or(|user| *it.user == *user))
+        };
+        self.anonymous.has(Permission::Post)
+            || (self.proxy.is_some() && self.allows_anybody(Permission::Post))
+            || (may_post(&self.any_user) && has_identity(None))
+            || self.users.iter().any(|(user, grants)| may_post(grants) && has_identity(Some(user)))
+    }
+
+    /// Describes the rules as statements that do not depend on their order in the file.
+    pub(crate) fn statements(&self) -> BTreeSet<String> {
+        let mut all = BTreeSet::new();
+        if !self.anonymous.is_empty() {
+            all.insert(format!("anonymous may {}", self.anonymous.describe()));
+        }
+        all.extend(self.proxy.iter().map(Proxy::describe));
+        all.extend(
+            self.tokens
+                .iter()
+                .map(|it| format!("user {} has the token in {}", quote(&it.user), it.file)),
+        );
+        let users = self.users.iter().map(|(name, it)| (format!("user {}", quote(name)), it));
+        let groups = self.groups.iter().map(|(name, it)| (format!("group {}", quote(name)), it));
+        for (holder, grants) in users.chain(groups).chain([("any user".into(), &self.any_user)]) {
+            all.extend(grants.iter().map(|grant| {
+                let scope = grant.scope.as_ref().map(|it| format!(" within {}", it.describe()));
+                format!("{holder} may {}{}", grant.may.describe(), scope.unwrap_or_default())
+            }));
+        }
+        all
+    }
+
+    pub(crate) fn grants(&self) -> impl Iterator<Item = &Arc<Grant>> {
+        self.users.values().chain(self.groups.values()).flatten().chain(&self.any_user)
+    }
+}
+
+impl Proxy {
+    fn describe(&self) -> String {
+        let from: Vec<&str> = self.from_texts.iter().map(|it| &**it).collect();
+        let separator = char::from(self.groups_separator);
+        let groups =
+            self.groups_header.as_ref().map(|it| format!(" and {it} split at {separator:?}"));
+        format!("proxy {} sets {}{}", from.join(", "), self.user_header, groups.unwrap_or_default())
     }
 }

@@ -2,10 +2,15 @@
 
 use alloc::{boxed::Box, format, string::String};
 
-use super::{Admit, Head, Response, Site, route::Target};
+use super::{
+    Admit, Head, Response, Site,
+    origin::CROSS_ORIGIN,
+    route::{Endpoint, Target},
+};
 use crate::{
     access::{Actor, Permission, Source},
-    history::audit::AuditRecord,
+    history::audit::{AuditRecord, Outcome},
+    ui::Page,
     wire::json::{Escape, Json},
 };
 
@@ -46,20 +51,45 @@ impl Site {
         actor: &Actor,
     ) -> Result<(), Box<Denial>> {
         let permission = target.map_or(Permission::Basic, |target| target.permission);
-        let is_write = || target.is_some() && !matches!(head.method, "GET" | "HEAD");
+        let is_write = || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
         let (status, reason) = if let Some(invalid) = actor.invalid_identity() {
             (400, format!("{invalid}"))
+        } else if actor.user().is_none() && target.is_some_and(|it| it.endpoint == Endpoint::SignIn)
+        {
+            (401, "sign in with a password, or open the web UI through the sign-in proxy".into())
         } else if !actor.may(permission) {
-            (if actor.user().is_some() { 403 } else { 401 }, actor.lacks(permission))
-        } else if actor.user().is_some() && is_write() && self.origins.is_cross_origin(head) {
+            match (actor.user(), head.header("authorization")) {
+                (Some(_), _) => (403, actor.lacks(permission)),
+                (None, Some(_)) => {
+                    (401, actor.lacks(permission) + "; the password or token is not valid")
+                }
+                (None, None) => (401, actor.lacks(permission)),
+            }
+        } else if actor.source().is_some_and(|it| it != Source::Token)
+            && is_write()
+            && self.origins.is_cross_origin(head)
+        {
             // A browser adds cookies, passwords and certificates to the requests of any page.
-            (403, String::from("cross-origin request denied; writes must come from the web UI"))
+            (403, format!("{CROSS_ORIGIN}; another application needs a token in access.tokens"))
         } else {
             return Ok(());
         };
         let response = self.refuse(head, target, status, &reason);
         let object = format!("{} {}", head.method, head.raw_path());
-        Err(Box::new(Denial { response, record: actor.audit("request", &object, Some(&reason)) }))
+        let record = actor.audit("request", &object).ended(Outcome::Refused, &reason);
+        Err(Box::new(Denial { response, record }))
+    }
+
+    /// Redirects a browser that has signed in to the page that it came from, or to the alerts.
+    pub(super) fn return_from_sign_in(&self, head: &Head<'_>) -> Response {
+        let prefix = self.mount.link_prefix(head);
+        let page = head.header("referer").and_then(|url| {
+            let (_, rest) = url.split_once("://")?;
+            let page = rest[rest.find('/')?..].strip_prefix(&prefix)?;
+            Page::find(page.split('?').next()?, &[])?;
+            page.bytes().all(|byte| byte.is_ascii_graphic()).then_some(page)
+        });
+        Response::redirect(303, format!("{prefix}{}", page.unwrap_or("/")), false)
     }
 
     /// Returns a refusal: JSON in API v2, and text elsewhere.
@@ -89,6 +119,8 @@ pub(super) fn whoami(actor: Option<&Actor>) -> String {
             json.text("source", Source::as_str(source));
         }
         json.texts("groups", actor.into_iter().flat_map(Actor::groups).map(|it| &**it));
+        let unmatched = actor.into_iter().flat_map(Actor::unmatched_groups);
+        json.texts("unmatchedGroups", unmatched.map(|it| &**it));
         json.key("permissions");
         let granted = Permission::NAMED.into_iter().filter(|it| actor.is_none_or(|a| a.may(*it)));
         json.list(granted, |json, permission| {

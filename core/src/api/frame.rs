@@ -48,7 +48,7 @@ pub enum Body {
 impl Frame {
     /// Calls a function with this request as a [`Head`].
     pub fn with_head<T>(&self, inspect: impl FnOnce(&Head<'_>) -> T) -> T {
-        let text = str::from_utf8(&self.head).expect("it was made of ASCII");
+        let text = str::from_utf8(&self.head).expect("invalid bytes were replaced");
         let mut lines = text.lines();
         let mut line = lines.next().unwrap_or_default().split(' ');
         let method = line.next().unwrap_or_default();
@@ -85,8 +85,19 @@ pub fn head_end(bytes: &[u8], seen: usize) -> Result<Option<usize>, Refusal> {
     Ok(None)
 }
 
-/// Parses a complete request head.
+/// Parses a complete request head. Bytes outside ASCII in header values become `?`, because
+/// tiny_http closes the connection on them.
 pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
+    parse_head(head, false)
+}
+
+/// Like [`parse`], but keeps the header values that are valid UTF-8, such as the name of a user.
+/// The result cannot be forwarded.
+pub fn parse_utf8(head: &[u8]) -> Result<Frame, Refusal> {
+    parse_head(head, true)
+}
+
+fn parse_head(head: &[u8], keeps_utf8: bool) -> Result<Frame, Refusal> {
     let mut lines =
         head.split(|&b| b == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
     let mut frame = request_line(lines.next().unwrap_or_default())?;
@@ -127,8 +138,10 @@ pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
                 hosts += usize::from(lower == b"host");
                 frame.head.extend_from_slice(name);
                 frame.head.extend_from_slice(b": ");
-                // No handler needs non-ASCII bytes, and tiny_http closes the connection on them.
-                frame.head.extend(value.iter().map(|&b| if b.is_ascii() { b } else { b'?' }));
+                let is_kept = keeps_utf8 && str::from_utf8(value).is_ok();
+                frame
+                    .head
+                    .extend(value.iter().map(|&b| if is_kept || b.is_ascii() { b } else { b'?' }));
                 frame.head.extend_from_slice(b"\r\n");
             }
         }

@@ -56,7 +56,14 @@ pub(super) struct HistoryQuery {
     history_filter: HistoryFilter,
     /// The time zone that defines night hours in a report.
     zone: LocalZone,
-    is_csv: bool,
+    format: ReportFormat,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum ReportFormat {
+    Json,
+    Csv,
+    Text,
 }
 
 impl TimeSpec {
@@ -271,18 +278,19 @@ impl HistoryQuery {
                 format!("timezone in query must be a name such as Asia/Tokyo: {}", quote(&zone));
             Response::error(422, 601, &text)
         })?;
-        let is_csv = match of_report("format").as_deref() {
-            None | Some("json") => false,
-            Some("csv") => true,
+        let format = match of_report("format").as_deref() {
+            None | Some("json") => ReportFormat::Json,
+            Some("csv") => ReportFormat::Csv,
+            Some("text") => ReportFormat::Text,
             Some(other) => {
-                let text = format!("format in query must be json or csv: {}", quote(other));
+                let text = format!("format in query must be json, csv or text: {}", quote(other));
                 return Err(Response::error(422, 601, &text));
             }
         };
         Ok(Self {
             resource,
             zone,
-            is_csv,
+            format,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
             history_filter: HistoryFilter {
@@ -322,11 +330,12 @@ impl HistoryQuery {
             stored.read(&HistoryFilter { until: Some(period.1), ..HistoryFilter::default() });
         let report =
             Report::new(&history, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
-        let response = if self.is_csv {
-            let response = Response::empty(200).header("Content-Type", "text/csv; charset=utf-8");
-            Response { body: report.csv().into_bytes(), ..response }
-        } else {
-            Response::json(200, report.json())
+        let response = match self.format {
+            ReportFormat::Json => Response::json(200, report.json()),
+            ReportFormat::Csv => Response::empty(200)
+                .header("Content-Type", "text/csv; charset=utf-8")
+                .body(report.csv()),
+            ReportFormat::Text => Response::text(200, report.text(self.history_filter.limit)),
         };
         Response { compressible: true, ..response }
     }

@@ -13,6 +13,10 @@ use alloc::{
 use super::{Head, Response};
 use crate::label::Regex;
 
+/// The beginning of the error for a write from another origin.
+pub(super) const CROSS_ORIGIN: &str = "cross-origin request denied; if a proxy rewrites Host, set \
+    --web.external-url to the URL that the browser uses";
+
 /// The methods and headers that an allowed origin may use.
 const METHODS: [&str; 4] = ["GET", "POST", "HEAD", "DELETE"];
 const HEADERS: [&str; 3] = ["accept", "content-type", "x-requested-with"];

@@ -5,14 +5,14 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use super::{
     Head, Query, Response, WhatIfRequest,
     head::parse_query,
-    query_context::{ForecastFn, ForecastSubject},
+    query_context::{ForecastSubject, QueryContext},
     route::prefix_of,
     site::Site,
 };
 use crate::{
     hash::fnv1a,
     time::{Timestamp, duration},
-    ui::{About, Asset, CONTENT_POLICY, Page, RenderInputs},
+    ui::{About, Asset, CONTENT_POLICY, HttpInputs, Page, RenderInputs},
     view::{View, compared::WhatIfJob},
 };
 
@@ -40,7 +40,7 @@ pub(super) fn render(
     (page, offset, prefix): (&Page, i16, &str),
     view: &Arc<View>,
     now: Timestamp,
-    foresee: ForecastFn,
+    &QueryContext { foresee, traffic, .. }: &QueryContext<'_>,
 ) -> Response {
     let about = About { prefix, mode: site.mode, build: &site.build };
     let inputs = RenderInputs {
@@ -50,7 +50,9 @@ pub(super) fn render(
         foresee: Some(&|id| foresee(view, now, ForecastSubject::Alert(id))),
     };
     let stored = query.history_files(view, now);
-    let rendered = page.render_for(query.actor.as_deref(), about, view, now, inputs, &stored);
+    let http =
+        HttpInputs { actor: query.actor.as_deref(), refused_post: traffic.last_refused_post };
+    let rendered = page.render_for(http, about, view, now, inputs, &stored);
     let response = Response::empty(rendered.status)
         .header("Content-Type", rendered.content_type)
         .header("Content-Security-Policy", CONTENT_POLICY)

@@ -44,6 +44,11 @@ impl Query {
         }
     }
 
+    /// Returns whether the response depends on the runtime's HTTP metrics.
+    pub const fn wants_traffic(&self) -> bool {
+        matches!(self.kind, QueryKind::Metrics(_) | QueryKind::Page(..))
+    }
+
     /// Attaches history files, as names and contents in the order of their numbers.
     #[must_use]
     pub fn with_history(self, files: Vec<(String, Vec<u8>)>) -> Self {

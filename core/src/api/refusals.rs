@@ -25,12 +25,16 @@ pub struct RefusalLog {
 }
 
 impl RefusalLog {
-    /// Returns whether `response` refuses a post of alerts. Any prefix counts, since a wrong one
-    /// is a common cause.
+    /// Returns whether `response` refuses a post of alerts or a beat. Any prefix and API v1 count,
+    /// since a wrong URL is a common cause.
     pub fn applies(head: &Head<'_>, response: &Response) -> bool {
         (400..500).contains(&response.status)
             && head.method == "POST"
-            && head.raw_path().trim_end_matches('/').ends_with("/api/v2/alerts")
+            && head.raw_path().trim_end_matches('/').rsplit_once("/api/").is_some_and(
+                |(_, path)| {
+                    matches!(path, "v1/alerts" | "v2/alerts") || path.starts_with("v2/heartbeats/")
+                },
+            )
     }
 
     /// Records a response for which [`applies`](Self::applies) holds, and returns the event to log

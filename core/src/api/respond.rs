@@ -18,7 +18,7 @@ use super::{
     stream::{self, ITEM_BYTES, ResponseStream},
 };
 use crate::{
-    access::UNCHECKED,
+    access::{Actor, UNCHECKED, phone},
     label::Matcher,
     metrics::{Counter, scrape},
     persist::LazyFile,
@@ -54,15 +54,16 @@ impl Query {
         if self.is_unchecked(site, view) {
             return (Response::message(503, UNCHECKED), None);
         }
-        let response = match &self.kind {
-            QueryKind::WhoAmI => Response::json(200, access::whoami(self.actor.as_deref())),
+        let actor = self.actor.as_deref();
+        let mut response = match &self.kind {
+            QueryKind::WhoAmI => Response::json(200, access::whoami(actor)),
             QueryKind::Metrics(names) => {
                 return (metrics(view, now, query_context, names).handler(self.handler), None);
             }
             QueryKind::Ready { has_body } => {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
-            QueryKind::Status => Response::json(200, status(site, view)),
+            QueryKind::Status => Response::json(200, status(site, view, actor)),
             QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
             QueryKind::Heartbeats => heartbeats::list(view),
@@ -84,8 +85,7 @@ impl Query {
             }
             QueryKind::Page(page, offset, prefix) => {
                 let page = (&**page, *offset, &**prefix);
-                let response =
-                    super::page::render(site, self, page, view, now, query_context.foresee);
+                let response = super::page::render(site, self, page, view, now, query_context);
                 return (response.handler(self.handler), None);
             }
             QueryKind::Asset(asset) => {
@@ -124,6 +124,16 @@ impl Query {
                 None => Response::empty(404),
             },
         };
+        let error_fields: &[&str] = match self.kind {
+            _ if !phone::are_masked(actor) => &[],
+            QueryKind::Explain(_) => &["error", "detail"],
+            QueryKind::Health | QueryKind::History(_) | QueryKind::Forecast(_) => &["error"],
+            _ => &[],
+        };
+        for field in error_fields {
+            let json = String::from_utf8_lossy(&response.body);
+            response.body = phone::mask_json_errors(&json, field).into();
+        }
         (self.finish(site, response), None)
     }
 
@@ -196,6 +206,11 @@ fn metrics(
         acknowledgements::collect(view, now, page);
         heartbeats::collect(view, now, page);
         maintenance::collect(view, now, page);
+        page.gauge(
+            "campana_access_rules_enabled",
+            "Whether the configuration has access rules.",
+            f64::from(view.config.access_rules().is_some()),
+        );
         if let Some(cluster) = &view.cluster {
             cluster.collect(&metrics.gossip, page);
             page.counter(
@@ -210,7 +225,7 @@ fn metrics(
     Response { compressible: true, ..response.body(text) }
 }
 
-fn status(site: &Site, view: &View) -> String {
+fn status(site: &Site, view: &View, actor: Option<&Actor>) -> String {
     let build = &site.build;
     let mut json = Json::new(Escape::Separators);
     json.object(|json| {
@@ -218,10 +233,10 @@ fn status(site: &Site, view: &View) -> String {
         json.object(|json| cluster(json, view.cluster.as_deref()));
         json.key("config");
         json.object(|json| {
-            json.text("original", &view.config.original);
+            json.text("original", &phone::mask_config(actor, &view.config.original));
             let extensions = view.config.extensions();
             if extensions.file.is_some() {
-                json.text("extensions", &extensions.original);
+                json.text("extensions", &phone::mask_config(actor, &extensions.original));
             }
         });
         let mut started_at = String::new();

@@ -25,6 +25,8 @@ pub(crate) enum Endpoint {
     Asset(Asset),
     /// The OpenAPI description of API v2.
     Description,
+    /// Asks an anonymous browser for its password, and then returns to the web UI.
+    SignIn,
     /// The liveness check, which always succeeds.
     Healthy,
     /// The readiness check, which fails while the node waits for the state of its peers.
@@ -150,6 +152,7 @@ const PLAIN: &[Plain] = &[
     plain("/-/healthy", &["GET", "HEAD"], Endpoint::Healthy, Health),
     plain("/-/ready", &["GET", "HEAD"], Endpoint::Ready, Health),
     plain("/-/reload", &["POST"], Endpoint::Reload, Reload),
+    plain("/sign-in", &["GET"], Endpoint::SignIn, Basic),
     plain("/api/v1/alerts", &["GET", "POST"], Endpoint::V1, Basic),
     plain("/api/v1/silences", &["GET", "POST"], Endpoint::V1, Basic),
     plain("/api/v1/status", &["GET"], Endpoint::V1, Basic),

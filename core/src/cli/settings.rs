@@ -15,6 +15,9 @@ pub enum Capability {
     /// It applies the access rules to the requests of clients, or has no clients. Otherwise every
     /// request is refused while the configuration has rules.
     AccessControl,
+    /// The runtime has the token files and the web configuration, so a reload reads and checks
+    /// them.
+    Credentials,
     /// It writes appends in the order of the requests, even while an earlier one syncs; it may
     /// report their results in any order. Posts of new alerts then do not wait for an fsync, and a
     /// notification waits up to 0.1 s until its intent is written.

@@ -59,6 +59,8 @@ pub struct Extensions {
     /// `maintenance_windows`.
     pub maintenance_windows: MaintenanceWindows,
     pub(super) access: Option<Arc<Rules>>,
+    /// Whether the configuration before the last reload had access rules, and this one has none.
+    pub(crate) has_lost_access_rules: bool,
     /// For each receiver with escalations, the other receivers of their steps.
     step_receivers: BTreeMap<Arc<str>, Vec<Arc<str>>>,
     /// The marked line and the column at which each element of `receivers` begins.
@@ -141,6 +143,7 @@ pub(super) fn read(name: &str, bytes: &[u8], mode: Mode) -> Result<File, Vec<Pro
         problems
     })?;
     file.settings.file = Some(name.into());
+    file.settings.access.iter_mut().for_each(|it| Arc::make_mut(it).file = name.into());
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
     file.warnings.iter_mut().chain(&mut file.missed).for_each(|it| mark(&mut it.0.line));
     Ok(file)

@@ -1,6 +1,7 @@
 //! Scope checks and the audit trail for requests that have an actor.
 
 use alloc::{
+    collections::BTreeMap,
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -10,17 +11,23 @@ use alloc::{
 use super::state::State;
 use crate::{
     access::{Actor, Permission, RefusalLimit, ScopeError},
+    config::Config,
     event::SilenceChange,
-    history::audit::AuditRecord,
+    history::audit::{AuditRecord, Outcome},
+    id::CallId,
     label::Matchers,
     on_call::{Acknowledgement, OnCallStore},
-    request::Request,
+    request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
-    time::Instant,
+    time::{Instant, Timestamp},
 };
 
 pub(super) const ACKNOWLEDGE: &str = "acknowledgement.create";
 pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
+
+/// Maximum statements of the access rules that one reload records as added, and as removed. A last
+/// record counts the others.
+const RULE_CHANGES_MAX: usize = 100;
 
 /// The actor of the request that is being handled, and the records that the request has produced.
 #[derive(Debug, Default)]
@@ -29,7 +36,13 @@ pub(super) struct Auditor {
     trusts_requests: bool,
     actor: Option<Arc<Actor>>,
     records: Vec<AuditRecord>,
+    /// The actions that the request asks for: one, or one per silence of an import. `None` stands
+    /// for a refused or undecodable one.
+    attempts: Vec<Option<AuditRecord>>,
+    /// The reloads and receiver tests in progress, which are recorded with their outcomes.
+    deferred: BTreeMap<CallId, AuditRecord>,
     refusals: RefusalLimit,
+    failures: RefusalLimit,
 }
 
 impl Auditor {
@@ -43,7 +56,8 @@ impl Auditor {
     }
 
     /// Checks a request against the scopes of its actor, and makes the actor its author. The
-    /// refused silences of an import become errors. [`end`](Self::end) must follow.
+    /// refused silences of an import become errors. [`end`](Self::end) or
+    /// [`defer`](Self::defer) must follow.
     ///
     /// # Errors
     /// The whole request is refused.
@@ -62,35 +76,39 @@ impl Auditor {
             Request::PutSilences(drafts) => {
                 let keeps_author = actor.may(Permission::Admin);
                 for item in drafts {
-                    if let Ok(draft) = item
-                        && let Err(error) =
-                            self.check_draft(now, actor, draft, &silences, keeps_author)
+                    let Ok(draft) = item else {
+                        self.attempts.push(None);
+                        continue;
+                    };
+                    if let Err(error) = self.check_draft(now, actor, draft, &silences, keeps_author)
                     {
                         *item = Err(error.to_string());
                     }
                 }
             }
             Request::ExpireSilence(id) => {
-                if let Some(stored) = silences.get(id.0.as_ref()) {
-                    let object = describe(&id.0, &stored.matcher_sets);
-                    self.refuse_on(now, check_stored(actor, stored), "silence.expire", &object)?;
-                }
+                let stored = silences.get(id.0.as_ref());
+                let object = describe(&id.0, stored.map_or(&[], |it| &it.matcher_sets));
+                let checked = stored.map_or(Ok(()), |it| check_stored(actor, it));
+                self.attempt(now, actor.audit("silence.expire", &object), checked)?;
             }
-            Request::TestReceiver(test) => self.record("receiver.test", || test.receiver.clone()),
-            Request::Reload { dry_run: false } => self.record("reload", String::new),
+            Request::TestReceiver(test) => {
+                self.attempts.push(Some(actor.audit("receiver.test", &test.receiver)))
+            }
+            Request::Reload { dry_run: false } => {
+                self.attempts.push(Some(actor.audit("reload", "")))
+            }
             Request::Acknowledge(draft) => {
+                let mut record = actor.audit(ACKNOWLEDGE, &describe("", &draft.matcher_sets));
+                record.set_author(&draft.created_by);
                 actor.user().inspect(|user| draft.created_by = Arc::clone(user));
-                self.check_acknowledgement(now, actor, ACKNOWLEDGE, ("", &draft.matcher_sets))?;
+                self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
             }
             Request::ExpireAcknowledgement(id) => {
-                if let Some(it) = on_call.acknowledgements().get(id) {
-                    self.check_acknowledgement(
-                        now,
-                        actor,
-                        EXPIRE_ACKNOWLEDGEMENT,
-                        (id, &it.matcher_sets),
-                    )?;
-                }
+                let sets = on_call.acknowledgements().get(id).map(|it| &*it.matcher_sets);
+                let object = describe(id, sets.unwrap_or_default());
+                let checked = sets.map_or(Ok(()), |sets| check_acknowledgement(actor, sets));
+                self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
             Request::PostAlerts(_)
             | Request::Beat { .. }
@@ -100,10 +118,105 @@ impl Auditor {
         Ok(())
     }
 
-    /// Returns the records of the request.
-    pub(super) fn end(&mut self) -> Vec<AuditRecord> {
+    /// Ends a request: records its failures, and adds the named authors to its changes.
+    pub(super) fn end(&mut self, now: Instant, result: Result<&Response, &RequestError>) {
         self.actor = None;
+        let results: Vec<Result<&str, String>> = match result {
+            Ok(Response::SilenceStored(id)) => [Ok(&*id.0)].into(),
+            Ok(Response::Acknowledged(id)) => [Ok(&**id)].into(),
+            Ok(Response::SilencesImported(all)) => {
+                all.iter().map(|it| it.as_ref().map(|id| &*id.0).map_err(String::clone)).collect()
+            }
+            Ok(_) => Vec::new(),
+            Err(error) => [Err(error.to_string())].into(),
+        };
+        let mut authors = BTreeMap::new();
+        for (attempt, result) in core::mem::take(&mut self.attempts).into_iter().zip(results) {
+            match (attempt, result) {
+                (Some(attempt), Ok(id)) => authors.extend(attempt.facts.author.map(|it| (id, it))),
+                (Some(attempt), Err(error)) => self.fail(now, attempt, &error),
+                (None, _) => {}
+            }
+        }
+        for record in self.records.iter_mut().filter(|it| it.refusal.is_none()) {
+            let id = record.object.split(' ').next().unwrap_or_default();
+            record.facts.author = authors.get(id).cloned();
+        }
+    }
+
+    /// Ends a request whose result comes later.
+    pub(super) fn defer(&mut self, call: CallId) {
+        self.actor = None;
+        self.deferred.extend(self.attempts.pop().flatten().map(|it| (call, it)));
+    }
+
+    /// Returns the records that are complete.
+    pub(super) fn take_records(&mut self) -> Vec<AuditRecord> {
         core::mem::take(&mut self.records)
+    }
+
+    /// Records the outcome of a reload for each of its callers.
+    pub(super) fn on_reloaded(
+        &mut self,
+        now: Instant,
+        calls: &[CallId],
+        result: &Result<(), String>,
+    ) {
+        for call in calls {
+            match (self.deferred.remove(call), result) {
+                (Some(record), Ok(())) => self.records.push(record),
+                // The error can quote the configuration, which history stores only in masked form.
+                (Some(record), Err(_)) => self.fail(now, record, "the configuration is invalid"),
+                (None, _) => {}
+            }
+        }
+    }
+
+    /// Records how a reload has changed the access rules, in the name of its first caller.
+    pub(super) fn on_configured(&mut self, calls: &[CallId], old: &Config, new: &Config) {
+        let caller = calls.iter().find_map(|call| self.deferred.get(call));
+        let mut record = |action, object: &str| {
+            let address = caller.map(|it| it.address.clone()).unwrap_or_default();
+            let user = caller.and_then(|it| it.user.as_deref());
+            self.records.push(AuditRecord::new(user, address, action, object));
+        };
+        let [old, new] = [old, new].map(|it| it.access_rules().map(|rules| rules.statements()));
+        match (&old, &new) {
+            (Some(_), None) => return record("access.disable", ""),
+            (None, Some(_)) => record("access.enable", ""),
+            _ => {}
+        }
+        let [old, new] = [old, new].map(Option::unwrap_or_default);
+        for (action, mut changes) in
+            [("access.remove", old.difference(&new)), ("access.add", new.difference(&old))]
+        {
+            changes.by_ref().take(RULE_CHANGES_MAX).for_each(|it| record(action, it));
+            if let more @ 1.. = changes.count() {
+                record(action, &format!("and {more} more"));
+            }
+        }
+    }
+
+    /// Records the outcome of a receiver test. Even a failed one may have paged somebody, so no
+    /// rate limit applies.
+    pub(super) fn on_tested(&mut self, call: CallId, results: &[IntegrationTestResult]) {
+        let Some(record) = self.deferred.remove(&call) else { return };
+        let error = results.iter().find_map(|it| {
+            let error =
+                it.firing.error.as_ref().or_else(|| it.resolved.as_ref()?.error.as_ref())?;
+            Some(format!("{}: {error}", it.integration))
+        });
+        self.records.push(match error {
+            Some(error) => record.ended(Outcome::Failed, &error),
+            None if results.is_empty() => record.ended(Outcome::Failed, "it has no integrations"),
+            None => record,
+        });
+    }
+
+    /// Records the actions that are still in progress.
+    pub(super) fn on_shutdown(&mut self) {
+        let open = core::mem::take(&mut self.deferred).into_values();
+        self.records.extend(open.map(|it| it.ended(Outcome::Failed, "interrupted by a shutdown")));
     }
 
     /// Records a change of a silence, if a request with an actor has caused it.
@@ -115,45 +228,48 @@ impl Auditor {
         };
         self.record(action, || {
             let silences = state.silences().table();
-            describe(id, silences.get(id).map_or(&[], |it| &it.matcher_sets))
+            let stored = silences.get(id);
+            (describe(id, stored.map_or(&[], |it| &it.matcher_sets)), stored.map(|it| it.ends_at))
         });
     }
 
     /// Records a change of an acknowledgement, if a request with an actor has caused it.
     pub(super) fn on_acknowledgement_changed(&mut self, action: &str, changed: &Acknowledgement) {
-        self.record(action, || describe(&changed.id, &changed.matcher_sets));
+        self.record(action, || {
+            (describe(&changed.id, &changed.matcher_sets), Some(changed.ends_at))
+        });
     }
 
-    fn record(&mut self, action: &str, object: impl FnOnce() -> String) {
+    /// Records a change. `changed` returns the object and its end.
+    fn record(&mut self, action: &str, changed: impl FnOnce() -> (String, Option<Timestamp>)) {
         if let Some(actor) = &self.actor {
-            self.records.push(actor.audit(action, &object(), None));
+            let (object, ends_at) = changed();
+            let mut record = actor.audit(action, &object);
+            record.facts.ends_at = ends_at;
+            self.records.push(record);
         }
     }
 
-    /// Records the error of a check, and passes it on.
-    fn refuse_on(
+    fn fail(&mut self, now: Instant, record: AuditRecord, error: &str) {
+        self.records.extend(self.failures.admit(now, record.ended(Outcome::Failed, error)));
+    }
+
+    /// Notes an action of the request, records its refusal, and passes the check on.
+    fn attempt(
         &mut self,
         now: Instant,
+        record: AuditRecord,
         checked: Result<(), ScopeError>,
-        action: &str,
-        object: &str,
     ) -> Result<(), ScopeError> {
-        if let (Err(reason), Some(actor)) = (&checked, &self.actor) {
-            let record = actor.audit(action, object, Some(&reason.to_string()));
-            self.records.extend(self.refusals.admit(now, record));
-        }
+        self.attempts.push(match &checked {
+            Ok(()) => Some(record),
+            Err(reason) => {
+                let record = record.ended(Outcome::Refused, &reason.to_string());
+                self.records.extend(self.refusals.admit(now, record));
+                None
+            }
+        });
         checked
-    }
-
-    fn check_acknowledgement(
-        &mut self,
-        now: Instant,
-        actor: &Actor,
-        action: &str,
-        (id, sets): (&str, &[Matchers]),
-    ) -> Result<(), ScopeError> {
-        let checked = actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets);
-        self.refuse_on(now, checked, action, &describe(id, sets))
     }
 
     fn check_draft(
@@ -164,9 +280,6 @@ impl Auditor {
         silences: &Table,
         keeps_author: bool,
     ) -> Result<(), ScopeError> {
-        if let Some(user) = actor.user().filter(|_| !keeps_author) {
-            draft.created_by = user.clone();
-        }
         let stored = draft.id.as_deref().and_then(|id| silences.get(id)).map(|it| &**it);
         let checked = stored
             .map_or(Ok(()), |stored| check_stored(actor, stored))
@@ -176,8 +289,18 @@ impl Auditor {
             .and_then(|()| check_raw_fields(actor, draft, stored));
         let action = if stored.is_some() { "silence.update" } else { "silence.create" };
         let object = describe(stored.map_or("", |it| &it.id.0), &draft.matcher_sets);
-        self.refuse_on(now, checked, action, &object)
+        let mut record = actor.audit(action, &object);
+        record.facts.ends_at = Some(draft.ends_at);
+        record.set_author(&draft.created_by);
+        if let Some(user) = actor.user().filter(|_| !keeps_author) {
+            draft.created_by = user.clone();
+        }
+        self.attempt(now, record, checked)
     }
+}
+
+fn check_acknowledgement(actor: &Actor, sets: &[Matchers]) -> Result<(), ScopeError> {
+    actor.check_scope(Permission::Acknowledge, "the acknowledgement", sets)
 }
 
 fn check_stored(actor: &Actor, stored: &Silence) -> Result<(), ScopeError> {

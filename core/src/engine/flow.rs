@@ -497,6 +497,8 @@ impl Engine {
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Tested(id, results) => {
+                self.auditor.on_tested(id, &results);
+                self.report_audit(now);
                 self.effects.push(Output::Response(id, Ok(Response::ReceiverTested(results))))
             }
         }

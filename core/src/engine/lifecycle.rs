@@ -193,12 +193,13 @@ impl Engine {
 impl Engine {
     /// Continues a reload after one of its steps. `input` names an unexpected result.
     pub(super) fn on_loading(&mut self, now: Now, loading: Loading, input: (&str, u64)) {
-        let config = match loading {
+        let mut config = match loading {
             Loading::Unexpected => return self.ignore(input.0, input.1),
             Loading::Continues => return,
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
+        Arc::make_mut(&mut config).check_rules_remain(self.state.config());
         self.mark_refired(now);
         if self.reloader.is_dry_run() {
             let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
@@ -225,6 +226,8 @@ impl Engine {
         {
             self.report(self.now, &Observation::ReloadFailed(err));
         }
+        self.auditor.on_reloaded(self.now.instant, self.reloader.callers(), &result);
+        self.report_audit(self.now);
         self.reloader.finish(result, self.state.config(), &self.settings, &mut self.effects);
     }
 
@@ -264,6 +267,7 @@ impl Engine {
         self.dispatcher.configure(now.wall, self.state.config());
         self.observers.configure(now, self.state.config(), &self.settings, &mut self.effects);
         self.report(now, &Observation::Switched);
+        self.auditor.on_configured(self.reloader.callers(), old, self.state.config());
     }
 
     /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns

@@ -23,7 +23,7 @@ pub(super) use self::regroup::Progress;
 use self::regroup::Regrouping;
 use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
-    cli::Settings,
+    cli::{Capability, Settings},
     config::{Config, ConfigError, TemplateFile, join_extensions},
     event::Event,
     id::{CallId, ReadId, Requester, WorkId},
@@ -56,6 +56,8 @@ enum Phase {
     ReadingExtensions(ReadId, Vec<u8>),
     Globbing(ReadId, Box<Config>),
     Parsing(WorkId),
+    /// The next credential file of a complete configuration is being read, after these contents.
+    ReadingCredentials(ReadId, Box<Config>, Vec<Result<Vec<u8>, String>>),
     /// The configuration is loaded and is being applied.
     Applying,
     /// The configuration is being applied [in the background](regroup).
@@ -90,6 +92,11 @@ impl Reloader {
             self.next_reload.get_or_insert_default().extend(caller);
         }
         self.begin_reload(settings, fx);
+    }
+
+    /// Returns the calls that wait for the reload in progress.
+    pub(super) fn callers(&self) -> &[CallId] {
+        &self.callers
     }
 
     pub(super) const fn is_dry_run(&self) -> bool {
@@ -191,6 +198,13 @@ impl Reloader {
         settings: &Arc<Settings>,
         fx: &mut Effects,
     ) -> Loading {
+        match core::mem::take(&mut self.phase) {
+            Phase::ReadingCredentials(reading, config, mut contents) if reading == id => {
+                contents.push(content);
+                return self.read_credentials(config, contents, settings, fx);
+            }
+            phase => self.phase = phase,
+        }
         if !self.is_reading(id) {
             return Loading::Unexpected;
         }
@@ -234,6 +248,7 @@ impl Reloader {
         &mut self,
         id: WorkId,
         result: Result<Config, ConfigError>,
+        settings: &Settings,
         fx: &mut Effects,
     ) -> Loading {
         if !self.is_parsing(id) {
@@ -247,11 +262,38 @@ impl Reloader {
                 self.phase = Phase::Globbing(id, Box::new(config));
                 Loading::Continues
             }
+            Ok(config) if settings.capabilities.contains(&Capability::Credentials) => {
+                self.read_credentials(Box::new(config), Vec::new(), settings, fx)
+            }
             Ok(config) => {
                 self.phase = Phase::Applying;
                 Loading::Loaded(Arc::new(config))
             }
             Err(error) => Loading::Failed(error.to_string()),
+        }
+    }
+
+    /// Reads the next credential file of a configuration, or checks them all after the last.
+    fn read_credentials(
+        &mut self,
+        mut config: Box<Config>,
+        contents: Vec<Result<Vec<u8>, String>>,
+        settings: &Settings,
+        fx: &mut Effects,
+    ) -> Loading {
+        let web_file = settings.web_config_file().as_deref();
+        let paths: Vec<Arc<str>> = config.credential_files(web_file).map(Arc::from).collect();
+        if let Some(path) = paths.get(contents.len()) {
+            let id = ReadId::of(Requester::Reload, fx.ids().read.next());
+            fx.push(Output::Read(id, path.clone()));
+            self.phase = Phase::ReadingCredentials(id, config, contents);
+            return Loading::Continues;
+        }
+        self.phase = Phase::Applying;
+        let files: BTreeMap<_, _> = paths.into_iter().zip(contents).collect();
+        match config.load_credentials(web_file, |path| files[path].clone()) {
+            Ok(()) => Loading::Loaded(config.into()),
+            Err(error) => Loading::Failed(error),
         }
     }
 

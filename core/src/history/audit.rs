@@ -2,15 +2,22 @@
 
 use alloc::{string::String, sync::Arc};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::time_json;
-use crate::{event::Event, time::Timestamp, wire::json::Json};
+use crate::{
+    event::Event,
+    time::{Timestamp, rfc3339::utc_millis},
+    wire::json::Json,
+};
 
 /// Maximum bytes of the object and of the reason in an audit record. The rest is truncated.
 const AUDIT_TEXT_BYTES_MAX: usize = 400;
 
-/// One action of a user. It is stored as a detail of format 1, so its fields never change.
+/// The number that precedes the stored [`Facts`]. Those of another format are ignored.
+const FACTS_FORMAT: u8 = 1;
+
+/// One action of a user. It is stored as a detail of format 1, so fields are only appended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AuditRecord {
@@ -22,41 +29,84 @@ pub struct AuditRecord {
     pub action: String,
     /// The object of the action, such as a silence's ID and matchers.
     pub object: String,
-    /// The reason, if the action was refused.
+    /// The reason, if the action was refused or has failed.
     pub refusal: Option<String>,
     /// The number of earlier refusals that the rate limit kept from being recorded.
     pub suppressed: u64,
+    /// The fields that earlier versions ignore and did not write.
+    #[serde(serialize_with = "write_facts", deserialize_with = "read_facts")]
+    pub facts: Facts,
+}
+
+/// The outcome and the details of an action.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Facts {
+    /// How the action ended; `None` in a record of an earlier version.
+    pub outcome: Option<Outcome>,
+    /// The end of the silence or acknowledgement.
+    pub ends_at: Option<Timestamp>,
+    /// The author that the request named, unless that is the user. It is not verified.
+    pub author: Option<String>,
+}
+
+/// How an action ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Outcome {
+    /// The action took effect.
+    Succeeded,
+    /// The action was allowed, and ended with an error.
+    Failed,
+    /// The access rules did not allow the action.
+    Refused,
+}
+
+impl Outcome {
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Succeeded => "succeeded",
+            Self::Failed => "failed",
+            Self::Refused => "refused",
+        }
+    }
 }
 
 impl AuditRecord {
-    pub(crate) fn new(
-        user: Option<&str>,
-        address: String,
-        action: &str,
-        object: &str,
-        refusal: Option<&str>,
-    ) -> Self {
-        let cut = |text: &str| text[..text.floor_char_boundary(AUDIT_TEXT_BYTES_MAX)].into();
+    /// Returns the record of a successful action.
+    pub(crate) fn new(user: Option<&str>, address: String, action: &str, object: &str) -> Self {
         let (user, action) = (user.map(String::from), action.into());
-        Self {
-            user,
-            address,
-            action,
-            object: cut(object),
-            refusal: refusal.map(cut),
-            suppressed: 0,
-        }
+        let facts = Facts { outcome: Some(Outcome::Succeeded), ..Facts::default() };
+        Self { user, address, action, object: cut(object), refusal: None, suppressed: 0, facts }
+    }
+
+    /// Marks the action as refused or failed.
+    pub(crate) fn ended(mut self, outcome: Outcome, reason: &str) -> Self {
+        (self.facts.outcome, self.refusal) = (Some(outcome), Some(cut(reason)));
+        self
+    }
+
+    pub(crate) fn set_author(&mut self, author: &str) {
+        let is_other = !author.is_empty() && self.user.as_deref() != Some(author);
+        self.facts.author = is_other.then(|| cut(author));
     }
 
     /// Returns the log event of the record.
     pub(crate) fn event(&self) -> Event {
-        let user = self.user.as_deref().unwrap_or_default();
-        let [user, address, action, object] =
-            [user, &self.address, &self.action, &self.object].map(Arc::from);
+        let Facts { outcome, ends_at, author } = &self.facts;
+        let [address, action, object] = [&*self.address, &self.action, &self.object].map(Arc::from);
+        let [user, err, author, ends_at] =
+            [&self.user, &self.refusal, author, &ends_at.map(utc_millis)]
+                .map(|it| Arc::from(it.as_deref().unwrap_or_default()));
         let suppressed = self.suppressed;
-        match self.refusal.as_deref().map(Arc::from) {
-            None => Event::UserAction { user, address, action, object },
-            Some(err) => Event::AccessDenied { user, address, action, object, err, suppressed },
+        match (outcome, &self.refusal) {
+            (_, None) => {
+                Event::UserActionSucceeded { user, address, action, object, ends_at, author }
+            }
+            (Some(Outcome::Failed), _) => {
+                Event::UserActionFailed { user, address, action, object, author, err, suppressed }
+            }
+            _ => Event::AccessDenied { user, address, action, object, err, suppressed },
         }
     }
 
@@ -69,10 +119,30 @@ impl AuditRecord {
             json.text("address", &self.address);
             json.text("action", &self.action);
             json.text("object", &self.object);
+            let Facts { outcome, ends_at, author } = &self.facts;
+            outcome.iter().for_each(|it| json.text("outcome", it.as_str()));
+            ends_at.iter().for_each(|at| time_json(json, "endsAt", *at));
+            author.iter().for_each(|it| json.text("author", it));
             if let Some(refusal) = &self.refusal {
-                json.text("refusal", refusal);
+                let key = if *outcome == Some(Outcome::Failed) { "error" } else { "refusal" };
+                json.text(key, refusal);
                 json.number("suppressed", self.suppressed);
             }
         });
     }
+}
+
+fn cut(text: &str) -> String {
+    text[..text.floor_char_boundary(AUDIT_TEXT_BYTES_MAX)].into()
+}
+
+fn write_facts<S: Serializer>(facts: &Facts, serializer: S) -> Result<S::Ok, S::Error> {
+    (FACTS_FORMAT, facts).serialize(serializer)
+}
+
+fn read_facts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Facts, D::Error> {
+    Ok(match Deserialize::deserialize(deserializer) {
+        Ok((FACTS_FORMAT, facts)) => facts,
+        _ => Facts::default(),
+    })
 }

@@ -6,6 +6,7 @@ use super::{
     Counter, Histogram, SECONDS,
     text::{Kind, Page},
 };
+use crate::time::Timestamp;
 
 const SIZES: [f64; 7] = [1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8];
 
@@ -26,6 +27,9 @@ pub struct Traffic {
     running: u32,
     pub(super) exceeded: Counter,
     scrapes: BTreeMap<u16, Counter>,
+    refused_posts: BTreeMap<u16, Counter>,
+    /// The time and the status code of the last refused post.
+    pub(crate) last_refused_post: Option<(Timestamp, u16)>,
     durations: BTreeMap<(&'static str, &'static str, u16), Histogram<11>>,
     sizes: BTreeMap<(&'static str, &'static str), Histogram<7>>,
 }
@@ -38,6 +42,9 @@ impl Traffic {
             running: 0,
             exceeded: Counter::default(),
             scrapes: [200, 500, 503].map(|code| (code, Counter::default())).into(),
+            // `increase` misses the first increment of a series that did not exist before.
+            refused_posts: [400, 401, 403].map(|code| (code, Counter::default())).into(),
+            last_refused_post: None,
             durations: BTreeMap::new(),
             sizes: BTreeMap::new(),
         }
@@ -91,6 +98,12 @@ impl Traffic {
         }
     }
 
+    /// Counts a post of alerts or a beat that was refused with a status code.
+    pub fn record_refused_post(&mut self, now: Timestamp, code: u16) {
+        self.refused_posts.entry(code).or_default().increase();
+        self.last_refused_post = Some((now, code));
+    }
+
     /// Puts the counts on a page.
     pub fn collect(&self, page: &mut Page) {
         let family = page.family(
@@ -124,6 +137,14 @@ impl Traffic {
             "GET requests rejected because --web.get-concurrency was reached.",
         )
         .count(&get, self.exceeded);
+        let family = page.family(
+            "campana_posts_refused_total",
+            Kind::Counter,
+            "Posts of alerts or beats that were refused in whole or in part, by HTTP status code.",
+        );
+        for (code, &counter) in &self.refused_posts {
+            family.count(&[("code", &alloc::format!("{code}"))], counter);
+        }
         let family = page.family(
             "promhttp_metric_handler_requests_total",
             Kind::Counter,

@@ -1,13 +1,14 @@
 //! Shows who is signed in, and the actions that the access rules allow and forbid.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{collections::BTreeSet, string::String, vec::Vec};
 
 use maud::{Markup, html};
 
 use super::{context::Context, formatting::short};
 use crate::{
     access::{Actor, Permission, Scope},
-    label::{Labels, Matchers},
+    label::{Labels, Matcher, Matchers, Op},
+    view::selects,
 };
 
 impl<'a> Context<'a> {
@@ -26,6 +27,33 @@ impl<'a> Context<'a> {
         self.actor.is_none_or(|actor| actor.check_scope(permission, "", sets).is_ok())
     }
 
+    /// Narrows a proposed matcher set to the user's silence scopes: one set for each team that has
+    /// matching alerts or, if no alert matches, one for the first team. A set that needs no change
+    /// or cannot be narrowed is returned as it is.
+    pub(super) fn narrow_to_scope(self, set: Vec<Matcher>) -> Vec<Vec<Matcher>> {
+        if self.may_change(Permission::Silence, &[Matchers::new(set.clone())]) {
+            return [set].into();
+        }
+        let scopes = || self.actor.into_iter().flat_map(|it| it.scopes(Permission::Silence));
+        let alerts = self.view.alerts_where(self.now, |it| !set.is_empty() && selects(&set, it));
+        let team_of = |labels: &'a Labels| {
+            let scope = scopes().find(|it| it.contains(labels))?;
+            scope.0.iter().map(|(name, _)| Some((&**name, labels.get(name)?))).collect()
+        };
+        let mut teams: BTreeSet<Vec<(&str, &str)>> =
+            alerts.iter().filter_map(|it| team_of(&it.alert.labels)).collect();
+        if let Some(scope) = scopes().next().filter(|_| alerts.is_empty()) {
+            let open = scope.0.iter().filter(|(name, _)| set.iter().all(|it| it.name() != name));
+            teams.insert(open.map(|(name, values)| (&**name, &*values[0])).collect());
+        }
+        let narrow = |team: &Vec<(&str, &str)>| {
+            let others = set.iter().filter(|it| team.iter().all(|(name, _)| it.name() != *name));
+            let own = team.iter().flat_map(|(name, value)| Matcher::new(name, Op::Equal, value));
+            others.cloned().chain(own).collect()
+        };
+        if teams.is_empty() { [set].into() } else { teams.iter().map(narrow).collect() }
+    }
+
     /// Returns the labels of a permission's scopes. The access rules accept only matcher sets that
     /// name them.
     pub(super) fn scope_labels(self, permission: Permission) -> Vec<&'a str> {
@@ -40,16 +68,16 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Renders the user's name for the navigation bar, as a link to the permissions.
+/// Renders the user's name for the navigation bar, as a link to the permissions, or the link to
+/// sign in.
 pub(super) fn badge(cx: Context<'_>) -> Markup {
     html! {
-        @if cx.actor.is_some() {
+        @if let Some(user) = cx.user() {
             a #user href=(cx.link("/settings", &[]) + "#access") {
-                @match cx.user() {
-                    Some(user) => { span.hide { "Signed in as " } bdi { (short(user, 60)) } }
-                    None => "Not signed in",
-                }
+                span.hide { "Signed in as " } bdi { (short(user, 60)) }
             }
+        } @else if cx.actor.is_some() {
+            a #user href=(cx.link("/sign-in", &[])) { "Sign in" }
         }
     }
 }
@@ -61,6 +89,7 @@ pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Markup {
             p #limits.error {
                 "You may not " (permission.describe()) ": that needs the permission "
                 code { (permission) } "."
+                @if cx.user().is_none() { " " a href=(cx.link("/sign-in", &[])) { "Sign in" } }
             }
         } @else if let Some(matchers) = cx.actor.and_then(|actor| scopes(actor, permission)) {
             p #limits { "Your scope requires the matcher " code { (matchers) } "." }
@@ -79,7 +108,10 @@ pub(super) fn section(cx: Context<'_>) -> Markup {
                     Some(user) => { "Signed in as " bdi { (user) } "." }
                     None => "You are not signed in.",
                 }
-                @if !actor.groups().is_empty() { " Groups: " (actor.groups().join(", ")) "." }
+                @if !actor.groups().is_empty() { " Groups: " (actor.groups().join("; ")) "." }
+                @if !actor.unmatched_groups().is_empty() {
+                    " Groups without a grant: " bdi { (actor.unmatched_groups().join("; ")) } "."
+                }
             }
             dl.facts {
                 @for permission in Permission::NAMED {

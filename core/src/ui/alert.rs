@@ -28,6 +28,7 @@ use super::{
     warnings,
 };
 use crate::{
+    access::phone::mask_error,
     alert::{Alert, Entry},
     decision_log::WAITING,
     group::Group,
@@ -302,7 +303,7 @@ fn receiver_list(
                 });
                 let text = html! {
                     b { "not notified" } ", failing for " (cx.age(*since)) ": "
-                    (short(error, 200)) ". "
+                    (short(&mask_error(cx.actor, error), 200)) ". "
                     a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
                 };
                 ("to bad", "bad", text)
@@ -503,6 +504,7 @@ fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) ->
                 };
                 let receiver = history.text(sent.receiver);
                 let error = history.text(sent.error);
+                let error = mask_error(cx.actor, &error);
                 if !error.is_empty() {
                     let what = format!("Delivery to {receiver} failed");
                     // Consecutive failures are merged into one step.

@@ -38,6 +38,8 @@ pub(super) struct Context<'a> {
     pub(super) forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
     /// The user, if there are access rules.
     pub(super) actor: Option<&'a Actor>,
+    /// The time and the status code of the last refused post.
+    pub(super) refused_post: Option<(Timestamp, u16)>,
 }
 
 impl<'a> Context<'a> {

@@ -63,6 +63,8 @@ pub struct Prefill {
     alert: Option<String>,
     /// Whether to match that alert and no other.
     is_exact: bool,
+    /// Whether the matchers come from the form, and not from a link.
+    is_submitted: bool,
     /// Whether the query exceeds [`PARAMETERS_MAX`].
     is_truncated: bool,
     creator: String,
@@ -92,12 +94,11 @@ impl Prefill {
     /// is each line of `filters`.
     pub(super) fn read(pairs: &[(String, String)]) -> Self {
         let mut prefill = Self::default();
-        let mut is_grouped = false;
         for (name, value) in pairs.iter().take(PARAMETERS_MAX) {
             let value = value.clone();
             match &**name {
                 "set" => {
-                    is_grouped = true;
+                    prefill.is_submitted = true;
                     prefill.sets.push(RawSet::default());
                 }
                 "name" | "way" | "value" => {
@@ -109,7 +110,7 @@ impl Prefill {
                     }
                 }
                 "filter" if value.trim().is_empty() => {}
-                "filter" if is_grouped => {
+                "filter" if prefill.is_submitted => {
                     let last = prefill.sets.last_mut();
                     last.expect("a set has begun").filters.push(value);
                 }
@@ -286,6 +287,8 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         }
         (fields.starts, fields.ends) = (silence.starts_at, silence.ends_at);
         fields.is_active = silence.state(cx.now) == State::Active;
+    } else if !prefill.is_submitted && prefill.alert.is_none() && sets.errors.is_empty() {
+        sets.sets = sets.sets.into_iter().flat_map(|set| cx.narrow_to_scope(set)).collect();
     }
     let title = if prefill.edits.is_some() { "Edit silence" } else { "New silence" };
     let main = html! {

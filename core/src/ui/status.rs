@@ -22,6 +22,7 @@ use super::{
     maintenance, warnings,
 };
 use crate::{
+    access::phone::{mask_config, mask_error},
     decision_log::IntegrationId,
     health::{Health, IntegrationKey, State},
     id::RouteId,
@@ -137,7 +138,7 @@ fn health(cx: Context<'_>, all: &[Health]) -> Markup {
         @if let Some((health, since, error)) = failing {
             span.to.bad { (icon("bad")) "failing for " (cx.age(since)) }
             p.err {
-                (short(error, 300))
+                (short(&mask_error(cx.actor, error), 300))
                 @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
             }
         } @else if all.is_empty() { span.to { "no integrations" } }
@@ -425,12 +426,12 @@ fn configuration(cx: Context<'_>) -> Markup {
                 }
             }
             pre.config tabindex="0" role="region" aria-label="Configuration" {
-                code { (highlighted(&cx.view.config.original)) }
+                code { (highlighted(&mask_config(cx.actor, &cx.view.config.original))) }
             }
             @if extensions.file.is_some() {
                 p { b { "Extensions file" } }
                 pre.config tabindex="0" role="region" aria-label="Extensions file" {
-                    code { (highlighted(&extensions.original)) }
+                    code { (highlighted(&mask_config(cx.actor, &extensions.original))) }
                 }
             }
         }

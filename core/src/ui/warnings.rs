@@ -1,5 +1,5 @@
 //! Warnings about campana's own health: failing receivers, unreachable cluster members, disk write
-//! errors and failed reloads.
+//! errors, refused posts and failed reloads.
 
 use alloc::{
     collections::BTreeMap,
@@ -17,10 +17,13 @@ use super::{
     formatting::{long, plural},
     layout::icon,
 };
-use crate::{health::State, time::Timestamp};
+use crate::{access::phone::mask_error, health::State, time::Timestamp};
 
 /// How long a receiver may fail before a warning is shown, since short failures often clear up.
 const GRACE_PERIOD: Duration = Duration::from_secs(120);
+
+/// How long a refused post is shown. Prometheus resends firing alerts every minute.
+const REFUSED_POST_SHOWN: Duration = Duration::from_secs(300);
 
 /// A health warning, with a link to its section of the status page.
 pub(super) struct Warning {
@@ -56,7 +59,7 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
             receiver: slot.receiver.clone(),
             since: *since,
             waiting: 0,
-            error: error.clone(),
+            error: mask_error(cx.actor, error).into(),
         });
         failing.since = failing.since.min(*since);
         failing.waiting += health.waiting;
@@ -69,6 +72,25 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
 /// Returns all health warnings. A receiver counts once it has been failing for `grace_period`.
 pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
     let mut all = Vec::new();
+    if let Some((at, code)) = cx.refused_post.filter(|it| cx.now.since(it.0) < REFUSED_POST_SHOWN) {
+        let fix = match code {
+            401 => "check the sender's token or password",
+            403 => "check that the sender has the permission post",
+            _ => "see the log for the reason",
+        };
+        all.push(Warning {
+            summary: "Incoming alerts were refused".to_string(),
+            details: format!("A post got status {code} {} ago; {fix}", long(cx.now.since(at))),
+            anchor: "",
+        });
+    }
+    if cx.view.config.extensions().has_lost_access_rules {
+        all.push(Warning {
+            summary: "The last reload removed the access rules".to_string(),
+            details: "Every client may do everything".to_string(),
+            anchor: "#configuration",
+        });
+    }
     for it in failing(cx).into_iter().filter(|it| cx.now.since(it.since) >= grace_period) {
         let waits = match it.waiting {
             0 => String::new(),

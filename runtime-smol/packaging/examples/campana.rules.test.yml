@@ -123,3 +123,18 @@ tests:
             exp_annotations:
               summary: a has a journal of 12MiB
               description: Checkpoints fail or cannot keep up. Check the log and the disk.
+  - interval: 1m
+    input_series:
+      - series: 'campana_posts_refused_total{instance="a", code="401"}'
+        values: 0 1x15 2+1x15
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: CampanaPostsRefused
+        exp_alerts: []
+      - eval_time: 25m
+        alertname: CampanaPostsRefused
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, code: "401"}
+            exp_annotations:
+              summary: a refuses incoming alerts with status 401
+              description: The log has the reason. For 401 and 403, check the sender's token and grant.

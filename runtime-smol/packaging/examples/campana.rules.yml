@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} abandoned alerts that were due for {{ $labels.integration }}"
           description: They will never be delivered. Search the log for "Notification abandoned".
+      - alert: CampanaPostsRefused
+        expr: sum by (instance, code) (increase(campana_posts_refused_total[5m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses incoming alerts with status {{ $labels.code }}"
+          description: The log has the reason. For 401 and 403, check the sender's token and grant.
       - alert: CampanaEscalationUnanswered
         expr: max(campana_escalation_exhausted_alerts) > 0
         for: 15m

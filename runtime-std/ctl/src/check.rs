@@ -57,11 +57,20 @@ fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
             let complete = files::glob(&globs)
                 .and_then(|files| config.complete(&files).map_err(|e| e.to_string()));
             match complete {
-                Ok(config) => {
+                Ok(mut config) => {
                     if !globs.is_empty() {
                         out.push_str("  SUCCESS\n");
                     }
                     let is_strict = session.switch("strict");
+                    let web_file = session.optional("web.config.file");
+                    match config.load_credentials(web_file, files::read) {
+                        Ok(()) => {}
+                        Err(error) if is_strict => {
+                            failed += 1;
+                            out.push_str(&format!("  FAILED: {error}\n"));
+                        }
+                        Err(error) => session.warn(error),
+                    }
                     if is_strict && !config.untold.is_empty() {
                         failed += 1;
                         let why = "some notifications will not be sent, or not as configured";

@@ -148,7 +148,9 @@ impl Client {
         accepts: &str,
         body: Option<&str>,
     ) -> Result<(u16, Vec<u8>, String), Failure> {
-        let url = format!("{}/api/v2{path}", self.address.url);
+        // The management endpoints are outside the API.
+        let api = if path.starts_with("/-/") { "" } else { "/api/v2" };
+        let url = format!("{}{api}{path}", self.address.url);
         let verb = format!("{}{}", &method[..1], method[1..].to_ascii_lowercase());
         let failed = |why: &str| format!("{verb} {}: {why}", quote(&url));
         let rest = self.deadline.saturating_duration_since(Instant::now());

@@ -18,6 +18,7 @@ mod import;
 mod incident;
 mod manual;
 mod model;
+mod ping;
 mod receiver;
 mod render;
 mod report;
@@ -128,6 +129,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["receiver", "show"] => receiver::show(session),
         ["receiver", "test"] => receiver::test(session),
         ["template", "render"] => render::render(session),
+        ["ping"] => ping::ping(session),
         ["whoami"] => whoami::whoami(session),
         ["timeline"] => timeline::timeline(session),
         ["completion"] => {

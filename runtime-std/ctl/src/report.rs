@@ -4,15 +4,17 @@ use campana_core::{
     config::Config,
     history::{EventKind, RecordedHistory, Text},
     simulation::past::read_recorded_config,
-    time::{Timestamp, zone::LocalZone},
+    time::{Timestamp, rfc3339::utc_millis, zone::LocalZone},
     view::noise::{Clock, Report, needed_since},
 };
 use campana_host::zone;
 
 use crate::{
+    client::{Client, Query},
     history::{SHOWN_MAX, read_history, time_flag},
     session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
+    whoami::is_restricted,
 };
 
 /// Prints the report.
@@ -27,6 +29,12 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
         None => zone::local()?,
     };
+    if session.optional("history").is_none() {
+        let client = Client::new(session)?;
+        if is_restricted(&client) {
+            return print(&from_server(session, &client, (since, until), &zone)?);
+        }
+    }
     let history = read_history(session, needed_since(since, until))?;
     let config = config_at(&history, until)?;
     let report = Report::new(&history, (since, until), &Clock::Zone(zone), config.as_ref());
@@ -38,6 +46,31 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
         OutputFormat::Json => report.json() + "\n",
         OutputFormat::Simple => align(&report.text(SHOWN_MAX)),
         OutputFormat::Extended => align(&report.text(usize::MAX)),
+    })
+}
+
+/// Returns the report as the server computes it, for a client that may not download history files.
+fn from_server(
+    session: &Session,
+    client: &Client,
+    (since, until): (Timestamp, Timestamp),
+    zone: &LocalZone,
+) -> Result<String, Failure> {
+    let fetch = |format, limit: usize| {
+        let mut query = Query::default();
+        query.push("since", &utc_millis(since));
+        query.push("until", &utc_millis(until));
+        query.push("timezone", zone.text().unwrap_or("UTC"));
+        query.push("format", format);
+        query.push("limit", &limit.to_string());
+        let body = client.download(&format!("/history/report{query}"));
+        body.map(|it| String::from_utf8_lossy(&it).into_owned())
+    };
+    Ok(match session.output_format() {
+        _ if session.switch("csv") => fetch("csv", usize::MAX)?,
+        OutputFormat::Json => fetch("json", usize::MAX)?.trim_end().to_owned() + "\n",
+        OutputFormat::Simple => align(&fetch("text", SHOWN_MAX)?),
+        OutputFormat::Extended => align(&fetch("text", usize::MAX)?),
     })
 }
 

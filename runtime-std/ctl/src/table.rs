@@ -825,6 +825,8 @@ pub(crate) const PROGRAM: Command = Command {
                     "Also fail on warnings that mean lost or altered notifications, such as a \
                  template that always fails.",
                 ),
+                Flag::new("web.config.file", File, "", "The server's web configuration file.")
+                    .of("FILE"),
                 CLUSTER_ADDRESS,
                 CLUSTER_TLS,
                 EXTENSIONS_FILE,
@@ -863,6 +865,10 @@ pub(crate) const PROGRAM: Command = Command {
         Command {
             examples: &[("whoami", "the user, groups, permissions and scopes")],
             ..Command::new("whoami", "Show your identity and permissions on the server.")
+        },
+        Command {
+            examples: &[("ping", "needs only the permission health")],
+            ..Command::new("ping", "Check that the server responds at /-/healthy.")
         },
         Command {
             examples: &[

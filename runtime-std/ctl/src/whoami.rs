@@ -17,6 +17,8 @@ struct Identity {
     user: Option<String>,
     source: Option<String>,
     groups: Vec<String>,
+    #[serde(default)]
+    unmatched_groups: Vec<String>,
     permissions: Vec<Permission>,
 }
 
@@ -24,6 +26,12 @@ struct Identity {
 struct Permission {
     name: String,
     scopes: Vec<String>,
+}
+
+/// Returns whether the server says that the client is not an admin.
+pub(crate) fn is_restricted(client: &Client) -> bool {
+    let identity = client.get("/whoami").and_then(|it| it.json::<Identity>("GET /whoami"));
+    identity.is_ok_and(|it| it.permissions.iter().all(|it| it.name != "admin"))
 }
 
 /// Prints the identity that the server sees, and its permissions.
@@ -40,8 +48,13 @@ pub(crate) fn whoami(session: &Session) -> Result<(), Failure> {
         _ => "none; the server has no access rules".to_owned(),
     };
     let mut out = line("User:", &user);
-    if !identity.groups.is_empty() {
-        out += &line("Groups:", &identity.groups.join(", "));
+    for (title, groups) in
+        [("Groups:", identity.groups), ("Groups without a grant:", identity.unmatched_groups)]
+    {
+        if !groups.is_empty() {
+            let separator = if groups.iter().any(|it| it.contains(',')) { "; " } else { ", " };
+            out += &line(title, &groups.join(separator));
+        }
     }
     let names: Vec<&str> = identity.permissions.iter().map(|it| &*it.name).collect();
     out += &line("Permissions:", &if names.is_empty() { "none".into() } else { names.join(", ") });

@@ -1,29 +1,59 @@
 //! The active access rules, shared by the event loop and the threads that serve requests.
 
-use std::sync::{
-    Arc, Mutex, PoisonError, RwLock,
-    atomic::{
-        AtomicBool,
-        Ordering::{Acquire, Release},
+use std::{
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, RwLock,
+        atomic::{
+            AtomicBool,
+            Ordering::{Acquire, Release},
+        },
     },
+    time::{Duration, Instant},
 };
 
 use campana_core::{
     access::{Actor, Peer, RefusalLimit, Rules},
     api::{Admit, Checked, Denial, Head, Login, PasswordCheck, Response, Site},
     engine::Input,
+    event::Event,
 };
 
-use crate::{clock::Clock, web::WebConfig};
+use crate::{clock::Clock, files, log::Log, web::WebConfig};
+
+/// Minimum interval between two reads of the token files. Only a request triggers one.
+const TOKEN_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Identifies the senders of requests, and admits or refuses the requests.
 #[derive(Debug)]
 pub struct AccessControl {
     /// Whether there are rules, so that requests take no lock without them.
     has_rules: AtomicBool,
-    rules: RwLock<Option<Arc<Rules>>>,
+    rules: RwLock<Option<ActiveRules>>,
+    last_token_check: Mutex<TokenCheck>,
     refusals: Mutex<RefusalLimit>,
     clock: Clock,
+    log: Log,
+}
+
+#[derive(Debug)]
+struct ActiveRules {
+    /// The rules of the node's configuration.
+    configured: Arc<Rules>,
+    /// The same rules with the latest tokens.
+    current: Arc<Rules>,
+}
+
+impl ActiveRules {
+    fn new(configured: Arc<Rules>) -> Self {
+        Self { current: configured.clone(), configured }
+    }
+}
+
+#[derive(Debug)]
+struct TokenCheck {
+    at: Instant,
+    /// The errors of that check, which have been logged.
+    errors: Vec<String>,
 }
 
 /// The result of authenticating a request.
@@ -44,15 +74,22 @@ pub struct PendingLogin {
 
 impl AccessControl {
     /// Takes the rules of the first configuration.
-    pub fn new(rules: Option<Arc<Rules>>, clock: Clock) -> Self {
-        let has_rules = AtomicBool::new(rules.is_some());
-        Self { has_rules, rules: RwLock::new(rules), refusals: Mutex::default(), clock }
+    pub fn new(rules: Option<Arc<Rules>>, clock: Clock, log: Log) -> Self {
+        Self {
+            has_rules: AtomicBool::new(rules.is_some()),
+            rules: RwLock::new(rules.map(ActiveRules::new)),
+            last_token_check: Mutex::new(TokenCheck { at: Instant::now(), errors: Vec::new() }),
+            refusals: Mutex::default(),
+            clock,
+            log,
+        }
     }
 
     /// Applies the node's rules to all later requests. It is cheap if they are unchanged.
     pub(crate) fn update(&self, rules: Option<&Arc<Rules>>) {
-        if self.rules().as_ref().map(Arc::as_ptr) != rules.map(Arc::as_ptr) {
-            *self.rules.write().unwrap_or_else(PoisonError::into_inner) = rules.cloned();
+        if self.with_rules(|it| Arc::as_ptr(&it.configured)) != rules.map(Arc::as_ptr) {
+            *self.rules.write().unwrap_or_else(PoisonError::into_inner) =
+                rules.cloned().map(ActiveRules::new);
             self.has_rules.store(rules.is_some(), Release);
         }
     }
@@ -62,11 +99,45 @@ impl AccessControl {
         self.has_rules.load(Acquire)
     }
 
+    /// Returns whether [`reload_tokens`](Self::reload_tokens) should precede the next request.
+    pub fn are_tokens_due(&self) -> bool {
+        self.with_rules(|it| it.current.token_files().next().is_some()) == Some(true)
+            && self.due_token_check().is_some()
+    }
+
+    /// Reads the token files again; may block. An unusable file keeps its previous token.
+    pub fn reload_tokens(&self) {
+        let (Some(mut check), Some(old)) = (self.due_token_check(), self.rules()) else { return };
+        let mut new = Rules::clone(&old);
+        let errors = new.read_tokens(files::read);
+        for err in errors.iter().filter(|it| !check.errors.contains(it)) {
+            self.log.write(&Event::TokenReloadFailed { err: err.clone() });
+        }
+        *check = TokenCheck { at: Instant::now(), errors };
+        if new != *old {
+            self.log.write(&Event::TokenRotated {});
+            let mut active = self.rules.write().unwrap_or_else(PoisonError::into_inner);
+            // A reload may have replaced the rules meanwhile.
+            if let Some(active) = active.as_mut().filter(|it| Arc::ptr_eq(&it.current, &old)) {
+                active.current = Arc::new(new);
+            }
+        }
+    }
+
+    /// Returns the last check if the next is due, unless another thread is already reading.
+    fn due_token_check(&self) -> Option<MutexGuard<'_, TokenCheck>> {
+        self.last_token_check.try_lock().ok().filter(|it| it.at.elapsed() >= TOKEN_RELOAD_INTERVAL)
+    }
+
     fn rules(&self) -> Option<Arc<Rules>> {
+        self.with_rules(|it| it.current.clone())
+    }
+
+    fn with_rules<T>(&self, read: impl FnOnce(&ActiveRules) -> T) -> Option<T> {
         if !self.has_rules() {
             return None;
         }
-        self.rules.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.rules.read().unwrap_or_else(PoisonError::into_inner).as_ref().map(read)
     }
 
     /// Applies the rate limit, and finds out who sent a request. The error is the response that
@@ -85,11 +156,13 @@ impl AccessControl {
                 Checked::Verify(check) => pending(check, None),
             };
         };
-        let proxied = rules.identify_by_proxy(peer, head.headers);
+        let known = rules
+            .identify_by_proxy(peer, head.headers)
+            .or_else(|| rules.identify_by_token(peer, head.headers));
         // A proxy may forward the password that it has checked itself.
-        let credentials = proxied.is_none().then_some(head);
+        let credentials = known.is_none().then_some(head);
         let actor = match web.map_or(Ok(Login::Anonymous), |web| web.login(credentials))? {
-            Login::Anonymous => proxied.unwrap_or_else(|| rules.identify(peer, None)),
+            Login::Anonymous => known.unwrap_or_else(|| rules.identify(peer, None)),
             Login::User(name) => rules.identify(peer, Some(&name)),
             Login::Verify(check) => return pending(check, Some((rules, peer.clone()))),
         };

@@ -1,8 +1,11 @@
-//! Logs rejected posts of alerts from any thread.
+//! Counts and logs rejected posts of alerts from any thread.
 
 use std::sync::{Mutex, PoisonError};
 
-use campana_core::api::{Head, RefusalLog, Response};
+use campana_core::{
+    api::{Head, RefusalLog, Response},
+    metrics::Traffic,
+};
 
 use crate::{clock::Clock, log::Log};
 
@@ -20,13 +23,18 @@ impl Refusals {
         Self { clock: Clock::start(), log, limiter: Mutex::default() }
     }
 
-    /// Logs `response` if it refuses a post of alerts and the rate limit allows it.
-    pub fn observe(&self, head: &Head<'_>, response: &Response) {
+    /// Counts `response` if it refuses a post of alerts, and logs it if the rate limit allows it.
+    pub fn observe(&self, head: &Head<'_>, response: &Response, traffic: &Mutex<Traffic>) {
         if !RefusalLog::applies(head, response) {
             return;
         }
+        let now = self.clock.now();
+        traffic
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .record_refused_post(now.wall, response.status);
         let mut limiter = self.limiter.lock().unwrap_or_else(PoisonError::into_inner);
-        let event = limiter.record(self.clock.now().instant, head, response);
+        let event = limiter.record(now.instant, head, response);
         drop(limiter);
         event.iter().for_each(|event| self.log.write(event));
     }

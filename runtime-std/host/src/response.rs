@@ -34,7 +34,7 @@ impl Rest {
 }
 
 /// Returns the response to a query (for a long list, its first chunk), gzipped if the client
-/// accepts that. `traffic` is only called for a metrics scrape.
+/// accepts that. `traffic` is only called if the query needs it.
 pub fn respond(
     site: &Site,
     head: &Head<'_>,
@@ -44,11 +44,8 @@ pub fn respond(
     traffic: impl FnOnce() -> Traffic,
 ) -> (Response, Option<Rest>) {
     let is_scrape = head.target.split('?').next().is_some_and(|path| path.ends_with("/metrics"));
-    let (traffic, process) = if is_scrape {
-        (traffic(), process::metrics())
-    } else {
-        (Traffic::new(0), Process::default())
-    };
+    let traffic = if query.wants_traffic() { traffic() } else { Traffic::new(0) };
+    let process = if is_scrape { process::metrics() } else { Process::default() };
     let (response, rest) = evaluate(site, query, view, (&traffic, process, packets_dropped));
     let gzips = rest.is_none() && response.compressible && accepts_gzip(head);
     (if gzips { gzip(response) } else { response }, rest.map(|it| Rest::List(Box::new(it))))

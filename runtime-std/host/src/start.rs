@@ -93,6 +93,7 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
                 .with_environment(process::environment())
                 .with_local_zone(zone)
                 .with(Capability::AccessControl)
+                .with(Capability::Credentials)
                 .with(Capability::OrderedWrites);
             let result = match storage::export(&log, &settings) {
                 Ok(false) => start(clock, log, files_max, settings, has_http2)
@@ -135,7 +136,7 @@ fn start(
     let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
     let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
-    let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock));
+    let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock, log));
     let start = Start::new(settings.clone(), config, seed)
         .with_address(external_url.text.as_str().into(), process::hostname().into())
         .with_saved(saved)
@@ -180,7 +181,9 @@ fn read_config(log: &Log, settings: &Settings) -> Result<config::Config, Event> 
     let config = load_config(&text, settings).map_err(|e| failed(e.to_string()))?;
     let files =
         trust::check_and_read_files(&config.needs(), |event| log.write(event)).map_err(failed)?;
-    config.complete(&files).map_err(|e| failed(e.to_string()))
+    let mut config = config.complete(&files).map_err(|e| failed(e.to_string()))?;
+    config.load_credentials(settings.web_config_file().as_deref(), files::read).map_err(failed)?;
+    Ok(config)
 }
 
 fn bind(settings: &Settings) -> Result<Vec<(TcpListener, String)>, Event> {

@@ -1,6 +1,7 @@
 //! Installation and first start: service manager notifications, startup messages, and the Debian
 //! package.
 
+mod access_recipes;
 mod compose;
 mod debian;
 mod socket;
@@ -160,37 +161,42 @@ fn the_example_deployments_start() {
     ];
     for (example, flags) in all {
         let root = tempfile::tempdir().expect("a directory");
-        let mut launcher = Launcher::new(&built_program("campana"), &root);
-        if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
-            launcher = launcher.gossip();
-        }
-        for flag in &flags {
-            let (name, value) = flag.split_once('=').expect("flags have values");
-            let value = match name {
-                "--config.file" | "--web.config.file" => {
-                    let file = root.path().join(value.trim_start_matches('/'));
-                    fs::create_dir_all(file.parent().expect("a directory")).expect("it is ours");
-                    let text = if name == "--config.file" {
-                        fs::read_to_string(packaging().join("campana.yml")).expect("it is there")
-                    } else {
-                        "{}".to_owned()
-                    };
-                    fs::write(&file, text).expect("the directory is writable");
-                    file.display().to_string()
-                }
-                "--storage.path" => {
-                    root.path().join(value.trim_start_matches('/')).display().to_string()
-                }
-                "--web.listen-address" => "127.0.0.1:0".to_owned(),
-                "--cluster.listen-address" if !value.is_empty() => "127.0.0.1:0".to_owned(),
-                // Nothing listens on this port.
-                "--cluster.peer" => "127.0.0.1:1".to_owned(),
-                _ => value.to_owned(),
-            };
-            launcher = launcher.flags([format!("{name}={value}")]);
-        }
+        let launcher = launcher_in(&built_program("campana"), root.path(), &flags);
         assert_eq!(launcher.start().stop(), Ok(0), "{example}");
     }
+}
+
+/// Prepares a server with the flags of a deployment, moved to loopback and below `root`.
+fn launcher_in(executable: &Path, root: &Path, flags: &[String]) -> Launcher {
+    let mut launcher = Launcher::new(executable, root);
+    if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
+        launcher = launcher.gossip();
+    }
+    for flag in flags {
+        let (name, value) = flag.split_once('=').expect("flags have values");
+        let value = match name {
+            "--config.file" | "--web.config.file" => {
+                let file = root.join(value.trim_start_matches('/'));
+                fs::create_dir_all(file.parent().expect("a directory")).expect("it is ours");
+                let text = if name == "--config.file" {
+                    fs::read_to_string(packaging().join("campana.yml")).expect("it is there")
+                } else {
+                    // The operator generates an empty file unless the resource sets `web`.
+                    String::new()
+                };
+                fs::write(&file, text).expect("the directory is writable");
+                file.display().to_string()
+            }
+            "--storage.path" => root.join(value.trim_start_matches('/')).display().to_string(),
+            "--web.listen-address" => "127.0.0.1:0".to_owned(),
+            "--cluster.listen-address" if !value.is_empty() => "127.0.0.1:0".to_owned(),
+            // Nothing listens on this port.
+            "--cluster.peer" => "127.0.0.1:1".to_owned(),
+            _ => value.to_owned(),
+        };
+        launcher = launcher.flags([format!("{name}={value}")]);
+    }
+    launcher
 }
 
 /// When invoked as `prometheus-alertmanager`, campana has the default paths of Debian's package and

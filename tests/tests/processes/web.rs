@@ -5,6 +5,7 @@ mod access;
 mod egress;
 mod eviction;
 mod http2;
+mod identities;
 mod limits;
 mod long;
 mod origins;
@@ -51,6 +52,12 @@ on_both! {
     access::clients_work_with_a_password,
     access::amtool_works_with_a_password: "needs amtool",
     access::names_stay_text_and_rules_stay_private,
+    identities::tokens_rotate_and_bad_ones_change_nothing,
+    identities::lockouts_and_removed_rules_are_reported,
+    identities::only_whole_names_match,
+    identities::a_reader_signs_in_and_gets_silences_within_the_scope,
+    identities::only_admins_see_phone_numbers,
+    identities::the_trail_has_outcomes_authors_and_rule_changes,
     tls::certificates_are_reloaded,
     tls::client_auth_types_are_enforced,
     tls::versions_suites_and_curves_are_configurable,

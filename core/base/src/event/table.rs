@@ -432,6 +432,7 @@ events! {
     // Access control
 
     /// A user changed something. The user is empty for an anonymous client.
+    #[deprecated(since = "0.3.0", note = "the node emits `UserActionSucceeded`")]
     UserAction { user: Arc<str>, address: Arc<str>, action: Arc<str>, object: Arc<str> }
         => Info, "audit", "User action";
     /// The access rules refused a request. `suppressed` counts earlier ones that were not logged.
@@ -441,4 +442,19 @@ events! {
     } => Warn, "audit", "Access denied";
     /// The access rules can be bypassed, or refuse all alerts.
     AccessRulesUnsafe { reason: String } => Warn, "access", "The access rules need attention";
+    /// A user changed something. `author` is the unverified name in the request, if it differs.
+    UserActionSucceeded {
+        user: Arc<str>, address: Arc<str>, action: Arc<str>, object: Arc<str>, ends_at: Arc<str>,
+        author: Arc<str>,
+    } => Info, "audit", "User action";
+    /// An allowed action failed. `suppressed` counts earlier failures that were not logged.
+    UserActionFailed {
+        user: Arc<str>, address: Arc<str>, action: Arc<str>, object: Arc<str>, author: Arc<str>,
+        err: Arc<str>, suppressed: u64,
+    } => Warn, "audit", "User action failed";
+    /// The content of a token file changed.
+    TokenRotated {} => Info, "access", "Loaded a changed token file";
+    /// A token file changed, and its new content cannot be used.
+    TokenReloadFailed { err: String }
+        => Error, "access", "Unable to use a changed token file, keeping its previous token";
 }

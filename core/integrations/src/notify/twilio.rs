@@ -17,7 +17,7 @@ use super::{
     service::{AttemptContext, DEFERRED, NO_RESPONSE, NextAction, SavedState, Service},
 };
 use crate::{
-    client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry},
+    client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry, secret::MASK},
     nflog::Value,
     schema::{Context, Url, schema},
     template::escape_query,
@@ -101,7 +101,8 @@ impl TwilioConfig {
                  to twilio_configs"
             )));
         }
-        for (index, number) in self.to.iter().enumerate() {
+        // A server with access rules prints the mask in place of each number.
+        for (index, number) in self.to.iter().enumerate().filter(|(_, it)| *it != MASK) {
             let digits = number.strip_prefix('+').unwrap_or_default();
             if !(2..=15).contains(&digits.len()) || !digits.bytes().all(|it| it.is_ascii_digit()) {
                 return Err(at.fail(format!(

@@ -1,16 +1,16 @@
-//! The section `access`: the trusted proxy, anonymous permissions and grants.
+//! The section `access`: the trusted proxy, tokens, anonymous permissions and grants.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use crate::{
     access::{
-        Grant, Grants, Permission, Permissions, Proxy, Rules, Scope, fits_a_header,
-        identity::ACCESS_NAME_BYTES_MAX, is_valid_name,
+        ANY_USER, Grant, Grants, Permission, Permissions, Proxy, Rules, Scope, Token,
+        fits_a_header, identity::ACCESS_NAME_BYTES_MAX, is_distinguished_name, is_valid_name,
     },
     client::{egress::Range, header::is_token},
     label::quote::quote,
-    schema::{Context, keys},
-    yaml::{Abort, Cursor},
+    schema::{Context, Warning, keys},
+    yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
 keys! {
@@ -19,6 +19,8 @@ keys! {
     pub(super) AccessKeys as "access_rules" {
         /// A reverse proxy that is trusted to name the user.
         "proxy": ProxyKeys,
+        /// Bearer tokens, with which programs identify themselves.
+        "tokens": [TokenKeys],
         /// Permissions of clients without an identity.
         "anonymous": ["string"],
         /// Permissions of users and groups.
@@ -28,13 +30,19 @@ keys! {
 
 /// Reads the section.
 pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abort> {
-    let mut rules = Rules::default();
+    let mut rules = Rules { location: location(at), ..Rules::default() };
+    let mut groups = Vec::new();
     at.fields(AccessKeys::NAMES, |key, at| match key {
         "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy)),
+        "tokens" => {
+            at.items(|_, at| read_token(&at, context).map(|it| rules.tokens.push(it))).map(drop)
+        }
         "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
-        _ => at.items(|_, at| read_grant(&at, &mut rules)).map(drop),
+        _ => at.items(|_, at| read_grant(&at, &mut rules, &mut groups)).map(drop),
     })?;
-    let has_grants = !rules.users.is_empty() || !rules.groups.is_empty();
+    let separator = rules.proxy.as_ref().map_or(b',', |it| it.groups_separator);
+    groups.iter().try_for_each(|(name, at)| check_group(at, name, separator, context))?;
+    let has_grants = rules.grants().next().is_some();
     require(
         at,
         has_grants || !rules.anonymous.is_empty(),
@@ -52,6 +60,11 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
         context.warn_missed_notifications(at, text);
     }
     Ok(rules)
+}
+
+fn location(at: &Cursor<'_>) -> String {
+    let SourceLocation { line, column, path } = at.source_location();
+    format!("{line}:{column}: {path}")
 }
 
 /// Fails unless `holds`. An earlier error, such as a misspelt key, is the better explanation.
@@ -74,15 +87,19 @@ keys! {
         "from": ["string"] => required(),
         /// Header with the name of the user, such as `X-Forwarded-User`.
         "user_header": "string" => required(),
-        /// Header with the user's groups, separated by commas.
+        /// Header with the user's groups.
         "groups_header": "string",
+        /// Character between two groups, such as `;` or `|`. A list of LDAP distinguished names
+        /// needs another one than the comma.
+        "groups_separator": "string" => or_derived("a comma"),
     }
 }
 
 fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
-    let mut proxy = Proxy::default();
+    let mut proxy = Proxy { groups_separator: b',', ..Proxy::default() };
     at.fields(ProxyKeys::NAMES, |key, at| match key {
         "from" => each(&at, |at, text| {
+            proxy.from_texts.insert(text.into());
             proxy.from.push(Range::parse(text).ok_or_else(|| {
                 at.fail(format!(
                     "{} is not a valid network; write an IP address or a CIDR range, such as \
@@ -92,6 +109,7 @@ fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
             })?);
             Ok(())
         }),
+        "groups_separator" => read_separator(&at).map(|it| proxy.groups_separator = it),
         "user_header" => read_header(&at).map(|name| proxy.user_header = name),
         _ => read_header(&at).map(|name| proxy.groups_header = Some(name)),
     })?;
@@ -102,6 +120,13 @@ fn read_proxy(at: &Cursor<'_>) -> Result<Proxy, Abort> {
     Ok(proxy)
 }
 
+fn read_separator(at: &Cursor<'_>) -> Result<u8, Abort> {
+    match at.text().unwrap_or_default().as_bytes() {
+        &[byte] if b",;|:^~# ".contains(&byte) => Ok(byte),
+        _ => Err(at.fail("invalid separator; use a space or one of , ; | : ^ ~ # in quotes")),
+    }
+}
+
 fn read_header(at: &Cursor<'_>) -> Result<String, Abort> {
     let name = at.text().unwrap_or_default();
     if is_token(name) {
@@ -109,6 +134,32 @@ fn read_header(at: &Cursor<'_>) -> Result<String, Abort> {
     }
     let name = quote(name);
     Err(at.fail(format!("{name} is not a valid header name; write one such as X-Forwarded-User")))
+}
+
+keys! {
+    /// A token that a client sends as `Authorization: Bearer TOKEN`.
+    TokenKeys as "access_token" {
+        /// Name of the user that the token identifies. A user can have several tokens.
+        "user": "string" => required(),
+        /// File with a token of at least 20 characters. A change applies without a reload.
+        "token_file": "string" => required(),
+    }
+}
+
+fn read_token(at: &Cursor<'_>, context: &Context<'_>) -> Result<Token, Abort> {
+    let (mut user, mut file) = (Arc::from(""), String::new());
+    at.fields(TokenKeys::NAMES, |key, at| {
+        let text = at.text().unwrap_or_default();
+        match key {
+            "user" => user = user_name(&at, text)?,
+            _ => file = text.into(),
+        }
+        Ok(())
+    })?;
+    let error = "the token needs one user; name it as in `user: prometheus`";
+    require(at, !matches!(&*user, "" | ANY_USER), error)?;
+    require(at, !file.is_empty(), "token_file is missing; name the file that contains the token")?;
+    Ok(Token::new(user, context.join(&file), location(at)))
 }
 
 fn read_permissions(at: &Cursor<'_>) -> Result<Permissions, Abort> {
@@ -127,7 +178,7 @@ fn read_permissions(at: &Cursor<'_>) -> Result<Permissions, Abort> {
 keys! {
     /// Permissions for some users or groups. It needs `users` or `groups`.
     GrantKeys as "access_grant" {
-        /// Names of users.
+        /// Names of users. `'*'` stands for every client that has an identity.
         "users": ["string"],
         /// Names of groups. Requires `proxy.groups_header`.
         "groups": ["string"],
@@ -139,12 +190,20 @@ keys! {
     }
 }
 
-fn read_grant(at: &Cursor<'_>, rules: &mut Rules) -> Result<(), Abort> {
+/// Adds a grant to `rules`, and its groups to `all_groups`.
+fn read_grant(
+    at: &Cursor<'_>,
+    rules: &mut Rules,
+    all_groups: &mut Vec<(String, SourceLocation)>,
+) -> Result<(), Abort> {
     let (mut users, mut groups) = (Vec::new(), Vec::new());
     let mut grant = Grant { may: Permissions::default(), scope: None };
     at.fields(GrantKeys::NAMES, |key, at| match key {
         "users" => each(&at, |at, name| user_name(at, name).map(|name| users.push(name))),
-        "groups" => each(&at, |at, name| group_name(at, name).map(|name| groups.push(name))),
+        "groups" => each(&at, |at, name| {
+            all_groups.push((name.into(), at.source_location()));
+            user_name(at, name).map(|name| groups.push(name))
+        }),
         "may" => read_permissions(&at).map(|may| grant.may = may),
         _ => read_scope(&at).map(|scope| grant.scope = Some(scope)),
     })?;
@@ -162,6 +221,7 @@ fn read_grant(at: &Cursor<'_>, rules: &mut Rules) -> Result<(), Abort> {
     let add = |grants: &mut Grants, names: Vec<Arc<str>>| {
         names.into_iter().for_each(|name| grants.entry(name).or_default().push(grant.clone()));
     };
+    rules.any_user.extend(users.extract_if(.., |it| **it == *ANY_USER).map(|_| grant.clone()));
     add(&mut rules.users, users);
     add(&mut rules.groups, groups);
     Ok(())
@@ -176,16 +236,31 @@ fn user_name(at: &Cursor<'_>, name: &str) -> Result<Arc<str>, Abort> {
     )))
 }
 
-fn group_name(at: &Cursor<'_>, name: &str) -> Result<Arc<str>, Abort> {
-    let name = user_name(at, name)?;
-    if fits_a_header(&name) && name.trim_ascii() == &*name {
-        return Ok(name);
+fn check_group(
+    at: &SourceLocation,
+    name: &str,
+    separator: u8,
+    context: &Context<'_>,
+) -> Result<(), Abort> {
+    let problem = |text| at.problem("", format!("the group {} {text}", quote(name)));
+    if !fits_a_header(name, separator) || name.trim_ascii() != name {
+        let text = "cannot be read from a header; remove `?` and outer spaces, and set \
+                    proxy.groups_separator to a character that it does not contain";
+        return Err(Abort(problem(text).into()));
     }
-    Err(at.fail(format!(
-        "the group {} cannot be read from a header; use printable ASCII without `,`, `?` and \
-         outer spaces",
-        quote(&name)
-    )))
+    let warning = if name == ANY_USER {
+        "is not a wildcard; write `users: ['*']` for every signed-in user"
+    } else if is_distinguished_name(name) && !name.contains(',') {
+        "looks like part of a distinguished name, but only whole names match; write the whole \
+         name in quotes"
+    } else if is_distinguished_name(name) && separator == b',' {
+        "does not match next to another distinguished name; make the proxy separate groups with \
+         `;`, and set proxy.groups_separator"
+    } else {
+        return Ok(());
+    };
+    context.warnings.borrow_mut().push(Warning(problem(warning)));
+    Ok(())
 }
 
 fn read_scope(at: &Cursor<'_>) -> Result<Scope, Abort> {
@@ -245,6 +320,9 @@ mod tests {
             (grant("may: [read], groups: [g]"), "set proxy.groups_header"),
             (grant("may: [read], groups: ['a,b']"), "cannot be read from a header"),
             ("{grants: [{may: [read]}]}".into(), "names nobody; add users"),
+            ("{tokens: [{user: a}]}".into(), "token_file is missing; name"),
+            ("{tokens: [{user: '*', token_file: f}]}".into(), "needs one user"),
+            (proxy("groups_separator: '='"), "invalid separator; use"),
             (long, "use 1 to 256 bytes"),
             (proxy("from: [10.0.0.0/33], user_header: U"), "not a valid network; write"),
             (proxy("from: [localhost], user_header: U"), "not a valid network; write"),

@@ -11,7 +11,7 @@ use crate::{
     api::{Head, Next, QueryContext, Site},
     cli::ExternalUrl,
     config::join_extensions,
-    history::audit::AuditRecord,
+    history::audit::{AuditRecord, Facts, Outcome},
     metrics::{Process, Traffic},
     on_call::AcknowledgementDraft,
     simulation::forecast::make_forecast,
@@ -111,7 +111,7 @@ impl Rig {
 
     fn audited(&self) -> Vec<String> {
         let lines = self.world.events.iter().filter_map(|event| match event {
-            Event::UserAction { user, action, .. } => Some(format!("{user} {action}")),
+            Event::UserActionSucceeded { user, action, .. } => Some(format!("{user} {action}")),
             Event::AccessDenied { user, action, .. } => Some(format!("{user} {action} refused")),
             _ => None,
         });
@@ -305,8 +305,19 @@ fn a_runtime_that_does_not_apply_the_rules_fails_closed() {
 #[test]
 fn a_stored_audit_record_stays_readable() {
     const SAMPLE: &[u8] = b"\x0e\x01\x03ann\x03::1\x06reload\x01x\x01\x02no\x07";
-    let mut record = AuditRecord::new(Some("ann"), "::1".to_owned(), "reload", "x", Some("no"));
+    let read = |bytes: &[u8]| match postcard::from_bytes(bytes) {
+        Ok(Detail::Audit(record)) => record,
+        other => panic!("{other:?}"),
+    };
+    let mut record =
+        AuditRecord::new(Some("ann"), "::1".to_owned(), "reload", "x").ended(Outcome::Failed, "no");
     record.suppressed = 7;
-    let stored = postcard::to_allocvec(&Detail::Audit(record)).expect("plain data");
-    assert_eq!(stored, SAMPLE);
+    record.set_author("bob");
+    let with_facts = [SAMPLE, b"\x01\x01\x01\x00\x01\x03bob"].concat();
+    assert_eq!(
+        postcard::to_allocvec(&Detail::Audit(record.clone())).expect("plain data"),
+        with_facts
+    );
+    assert_eq!(read(&with_facts), record);
+    assert_eq!(read(SAMPLE), AuditRecord { facts: Facts::default(), ..record });
 }

@@ -6,7 +6,7 @@ use campana_core::{
     history::{
         Event, EventKind, Gap, HistoryFilter, Lifecycle, NotificationRecord, RecordedHistory,
         Resolution,
-        audit::AuditRecord,
+        audit::{AuditRecord, Outcome},
         on_call::{AcknowledgementEvent, AnyEvent},
     },
     limits::HISTORY_WAIT,
@@ -39,7 +39,7 @@ pub(super) fn write(
         }
         let (kind, text) = match entry {
             Entry::Event(event) => timeline.describe_any(event),
-            Entry::Audit(_, record) => describe_action(record),
+            Entry::Audit(_, record) => describe_action(record, layout),
         };
         out += &timeline.line(entry.time(), kind, &text);
     }
@@ -61,16 +61,25 @@ pub(super) fn write(
     out
 }
 
-fn describe_action(record: &AuditRecord) -> (&'static str, String) {
-    let AuditRecord { user, address, action, object, refusal, suppressed, .. } = record;
-    let user = user.as_deref().unwrap_or("anonymous");
-    let text = format!("{user} from {address}: {action} {object}").trim_end().to_owned();
-    match (refusal, suppressed) {
-        (None, _) => ("action", text),
-        (Some(reason), 0) => ("REFUSED", format!("{text}: {reason}")),
-        (Some(reason), count) => {
-            ("REFUSED", format!("{text}: {reason} (earlier refusals not recorded: {count})"))
-        }
+fn describe_action(record: &AuditRecord, layout: &str) -> (&'static str, String) {
+    let AuditRecord { user, address, action, object, refusal, suppressed, facts, .. } = record;
+    let sender = match (user.as_deref(), &**address) {
+        (None, "") => "the server".to_owned(),
+        (user, _) => format!("{} from {address}", user.unwrap_or("anonymous")),
+    };
+    let mut text = format!("{sender}: {action} {object}").trim_end().to_owned();
+    text.extend(
+        facts.ends_at.map(|at| format!(" until {}", ApiTime(Stamp::utc(at)).format(layout))),
+    );
+    text.extend(facts.author.iter().map(|author| format!(" for {author:?}")));
+    let Some(reason) = refusal else { return ("action", text) };
+    let (kind, earlier) = match facts.outcome {
+        Some(Outcome::Failed) => ("FAILED", "failures"),
+        _ => ("REFUSED", "refusals"),
+    };
+    match suppressed {
+        0 => (kind, format!("{text}: {reason}")),
+        count => (kind, format!("{text}: {reason} (earlier {earlier} not recorded: {count})")),
     }
 }
 

@@ -17,7 +17,8 @@ use super::{
 const PERMISSIONS: [&str; 8] =
     ["health", "metrics", "read", "post", "acknowledge", "silence", "reload", "admin"];
 
-const PROXY: &str = "proxy: {from: [127.0.0.1], user_header: X-User, groups_header: X-Groups}";
+pub(super) const PROXY: &str =
+    "proxy: {from: [127.0.0.1], user_header: X-User, groups_header: X-Groups}";
 
 /// Every route: its methods, its path and its permission. `basic` is any identity.
 const ROUTES: &[(&str, &str, &str)] = &[
@@ -34,6 +35,7 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET HEAD", "/history", "read"),
     ("GET HEAD", "/icon.svg", "read"),
     ("GET HEAD", "/settings", "read"),
+    ("GET", "/sign-in", "basic"),
     ("GET HEAD", "/silences", "read"),
     ("GET HEAD", "/silences/new", "read"),
     ("GET HEAD", "/silences/preview", "read"),
@@ -78,22 +80,22 @@ const ROUTES: &[(&str, &str, &str)] = &[
 ];
 
 /// Starts a server with the lines of an `access` section, and a web configuration.
-fn start(test: &Test, rules: &[&str], web: &str, flags: &[&str]) -> Program {
+pub(super) fn start(test: &Test, rules: &[&str], web: &str, flags: &[&str]) -> Program {
     write_rules(test, rules);
     test.write("web.yml", web);
     let file = format!("--config.extensions-file={}", test.pki().path("extensions.yml").display());
     test.run(&[&[&*file, &test.web_flag()], flags].concat()).expect("it runs")
 }
 
-fn write_rules(test: &Test, rules: &[&str]) {
+pub(super) fn write_rules(test: &Test, rules: &[&str]) {
     test.write("extensions.yml", &format!("access:\n  {}\n", rules.join("\n  ")));
 }
 
-fn user(name: &str) -> String {
+pub(super) fn user(name: &str) -> String {
     format!("X-User: {name}\r\n")
 }
 
-fn send(program: &Program, line: &str, headers: &str, body: &str) -> Response {
+pub(super) fn send(program: &Program, line: &str, headers: &str, body: &str) -> Response {
     let (to, length) = (program.address(), body.len());
     let text = format!(
         "{line} HTTP/1.1\r\nHost: {to}\r\nConnection: close\r\nContent-Type: application/json\r\n\
@@ -102,16 +104,16 @@ fn send(program: &Program, line: &str, headers: &str, body: &str) -> Response {
     http::raw(to, text.as_bytes()).expect("a response")
 }
 
-fn status(program: &Program, line: &str, headers: &str) -> u16 {
+pub(super) fn status(program: &Program, line: &str, headers: &str) -> u16 {
     send(program, line, headers, "").status
 }
 
-fn parse(response: &Response) -> Value {
+pub(super) fn parse(response: &Response) -> Value {
     assert_eq!(response.status, 200, "{}", response.text());
     serde_json::from_slice(&response.body).expect("JSON")
 }
 
-fn silence(team: &str) -> Value {
+pub(super) fn silence(team: &str) -> Value {
     json!({
         "matchers": [{"name": "team", "value": team, "isRegex": false}],
         "startsAt": "2000-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z",
@@ -190,7 +192,7 @@ pub(super) fn only_the_proxy_names_users(name: &'static str) {
         user("") + &user("sam"),
         sam.clone() + "X-Groups: db\r\n",
         user("ann, sam"),
-        user("j\u{f6}rg"),
+        user("j?rg"),
         user(&"a".repeat(257)),
     ] {
         assert_eq!(status(&program, "GET /-/healthy", &bad), 400, "{bad}");

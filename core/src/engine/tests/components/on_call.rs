@@ -130,7 +130,10 @@ fn the_auditor_sets_the_author_and_records_a_refusal() {
         let result =
             auditor.begin(at(0).instant, &actor, &mut call, &state, &OnCallStore::default());
         let Request::PutSilence(draft) = call else { panic!("the call keeps its kind") };
-        (result.map(|()| draft.created_by).map_err(|it| it.to_string()), auditor.end().len())
+        (
+            result.map(|()| draft.created_by).map_err(|it| it.to_string()),
+            auditor.take_records().len(),
+        )
     };
     assert_eq!(put("ann"), (Ok("ann".into()), 0));
     let (result, records) = put("bob");
