@@ -259,11 +259,11 @@ impl Site {
             }
             Endpoint::Reload => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
-                let dry_run = params.all("dry_run").last().is_some_and(|value| value == "true");
-                Routed {
-                    action: Next::Request(None, request::Request::Reload { dry_run }),
-                    events: Vec::new(),
-                }
+                let action = match params.dry_run() {
+                    Ok(dry_run) => Next::Request(None, request::Request::Reload { dry_run }),
+                    Err(response) => Next::Respond(response.handler(target.handler)),
+                };
+                Routed { action, events: Vec::new() }
             }
             Endpoint::V1 => v1(head, target),
             Endpoint::V2(operation) => {
@@ -349,7 +349,9 @@ impl Site {
         target: &Target<'_>,
         events: &mut Vec<Event>,
     ) -> Result<Next, Response> {
-        let mut params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
+        let query = head.raw_query().unwrap_or_default();
+        let mut params = Params::new(query, self.mode);
+        params.check(operation, query)?;
         let kind = match operation {
             Operation::PostAlerts => {
                 let batch = decode::alerts(body, self.mode).map_err(refuse)?;
@@ -385,7 +387,7 @@ impl Site {
                 return Ok(Next::Request(None, request::Request::WhatIf(request)));
             }
             Operation::Forecast => {
-                QueryKind::Forecast(Box::new(decode::silence(body).map_err(refuse)?))
+                QueryKind::Forecast(Box::new(decode::forecast(body).map_err(refuse)?))
             }
             Operation::ExpireSilence => {
                 let id = uuid("silenceID", &target.id)?;

@@ -129,6 +129,7 @@ impl Host {
         let mut notices = Vec::new();
         for (name, sink) in &self.sinks {
             notices.extend(sink.received().into_iter().map(|received| Notification {
+                integrations: Vec::new(),
                 at: received.at.saturating_duration_since(self.started).as_secs_f64(),
                 sink: name.clone(),
                 body: serde_json::from_slice(&received.body).unwrap_or(Value::Null),
@@ -203,7 +204,7 @@ impl Host {
     /// Formats the received notifications and the tail of the log for a failure message.
     pub fn shown(&self) -> String {
         let mut text = String::new();
-        for Notification { at, sink, body, status } in self.notices() {
+        for Notification { at, sink, body, status, .. } in self.notices() {
             writeln!(text, "{at:9.3}  {sink}: {} -> {status}", alerts_of(&body))
                 .expect("writing to a string cannot fail");
         }

@@ -15,13 +15,16 @@ use alloc::{borrow::Cow, format, string::String};
 pub(super) use self::{
     acknowledgement::{acknowledgement, limit_to_seen},
     alerts::alerts,
-    silence::{silence, silences},
+    silence::{forecast, silence, silences},
 };
 use super::{
     json::{ParseError, Parser},
     response::Response,
 };
-use crate::time::{Stamp, rfc3339::parse_api};
+use crate::{
+    label::quote::quote,
+    time::{Stamp, rfc3339::parse_api},
+};
 
 /// The reason why a request body is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +64,18 @@ fn required(field: &str) -> Refusal {
 
 fn malformed(body: &str, error: &ParseError) -> Refusal {
     Refusal::Malformed(format!("parsing {body} body from \"\" failed, because {}", error.0))
+}
+
+/// Returns the error for an unknown field in one of campana's own bodies. Alertmanager's bodies may
+/// have any.
+pub(super) fn unknown_field(key: &str, known: &str) -> ParseError {
+    ParseError(format!("the field {} is unknown; valid fields: {known}", quote(key)))
+}
+
+/// Rejects text after the JSON value of one of campana's own bodies.
+pub(super) fn expect_end(parser: &mut Parser<'_>) -> Result<(), ParseError> {
+    let error = || ParseError("text follows the JSON value; send one value per request".into());
+    parser.is_blank().then_some(()).ok_or_else(error)
 }
 
 /// Reads a timestamp; `None` for `null`.

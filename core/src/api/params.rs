@@ -6,13 +6,22 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{acknowledgements, head::parse_query, response::Response};
+use super::{
+    acknowledgements, head::parse_query, history::Resource, response::Response, route::Operation,
+};
 use crate::{
     event::Event,
-    label::{Matcher, Mode, Regex, parse},
+    label::{Matcher, Mode, Regex, parse, quote::quote},
     silence::States,
     view::{AlertFilter, FILTERS_MAX},
 };
+
+const TRUE: [&str; 10] =
+    ["true", "1", "yes", "ok", "y", "on", "selected", "checked", "t", "enabled"];
+const FALSE: [&str; 7] = ["false", "0", "no", "n", "off", "f", "disabled"];
+
+/// The parameters of campana's own endpoints that take several values.
+const REPEATABLE: [&str; 3] = ["filter", "kind", "label"];
 
 /// The parameters of one request.
 pub(super) struct Params {
@@ -32,11 +41,50 @@ impl Params {
         self.pairs.iter().filter(move |(n, _)| n == name).map(|(_, value)| &**value)
     }
 
+    /// Rejects the parameters that one of campana's own operations would ignore.
+    pub(super) fn check(&self, operation: Operation, query: &str) -> Result<(), Response> {
+        let Some(known) = names_of(operation) else { return Ok(()) };
+        if let Some(pair) = query.split('&').find(|it| !it.is_empty() && parse_query(it).is_empty())
+        {
+            let text = format!("{} in query is invalid; write % as %25 and ; as %3B", quote(pair));
+            return Err(invalid(&text));
+        }
+        // Browser libraries add `_` to bypass caches.
+        for (name, _) in self.pairs.iter().filter(|(name, _)| name != "_") {
+            if !known.contains(&&**name) {
+                return Err(unknown(name, known));
+            }
+            if !REPEATABLE.contains(&&**name) && self.all(name).nth(1).is_some() {
+                return Err(invalid(&format!("{name} in query must be given only once")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a reload is a dry run. A misspelt one must not reload.
+    pub(super) fn dry_run(&self) -> Result<bool, Response> {
+        let is_misspelt = |name: &str| name != "dry_run" && name.to_lowercase().contains("dry");
+        match self.pairs.iter().find(|(name, _)| is_misspelt(name)) {
+            Some((name, _)) => Err(unknown(name, &["dry_run"])),
+            None => self.strict_flag("dry_run", false),
+        }
+    }
+
+    /// Parses a boolean of campana's own endpoints, for which an unknown word is an error.
+    fn strict_flag(&self, name: &str, default: bool) -> Result<bool, Response> {
+        match self.all(name).last() {
+            None => Ok(default),
+            Some(_) if self.flag(name) => Ok(true),
+            Some(value) if FALSE.iter().any(|word| word.eq_ignore_ascii_case(value)) => Ok(false),
+            Some(value) => {
+                Err(invalid(&format!("{name} in query must be true or false: {}", quote(value))))
+            }
+        }
+    }
+
     /// Parses a boolean as Alertmanager's framework does: a few words are true and any other is
     /// false. The last value wins, and an empty or missing one means true.
     fn flag(&self, name: &str) -> bool {
-        const TRUE: [&str; 10] =
-            ["true", "1", "yes", "ok", "y", "on", "selected", "checked", "t", "enabled"];
         match self.all(name).last() {
             None | Some("") => true,
             Some(value) => TRUE.iter().any(|word| word.eq_ignore_ascii_case(value)),
@@ -91,9 +139,13 @@ impl Params {
     }
 
     pub(super) fn acknowledgements(&mut self) -> Result<acknowledgements::Filter, Response> {
-        let expired = self.all("expired").next().is_some() && self.flag("expired");
+        let expired = self.strict_flag("expired", false)?;
         let matchers = self.matchers("filter", "")?;
-        Ok(acknowledgements::Filter { active: self.flag("active"), expired, matchers })
+        Ok(acknowledgements::Filter {
+            active: self.strict_flag("active", true)?,
+            expired,
+            matchers,
+        })
     }
 
     pub(super) fn silences(&mut self) -> Result<(States, Vec<Matcher>), Response> {
@@ -104,4 +156,41 @@ impl Params {
         };
         Ok((states, self.matchers("filter", "")?))
     }
+}
+
+/// Returns the parameters of an operation, or `None` if it accepts any: Alertmanager's operations
+/// ignore unknown ones, and those of a beat are labels.
+const fn names_of(operation: Operation) -> Option<&'static [&'static str]> {
+    Some(match operation {
+        Operation::Status
+        | Operation::Receivers
+        | Operation::Alerts
+        | Operation::PostAlerts
+        | Operation::Groups
+        | Operation::Silences
+        | Operation::PostSilence
+        | Operation::Silence
+        | Operation::ExpireSilence
+        | Operation::Beat => return None,
+        Operation::Acknowledgements => &["active", "expired", "filter"],
+        Operation::History(Resource::Events) => {
+            &["since", "until", "filter", "receiver", "q", "fingerprint", "skip", "limit", "kind"]
+        }
+        Operation::History(Resource::Problems) => {
+            &["since", "until", "filter", "receiver", "q", "fingerprint", "skip", "limit"]
+        }
+        Operation::History(Resource::Report) => &["since", "until", "timezone", "format", "limit"],
+        Operation::History(Resource::Files) | Operation::AskWhatIf => &["since"],
+        Operation::TestReceiver => &["receiver", "label"],
+        _ => &[],
+    })
+}
+
+fn unknown(name: &str, known: &[&str]) -> Response {
+    let known = if known.is_empty() { "none".into() } else { known.join(", ") };
+    invalid(&format!("{} in query is unknown; valid parameters: {known}", quote(name)))
+}
+
+fn invalid(text: &str) -> Response {
+    Response::error(422, 601, text)
 }

@@ -7,7 +7,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    decode::{Refusal, refuse},
+    decode::{Refusal, expect_end, refuse, unknown_field},
     json::{Parser, key_matches, lossy},
     params::Params,
     response::Response,
@@ -55,7 +55,7 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
                 extensions = parser.text("value of type string")?;
                 Ok(())
             } else {
-                parser.skip()
+                Err(unknown_field(&key, "config, extensions"))
             }
         });
         let malformed = |error: super::json::ParseError| {
@@ -64,7 +64,7 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
                 error.0
             ))
         };
-        read.map_err(malformed)?;
+        read.and_then(|_| expect_end(&mut parser)).map_err(malformed)?;
     }
     let missing = || Refusal::Invalid(602, "config in body is required".to_string());
     Ok(joined(&config.ok_or_else(missing)?, extensions.as_deref()))

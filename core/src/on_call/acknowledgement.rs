@@ -55,6 +55,10 @@ pub struct Acknowledgement {
     pub(super) covers_until: Timestamp,
 }
 
+/// How far a requested start may be in the future, since the client's clock may be ahead. A later
+/// one is rejected.
+const START_AHEAD_MAX: Duration = Duration::from_secs(60);
+
 /// An acknowledgement as it was requested.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -67,6 +71,10 @@ pub struct AcknowledgementDraft {
     pub comment: Arc<str>,
     /// How long it lasts; `None` selects the configured duration.
     pub duration: Option<Duration>,
+    /// The requested start. It is only checked, since an acknowledgement starts at once.
+    pub(crate) starts_at: Option<Timestamp>,
+    /// The requested end, which replaces `duration`.
+    pub(crate) ends_at: Option<Timestamp>,
     /// The alerts that the author saw. If set, no other alert is covered.
     pub(crate) fingerprints: Option<BTreeSet<Fingerprint>>,
     /// When the author saw the alerts. If set, no firing that started later is covered.
@@ -108,6 +116,12 @@ pub enum AcknowledgementError {
     /// The maximum number of acknowledgements is active.
     #[error("{ACKNOWLEDGEMENTS_MAX} acknowledgements are active, which is the limit; expire some")]
     TooMany,
+    /// Its requested start is in the future.
+    #[error("startsAt is in the future, but an acknowledgement starts at once; use a silence")]
+    FutureStart,
+    /// Its requested end has passed.
+    #[error("endsAt must be in the future")]
+    PastEnd,
 }
 
 impl AcknowledgementDraft {
@@ -118,7 +132,16 @@ impl AcknowledgementDraft {
         comment: Arc<str>,
         duration: Option<Duration>,
     ) -> Self {
-        Self { matcher_sets, created_by, comment, duration, fingerprints: None, seen_at: None }
+        Self {
+            matcher_sets,
+            created_by,
+            comment,
+            duration,
+            starts_at: None,
+            ends_at: None,
+            fingerprints: None,
+            seen_at: None,
+        }
     }
 
     /// Returns whether the labels satisfy one of the matcher sets.
@@ -135,7 +158,14 @@ impl AcknowledgementDraft {
         id: Arc<str>,
     ) -> Result<Acknowledgement, AcknowledgementError> {
         self.check_texts()?;
-        let duration = self.duration.unwrap_or(settings.duration);
+        if self.starts_at.is_some_and(|start| start > now + START_AHEAD_MAX) {
+            return Err(AcknowledgementError::FutureStart);
+        }
+        let duration = match self.ends_at {
+            Some(end) if end <= now => return Err(AcknowledgementError::PastEnd),
+            Some(end) => end.since(now),
+            None => self.duration.unwrap_or(settings.duration),
+        };
         if duration.is_zero() || duration > settings.max_duration {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }

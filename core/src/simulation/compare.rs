@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use super::{
     past::Slot,
-    tally::{ByBytes, Tally},
+    tally::{ByBytes, Episode, Tally},
 };
 use crate::{
     config::Config,
@@ -65,26 +65,36 @@ pub(super) fn compare_tallies(
     unsendable: &BTreeMap<Slot, String>,
 ) -> Comparison {
     let mut comparison = Comparison::default();
-    let mut episodes: BTreeMap<_, [&[(usize, i64)]; 2]> = BTreeMap::new();
+    let mut episodes: BTreeMap<_, [Option<&Episode>; 2]> = BTreeMap::new();
     for (side, tally) in tallies.into_iter().enumerate() {
         for ((receiver, _), counts) in tally.slots.iter().filter(|(_, counts)| counts.all() > 0) {
             let sum = &mut comparison.receivers.entry(receiver.clone()).or_default()[side];
             (sum.day, sum.night) = (sum.day + counts.day, sum.night + counts.night);
         }
         for (labels, episode) in tally.episodes() {
-            episodes.entry((labels, episode.starts_at)).or_default()[side] = &episode.received;
+            episodes.entry((labels, episode.starts_at)).or_default()[side] = Some(episode);
         }
     }
     comparison.alerts = episodes.len();
     for ((ByBytes(labels), starts_at), sides) in episodes {
-        let [was, is]: [Received<'_>; 2] = [0, 1].map(|side| {
-            sides[side].iter().map(|(slot, at)| (&tallies[side].slots[*slot].0, *at)).collect()
-        });
-        let Some(difference) = differ(&was, &is) else { continue };
+        let received = |times: fn(&Episode) -> &[(usize, i64)]| -> [Received<'_>; 2] {
+            [0, 1].map(|side| {
+                let times = sides[side].into_iter().flat_map(times);
+                times.map(|(slot, at)| (&tallies[side].slots[*slot].0, *at)).collect()
+            })
+        };
+        let [was, is] = received(|it| &it.received);
+        let (difference, why) = if let Some(difference) = differ(&was, &is) {
+            (difference, explain(new, labels, Timestamp::from_micros(starts_at), &is, unsendable))
+        } else if let Some(delay) = resolution_delay(received(|it| &it.resolved)) {
+            (delay, "its resolved notification is delayed".into())
+        } else {
+            continue;
+        };
         comparison.changed.push(Changed {
             labels: labels.clone(),
             starts_at: Timestamp::from_micros(starts_at),
-            why: explain(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
+            why,
             difference,
             before: names(&was, &is),
             after: names(&is, &was),
@@ -136,6 +146,12 @@ fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
     };
     let gain = (is.len() > was.len()).then_some(Difference::Elsewhere);
     longest(1).map(Difference::Later).or(gain).or_else(|| longest(-1).map(Difference::Earlier))
+}
+
+/// Returns the longest delay of a resolved notification that both runs send.
+fn resolution_delay([mut was, is]: [Received<'_>; 2]) -> Option<Difference> {
+    was.retain(|slot, _| is.contains_key(slot));
+    differ(&was, &is).filter(|it| matches!(it, Difference::Later(_)))
 }
 
 /// Explains where `config` routes an alert, or why the alert is not delivered.

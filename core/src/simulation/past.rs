@@ -18,7 +18,7 @@ use super::{ReplayError, run::Run, simulation_settings};
 use crate::{
     alert::Alert,
     cli::Settings,
-    config::{Config, ConfigError},
+    config::{Config, ConfigError, split_extensions},
     engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config},
     event::Level,
     history::{
@@ -60,6 +60,10 @@ pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigEr
 pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayError> {
     let settings =
         Settings { config_file: Some("recorded.yml".into()), ..Settings::of_recorded(flags) };
+    // The last section of the main file does not load with a masked URL, and no replay needs it.
+    let (main, _) = split_extensions(text);
+    let end = main.find("\nevent_recorder:").map_or(main.len(), |at| at + 1);
+    let text = [&main[..end], &text[main.len()..]].concat();
     load_routing(text.as_bytes(), &settings).map_err(ReplayError::RecordedConfig)
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Episode {
     ended_at: Option<i64>,
     /// The indexes of the integrations that received it as firing, each with the first time.
     pub(super) received: Vec<(usize, i64)>,
+    /// The same for its resolved notifications.
+    pub(super) resolved: Vec<(usize, i64)>,
 }
 
 /// Labels in the order of their bytes.
@@ -84,7 +86,7 @@ impl Tally {
                 config.tree.matches(&alert.labels, &mut routes);
                 if routes.iter().any(|id| config.tree.route(*id).receiver == key.receiver) {
                     let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
-                    episode.receive(slot, replay_input.begins.as_micros());
+                    episode.receive(slot, replay_input.begins.as_micros(), false);
                 }
             }
         }
@@ -172,11 +174,9 @@ impl Tally {
             }
         }
         // An alert that was due is delivered as firing even after it has resolved.
-        for (alert, _) in
-            history.notified_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
-        {
+        for (alert, is_resolved) in history.notified_alerts(notification) {
             if let Some(episode) = self.latest(&history.alerts[*alert as usize].0) {
-                episode.receive(slot, at);
+                episode.receive(slot, at, *is_resolved);
             }
         }
     }
@@ -195,7 +195,12 @@ impl Tally {
             if let Some(last) = episodes.last_mut() {
                 last.ended_at.get_or_insert(starts_at);
             }
-            episodes.push(Episode { starts_at, ended_at: None, received: Vec::new() });
+            episodes.push(Episode {
+                starts_at,
+                ended_at: None,
+                received: Vec::new(),
+                resolved: Vec::new(),
+            });
         }
         episodes.last_mut().expect("there was one, or one was added")
     }
@@ -206,9 +211,10 @@ impl Tally {
 }
 
 impl Episode {
-    fn receive(&mut self, slot: usize, at: i64) {
-        if self.received.iter().all(|(known, _)| *known != slot) {
-            self.received.push((slot, at));
+    fn receive(&mut self, slot: usize, at: i64, is_resolved: bool) {
+        let times = if is_resolved { &mut self.resolved } else { &mut self.received };
+        if times.iter().all(|(known, _)| *known != slot) {
+            times.push((slot, at));
         }
     }
 }

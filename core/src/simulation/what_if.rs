@@ -4,6 +4,7 @@ mod budget;
 mod heartbeats;
 mod on_call;
 mod recorded;
+mod settings;
 
 use alloc::{boxed::Box, collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -51,6 +52,8 @@ pub struct Report {
     pub unchecked: Vec<String>,
     /// The heartbeats whose alerts history cannot predict, each with the reason.
     pub unknown_heartbeats: Vec<String>,
+    /// Whether the candidate's access rules let nobody post alerts. The replay does not apply them.
+    pub refuses_alerts: bool,
 }
 
 /// Two replays of one period: with the recorded configurations, and with a candidate.
@@ -103,6 +106,7 @@ impl Job {
         if config.extensions().file.as_deref() == Some(SERVER_EXTENSIONS) {
             notes.push("no extensions file was given, so the server's extensions are kept".into());
         }
+        notes.extend(settings::notes(history, &config));
         let old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
         let mut heartbeats = heartbeats::compare(&script, &config)?;
         let script = Arc::new(script);
@@ -192,7 +196,14 @@ impl Job {
         let unknown_heartbeats = Vec::from_iter(self.heartbeats.unknown.iter().cloned());
         notes.extend(listed("some heartbeats are not tested", unknown_heartbeats.clone()));
         note_peers(&mut comparison, &self.script.replay_input);
-        Report { comparison, recorded: self.recorded, unchecked, unknown_heartbeats }
+        let refuses_alerts = settings::refuses_alerts(&self.config);
+        Report {
+            comparison,
+            recorded: self.recorded,
+            unchecked,
+            unknown_heartbeats,
+            refuses_alerts,
+        }
     }
 }
 

@@ -5,7 +5,7 @@
 //! apply to that rendering only. The rules, messages and positions are Go's; in addition every run
 //! has [`Limits`], because a template must not be able to stop the process.
 
-mod acknowledge;
+mod arithmetic;
 mod ast;
 mod builtin;
 mod call_error;
@@ -21,9 +21,11 @@ mod float;
 mod func;
 mod funcs;
 mod html;
+mod humanize;
 mod json;
 mod layout;
 mod lex;
+mod links;
 mod markdown;
 mod method;
 mod number;
@@ -32,14 +34,13 @@ mod print;
 mod quote;
 pub(crate) mod set;
 pub(crate) mod static_check;
+mod strings;
 mod structure;
 #[cfg(test)]
 mod tests;
 mod truncate;
 mod value;
 
-#[doc(hidden)]
-pub use self::markdown::escape_markdown;
 pub use self::{
     clock::{Time, Zone},
     env::{Env, Limits, RouteLabel},
@@ -51,4 +52,6 @@ pub use self::{
     truncate::{truncate_bytes, truncate_chars},
     value::{Alert, Data, Depth, IntType, Kv, Pair, Safe, StringsType, Text, Value},
 };
+#[doc(hidden)]
+pub use self::{links::unquote_meta, markdown::escape_markdown};
 pub use crate::wire::url::escape_query;

@@ -37,7 +37,7 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
     let name = format!("alertname={}", quote(first));
     if session.is_amtool() {
         if first.contains(['=', '{', '}', '"', '~', '!', ',', ':']) {
-            session.warn(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
+            session.hint(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
         }
         return Ok(vec![name]);
     }
@@ -55,7 +55,7 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
         ));
     }
     if first.contains(['{', '}', '"', '~', '!', ',', ':']) {
-        session.warn(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
+        session.hint(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
     }
     Ok(vec![name])
 }
@@ -72,7 +72,7 @@ pub(crate) fn labels(session: &Session) -> Result<Pairs, Failure> {
         let matcher = match session.matcher(text) {
             Err(_) if i == 0 && (session.is_amtool() || !text.contains('=')) => {
                 if text.contains('=') {
-                    session.warn(format_args!("{} is interpreted as an alert name", quote(text)));
+                    session.hint(format_args!("{} is interpreted as an alert name", quote(text)));
                 }
                 labels.insert("alertname".to_owned(), text.clone());
                 continue;

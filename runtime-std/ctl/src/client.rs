@@ -200,7 +200,7 @@ impl Client {
             let span = Duration::from_secs(ahead.unsigned_abs());
             let span = campana_core::time::duration::format_go_duration(span);
             let side = if ahead > 0 { "ahead of" } else { "behind" };
-            session.warn(format_args!(
+            session.hint(format_args!(
                 "this host's clock is {span} {side} the server's; start and end are computed \
                  from this host's clock, so pass --start and --end, or correct the clock"
             ));

@@ -68,7 +68,7 @@ pub(crate) fn import(session: &Session) -> Result<(), Failure> {
     let tally = progress.finish();
     let ignored = read.map_err(|e| format!("couldn't unmarshal input data, is it JSON?: {e}"))?;
     if let Some(e) = ignored {
-        writeln!(io::stderr(), "Warning: ignored the text after the silences: {e}").ok();
+        session.hint(format_args!("ignored the text after the silences: {e}"));
     }
     match tally {
         Tally { failed: 0, .. } => Ok(()),

@@ -186,7 +186,7 @@ impl Session {
     /// `amtool`, it only warns.
     pub(crate) fn check_lookalikes(&self, text: &str) -> Result<(), Failure> {
         match lookalike(text) {
-            Some(odd) if self.is_amtool() => self.warn(format_args!("{text}: {odd}")),
+            Some(odd) if self.is_amtool() => self.hint(format_args!("{text}: {odd}")),
             Some(odd) => return Err(format!("{text}: {odd}")),
             None => {}
         }
@@ -222,6 +222,14 @@ impl Session {
     /// Writes a warning to standard error.
     pub(crate) fn warn(&self, text: impl fmt::Display) {
         writeln!(io::stderr(), "Warning: {text}").ok();
+    }
+
+    /// Writes a warning that amtool does not have. Scripts that read both streams must not get it,
+    /// so it needs a terminal.
+    pub(crate) fn hint(&self, text: impl fmt::Display) {
+        if io::stderr().is_terminal() {
+            self.warn(text);
+        }
     }
 
     /// Writes a message to standard error if `--verbose` is set.

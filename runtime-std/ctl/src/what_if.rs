@@ -88,6 +88,8 @@ fn obstacle(
     let requested = period.until.since(period.since);
     if report.comparison.alerts == 0 {
         Some("history has no alert in this period".to_owned())
+    } else if report.refuses_alerts {
+        Some("the access rules refuse all alerts; grant the permission post".to_owned())
     } else if !report.unchecked.is_empty() {
         Some(format!("template files for {} are missing", report.unchecked.join(", ")))
     } else if session.switch("allow-partial-history") {

@@ -17,6 +17,8 @@ pub struct Notification {
     pub body: Value,
     /// The response status; 0 if there was no response.
     pub status: u16,
+    /// The receiver's integrations that got it, such as `slack[0]`, with their JSON.
+    pub integrations: Vec<(String, Value)>,
 }
 
 /// How far outside its window a notification may arrive, in seconds.
@@ -66,13 +68,19 @@ pub fn check(
         let fits = |(i, e): &(usize, &&Expected)| {
             counts[*i] < e.count_max && describes(e, notification, tolerance)
         };
-        let candidates = expected.iter().enumerate().filter(fits);
-        let first = candidates.min_by(|(_, a), (_, b)| a.window.to.total_cmp(&b.window.to));
-        let taken = first.map(|(i, _)| i);
-        if let Some(i) = taken {
-            counts[i] += 1;
+        let mut candidates: Vec<_> = expected.iter().enumerate().filter(fits).collect();
+        candidates.sort_by(|(_, a), (_, b)| {
+            let more_specific = b.integrations.len().cmp(&a.integrations.len());
+            a.window.to.total_cmp(&b.window.to).then(more_specific)
+        });
+        let mut taken: Vec<usize> = Vec::new();
+        for (i, candidate) in candidates {
+            if taken.iter().all(|other| candidate.complements(expected[*other])) {
+                counts[i] += 1;
+                taken.push(i);
+            }
         }
-        taken_by.push(taken);
+        taken_by.push(taken.first().copied());
     }
     let missing = expected.iter().zip(&counts).any(|(e, count)| *count < e.count_min);
     let failed = done.iter().any(|done| done.failure.is_some());
@@ -117,7 +125,7 @@ pub fn check(
 fn describes(expected: &Expected, notification: &Notification, tolerance: Tolerance) -> bool {
     expected.sink == notification.sink
         && tolerance.admits(expected, notification)
-        && expected.content.difference(&notification.body).is_none()
+        && expected.difference(notification).is_none()
 }
 
 /// A line of the timeline.
@@ -165,7 +173,7 @@ fn why_not(
     let Some((nearest, count)) = nearest else {
         return "no notification is expected for this receiver".into();
     };
-    match nearest.content.difference(&notification.body) {
+    match nearest.difference(notification) {
         None if nearest.is_capped && *count >= nearest.count_max => {
             format!("more than {} sent {}", nearest.count_max, nearest.window)
         }
@@ -190,7 +198,13 @@ mod tests {
     fn notification(at: f64, names: &[&str]) -> Notification {
         let alert = |name: &&str| json!({"status": "firing", "labels": {"alertname": name}});
         let alerts: Vec<Value> = names.iter().map(alert).collect();
-        Notification { at, sink: "default".into(), body: json!({"alerts": alerts}), status: 200 }
+        Notification {
+            at,
+            sink: "default".into(),
+            body: json!({"alerts": alerts}),
+            status: 200,
+            integrations: Vec::new(),
+        }
     }
 
     fn verdict(scenario: &Scenario, notifications: &[Notification]) -> Result<(), String> {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde_json::{Value, json};
 
-use super::{audience::Audience, subset, time::duration_text};
+use super::{audience::Audience, check::Notification, subset, time::duration_text};
 
 /// The time window of an expectation, in seconds, including both bounds.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -47,6 +47,8 @@ impl fmt::Display for Window {
 pub struct Expected {
     /// The sink that must receive it.
     pub sink: String,
+    /// The integrations that must receive it, each as `slack` or `slack[1]`; empty for any.
+    pub integrations: Vec<String>,
     /// The time window.
     pub window: Window,
     /// The expected content.
@@ -65,6 +67,7 @@ impl Expected {
     pub(super) fn new(sink: &str, window: Window, content: ExpectedContent) -> Self {
         Self {
             sink: sink.to_owned(),
+            integrations: Vec::new(),
             window,
             content,
             count_min: 1,
@@ -76,8 +79,37 @@ impl Expected {
 
     /// Returns the expectation's line in the timeline.
     pub(super) fn text(&self) -> String {
-        format!("expect  {}: {} {}", self.sink, self.content, self.window)
+        let integrations: String = self.integrations.iter().flat_map(|it| [" ", it]).collect();
+        format!("expect  {}{integrations}: {} {}", self.sink, self.content, self.window)
     }
+
+    /// Describes how a notification's content or integrations differ; `None` if they match.
+    pub(super) fn difference(&self, notification: &Notification) -> Option<String> {
+        if self.integrations.is_empty() {
+            return self.content.difference(&notification.body);
+        }
+        self.integrations.iter().find_map(|name| {
+            let named =
+                notification.integrations.iter().filter(|(id, _)| names_integration(name, id));
+            let closest = named.map(|(_, body)| self.content.difference(body)).min();
+            closest.unwrap_or_else(|| Some(format!("not sent to {name}")))
+        })
+    }
+
+    /// Returns whether both name integrations, and different ones. One notification can then
+    /// satisfy both.
+    pub(super) fn complements(&self, other: &Self) -> bool {
+        let (own, others) = (&self.integrations, &other.integrations);
+        let overlap = |a, b| names_integration(a, b) || names_integration(b, a);
+        !own.is_empty()
+            && !others.is_empty()
+            && !own.iter().any(|a| others.iter().any(|b| overlap(a, b)))
+    }
+}
+
+/// Returns whether `name` is an integration's ID, such as `slack[1]`, or its kind.
+pub(super) fn names_integration(name: &str, id: &str) -> bool {
+    id.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('['))
 }
 
 /// How an expectation names an alert.

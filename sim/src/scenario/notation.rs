@@ -4,11 +4,15 @@
 mod files;
 mod on_call;
 
-use std::{cell::RefCell, collections::BTreeMap, path::Path};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use campana_core::{
     config::TemplateFile,
-    label::{Mode, Op, parse},
+    label::{Mode, Op, lookalike, parse, split_labels},
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
     yaml::{self, Cursor, Node, Problem, Value},
 };
@@ -16,7 +20,7 @@ use campana_core::{
 use self::files::{Files, Source};
 use super::{
     ANY_TIME, AlertSelector, AlertSpec, Audience, Behaviour, Expected, ExpectedContent, Matcher,
-    Scenario, Setup, SilenceSpec, Step, Timed, Window, at, between,
+    Scenario, Setup, SilenceSpec, Step, Timed, Window, at, between, expect::names_integration,
 };
 
 /// The default start time of a test: a Monday at midnight, UTC.
@@ -221,10 +225,24 @@ fn items(value: &Cursor<'_>) -> Vec<Item> {
                 })
             }
             Value::Map(_) => {
-                Some(Item { labels: pairs(&value), annotations: none, lasts: None, age: None })
+                let labels = pairs(&value);
+                let is_setting = |(name, text): &(&String, &String)| match name.as_str() {
+                    "for" | "age" | "at" => parse_prometheus(text).is_ok(),
+                    name => name == "labels",
+                };
+                if let Some((name, _)) = labels.iter().find(is_setting) {
+                    value.note(format!(
+                        "`{name}:` would be a label here; put the labels into a map of their \
+                         own, such as {{labels: {{alertname: A}}, for: 10m}}"
+                    ));
+                }
+                Some(Item { labels, annotations: none, lasts: None, age: None })
             }
             _ => {
                 let name = value.text()?.to_owned();
+                if name.contains('=') {
+                    value.note("this would be an alert name; write a map such as {team: db}");
+                }
                 let labels = [("alertname".to_owned(), name)].into();
                 Some(Item { labels, annotations: none, lasts: None, age: None })
             }
@@ -288,19 +306,40 @@ fn moment(value: &Cursor<'_>, begins: Timestamp) -> Option<f64> {
 
 /// Reads the labels of a routing test: `team=db, severity=page`.
 fn sample(value: &Cursor<'_>, text: &str) -> Option<Vec<(String, String)>> {
-    let matchers = match parse::matchers(Mode::default(), text) {
-        Ok(parsed) => parsed.matchers,
-        Err(error) => {
-            value.note(format!("{error}; write labels such as `team=db, severity=page`"));
-            return None;
+    let mut matchers = Vec::new();
+    for label in split_labels(text) {
+        match parse::matchers(Mode::default(), label) {
+            Ok(parsed) => matchers.extend(parsed.matchers),
+            Err(error) => {
+                value.note(format!("{error}; write labels such as `team=db, severity=page`"));
+                return None;
+            }
         }
-    };
+    }
+    check_matcher_text(value, text, matchers.len());
+    let mut names = BTreeSet::new();
+    if let Some(repeated) = matchers.iter().find(|it| !names.insert(it.name())) {
+        value.note(format!("the label {} is given twice; remove one", repeated.name()));
+    }
     if matchers.iter().any(|matcher| matcher.op() != Op::Equal) {
         value.note("these are the labels of an alert, so only = is allowed");
         return None;
     }
     let labels = matchers.iter().map(|it| (it.name().to_owned(), it.value().to_owned()));
     Some(labels.collect())
+}
+
+/// Rejects a text that was parsed as `count` matchers, but looks like something else.
+fn check_matcher_text(value: &Cursor<'_>, text: &str, count: usize) {
+    // Every second part is within double quotes.
+    let unquoted: String = text.replace("\\\"", "").split('"').step_by(2).collect();
+    if let Some(why) = lookalike(text) {
+        value.note(why);
+    } else if split_labels(&text.replace("!~", "!=")).len() > count {
+        value.note("separate matchers with commas, or put the value in double quotes");
+    } else if ["='", "~'", "=="].iter().any(|it| unquoted.replace(' ', "").contains(it)) {
+        value.note("a single quote or a second = would be part of the value; write team=\"db\"");
+    }
 }
 
 /// Reads one YAML document.
@@ -526,7 +565,7 @@ impl Reader<'_, '_> {
         setups: &mut Vec<Setup>,
     ) -> Option<Step> {
         let member = |value: &Cursor<'_>| {
-            let number = value.unsigned().and_then(|number| u32::try_from(number).ok())?;
+            let number = u32::try_from(value.unsigned()?).unwrap_or(u32::MAX);
             if (1..=scenario.members).contains(&number) {
                 return Some(number);
             }
@@ -641,7 +680,10 @@ fn matchers(value: &Cursor<'_>, texts: &[String], owner: &str) -> Option<Vec<Mat
     let mut matchers: Vec<Matcher> = Vec::new();
     for text in texts {
         match parse::matchers(Mode::default(), text) {
-            Ok(parsed) => matchers.extend(parsed.matchers.iter().map(Matcher::from)),
+            Ok(parsed) => {
+                check_matcher_text(value, text, parsed.matchers.len());
+                matchers.extend(parsed.matchers.iter().map(Matcher::from));
+            }
             Err(error) => value.note(format!("{error}; write matchers such as 'team=\"db\"'")),
         }
     }
@@ -723,7 +765,17 @@ fn expectation(
     setups: &[Setup],
     posted: &[AlertSpec],
 ) -> Option<Expected> {
-    let keys = ["at", "between", "receiver", "firing", "resolved", "group", "reason", "times"];
+    let keys = [
+        "at",
+        "between",
+        "receiver",
+        "integration",
+        "firing",
+        "resolved",
+        "group",
+        "reason",
+        "times",
+    ];
     let complaints = value.complaints();
     let fields = fields(value, &keys);
     let alerts = |key: &str| -> Vec<AlertSelector> {
@@ -780,6 +832,9 @@ fn expectation(
         }
     };
     let mut expected = Expected::new(&name, window, content);
+    if let Some(value) = fields.get("integration") {
+        expected.integrations = integrations(value, &name, setups);
+    }
     if let Some(value) = fields.get("times") {
         expected.is_capped = true;
         let counts: Vec<usize> = elements(value)
@@ -797,4 +852,20 @@ fn expectation(
         }
     }
     Some(expected)
+}
+
+/// Reads the integrations that an expectation names.
+fn integrations(value: &Cursor<'_>, receiver: &str, setups: &[Setup]) -> Vec<String> {
+    let all = setups.iter().filter_map(|it| it.config.receiver(receiver));
+    let ids = all.flat_map(|it| &it.integrations).map(|it| format!("{}[{}]", it.name, it.index));
+    let ids = Vec::from_iter(BTreeSet::from_iter(ids));
+    let known = if ids.is_empty() { "none".to_owned() } else { ids.join(", ") };
+    let names = texts(value);
+    if names.is_empty() {
+        value.note(format!("name an integration; receiver {receiver:?} has: {known}"));
+    }
+    for name in names.iter().filter(|name| !ids.iter().any(|id| names_integration(name, id))) {
+        value.note(format!("unknown integration {name:?}; receiver {receiver:?} has: {known}"));
+    }
+    names
 }

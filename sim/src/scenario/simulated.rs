@@ -204,7 +204,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
 fn to_servers(config: Config) -> Config {
     let mut config = replace_integrations(config, |receiver, integration| {
         let send_resolved = integration.send_resolved;
-        let path = format!("{}{}", integration.name, integration.index);
+        let path = format!("{}/{}", integration.name, integration.index);
         let url = TemplateUrl(Secret::new(format!("http://{}/{path}", server(receiver))));
         Kind::Webhook(Box::new(WebhookConfig { send_resolved, url, ..WebhookConfig::default() }))
     });
@@ -342,28 +342,33 @@ impl Simulated {
             received.extend(taken.map(|it| (&*it.path, it)));
         }
         received.sort_by_key(|(_, it)| it.at);
-        let mut accepted: Vec<(Notification, Vec<&str>)> = Vec::new();
-        for (integration, received) in received {
+        let mut accepted: Vec<Notification> = Vec::new();
+        for (path, received) in received {
+            let (kind, index) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
+            let id = format!("{kind}[{index}]");
             let notice = self.notice(received, "");
-            let sink = notice.body["receiver"].as_str().unwrap_or_default().to_owned();
-            let same = accepted.iter_mut().rev().find(|(known, by)| {
+            let sink = template::unquote_meta(notice.body["receiver"].as_str().unwrap_or_default());
+            let same = accepted.iter_mut().rev().find(|known| {
                 known.sink == sink
                     && known.body["groupKey"] == notice.body["groupKey"]
-                    && !by.contains(&integration)
+                    && known.integrations.iter().all(|(other, _)| *other != id)
                     && is_same(&known.body, &notice.body)
             });
+            let integration = (id, notice.body.clone());
             match same {
-                Some((known, by)) => {
-                    by.push(integration);
+                Some(known) => {
+                    known.integrations.push(integration);
                     // An integration without `send_resolved` gets fewer alerts.
                     if count(&known.body) < count(&notice.body) {
                         known.body = notice.body;
                     }
                 }
-                None => accepted.push((Notification { sink, ..notice }, vec![integration])),
+                None => {
+                    accepted.push(Notification { sink, integrations: vec![integration], ..notice })
+                }
             }
         }
-        accepted.into_iter().map(|(notice, _)| notice).collect()
+        accepted
     }
 
     fn notices(&self, sink: &str) -> Vec<Notification> {
@@ -377,6 +382,7 @@ impl Simulated {
             sink: sink.to_owned(),
             body: serde_json::from_slice(&received.body).unwrap_or(Value::Null),
             status: received.status,
+            integrations: Vec::new(),
         }
     }
 }

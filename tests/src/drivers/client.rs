@@ -89,6 +89,17 @@ impl Ctl {
         Output::of(&mut self.command(args))
     }
 
+    /// Returns what a command prints to a terminal. Its arguments must not have single quotes.
+    pub fn run_on_terminal(&self, args: &[&str]) -> String {
+        let command = self.command(args);
+        let words = [command.get_program()].into_iter().chain(command.get_args());
+        let words: Vec<_> = words.map(|word| format!("'{}'", word.display())).collect();
+        let mut script = Command::new("script");
+        script.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        script.current_dir(command.get_current_dir().expect("a directory"));
+        Output::of(script.args(["-qec", &words.join(" "), "/dev/null"])).success()
+    }
+
     /// Runs a command with a standard input.
     pub fn run_with_input(&self, args: &[&str], input: &str) -> Output {
         let (reader, mut writer) = io::pipe().expect("a pipe");

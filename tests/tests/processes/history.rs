@@ -4,6 +4,7 @@ mod memory;
 mod mutations;
 mod recording;
 mod report;
+mod settings;
 mod sharing;
 mod timeline;
 mod what_if;

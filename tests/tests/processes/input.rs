@@ -16,6 +16,8 @@ campana_tests::on_both! {
     a_cluster_error_names_its_flag,
     an_invisible_character_in_a_web_or_gossip_file_is_named,
     text_after_imported_silences_is_ignored_with_a_warning,
+    hints_that_amtool_lacks_need_a_terminal,
+    own_endpoints_reject_what_they_would_ignore,
 }
 
 const CONFIG: &str = "route: {receiver: a}\nreceivers: [{name: a}]\n";
@@ -196,12 +198,60 @@ fn text_after_imported_silences_is_ignored_with_a_warning(executable: &Path) {
     let file = directory.path().join("silences.json");
     fs::write(&file, format!("{silences}\npod \"export\" deleted\n")).expect("a file");
     let client = Ctl::new(&directory).server(&program.url());
-    let output = client.run(&["silence", "import", "silences.json"]);
+    let args = ["silence", "import", "silences.json"];
+    let output = client.run(&args);
     let warning = "Warning: ignored the text after the silences: expected value at line 2 column 1";
-    assert_eq!(output.err.trim_end(), warning);
+    assert_eq!(output.err, "");
+    assert!(client.run_on_terminal(&args).contains(warning));
     let id = output.success();
     let response = program.request("GET", &format!("/api/v2/silence/{}", id.trim_end()), b"");
     assert_eq!(response.expect("a response").status, 200);
+}
+
+fn hints_that_amtool_lacks_need_a_terminal(executable: &Path) {
+    let (program, directory) = start(executable, &[]).expect("it starts");
+    let amtool = directory.path().join("amtool");
+    let campanactl = campana_tests::drivers::built_program("campanactl");
+    std::os::unix::fs::symlink(&campanactl, &amtool).expect("a link");
+    for (name, args, hint) in [
+        (&amtool, ["alert", "query", "{alertname=x}"], "as an alert name"),
+        (&amtool, ["alert", "add", "a=~("], "as an alert name"),
+        (&amtool, ["silence", "query", "a=“b”"], "U+201C"),
+        (&campanactl, ["alert", "query", "job:up"], "as an alert name"),
+    ] {
+        let client = Ctl::of(name, &directory).server(&program.url());
+        assert_eq!(client.run(&args).err, "", "{args:?}");
+        assert!(client.run_on_terminal(&args).contains(hint), "{args:?}");
+    }
+}
+
+fn own_endpoints_reject_what_they_would_ignore(executable: &Path) {
+    let (program, _directory) = start(executable, &[]).expect("it starts");
+    for (request, status, reason) in [
+        ("POST /-/reload?dry_run=1", 200, "notificationsCount"),
+        ("POST /-/reload?dry_run", 200, "notificationsCount"),
+        ("POST /-/reload?dry_run=ture", 422, "must be true or false"),
+        ("POST /-/reload?dryRun=true", 422, "valid parameters: dry_run"),
+        ("GET /api/v2/acknowledgements?expired=all", 422, "must be true or false"),
+        ("GET /api/v2/acknowledgements?expired=0&_=1", 200, "[]"),
+        ("GET /api/v2/history?from=1h", 422, "valid parameters: since, until"),
+        ("GET /api/v2/history?q=a;b", 422, "as %3B"),
+        ("GET /api/v2/history/report?receiver=a", 422, "is unknown"),
+        ("GET /api/v2/alerts?from=1h", 200, "[]"),
+        ("POST /api/v2/receivers/test?receiver=a&receiver=b", 422, "only once"),
+        ("POST /api/v2/silences/import?dry_run=true []", 422, "valid parameters: none"),
+        ("POST /api/v2/silences/import [][]", 400, "text follows"),
+        (r#"POST /api/v2/silences/import [{"matcherSets":[[],[]]}]"#, 200, "one silence per set"),
+        (r#"POST /api/v2/silences/forecast {"matcherSets":[[],[]]}"#, 400, "one silence per set"),
+        (r#"POST /api/v2/what-if {"since":"1h"}"#, 400, "valid fields: config, extensions"),
+        ("POST /api/v2/acknowledgements {}{}", 400, "text follows"),
+    ] {
+        let words: Vec<_> = request.split(' ').chain([""]).collect();
+        let response =
+            program.request(words[0], words[1], words[2].as_bytes()).expect("a response");
+        let text = String::from_utf8_lossy(&response.body);
+        assert!(response.status == status && text.contains(reason), "{request}: {text}");
+    }
 }
 
 /// Returns the output of `check-config` for a configuration and its template file, `a.tmpl`.

@@ -4,12 +4,13 @@
 use std::{
     fs,
     path::Path,
+    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
-    drivers::{Launcher, Program},
+    drivers::{Launcher, Output, Program, ctl, tool},
     sink::Sink,
 };
 use serde_json::{Value, json};
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 campana_tests::on_both! {
     a_notification_is_sent_although_its_templates_fail,
     the_fallback_message_is_used_only_for_alerts_that_fail,
+    the_silence_link_of_a_resolved_notification_fills_the_form,
 }
 
 /// The timeout for steps that should be quick.
@@ -155,4 +157,95 @@ fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {
     );
     assert!(texts[1].contains("(the template of message failed: "), "{texts:?}");
     assert_eq!(metric(&program, "campana_config_broken_templates"), 0.0);
+}
+
+fn the_silence_link_of_a_resolved_notification_fills_the_form(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let labels = json!({"alertname": "Disk", "mount": "/a, b}"});
+    let data =
+        json!({"commonLabels": labels, "alerts": [{"status": "resolved", "labels": labels}]});
+    fs::write(directory.path().join("data.json"), data.to_string()).expect("a file");
+    let link = render(directory.path(), ".SilenceURL", &["--template.data=data.json"]).success();
+    let config = format!("{ROUTE}receivers: [{{name: team}}]");
+    let program = Launcher::new(executable, &directory).config(&config).start();
+    let page = program.request("GET", link.trim(), b"").expect("a response");
+    let page = String::from_utf8_lossy(&page.body);
+    for value in ["alertname", "Disk", "mount", "/a, b}"] {
+        assert!(page.contains(&format!("value=\"{value}\"")), "{value}: {page}");
+    }
+}
+
+fn render(directory: &Path, action: &str, flags: &[&str]) -> Output {
+    let text = format!("--template.text={{{{ {action} }}}}");
+    ctl(directory, &[&["template", "render", "--template.glob=*.tmpl", &text], flags].concat())
+}
+
+#[test]
+fn the_additional_functions_compute_these_values() {
+    let directory = tempfile::tempdir().expect("a directory");
+    for (action, expected) in [
+        (r#"add 1 "2" 3000000"#, "3000003"),
+        ("add 1 0.5", "1.5"),
+        ("add 9223372036854775807 1", "9.223372036854776e+18"),
+        ("2 | sub 5", "3"),
+        ("div 7 2", "3"),
+        ("div 7 2.0", "3.5"),
+        (r#"div "1" "8" | humanizePercentage"#, "12.5%"),
+        (r#"index ("db:9100" | split ":") 0"#, "db"),
+        (r#""盘a" | split "" | join "-""#, "盘-a"),
+        (r#""b,a,,b" | split "," | uniq | join "-""#, "b-a-"),
+        (r#"list 1 "1" 1 | uniq | toJson"#, r#"[1,"1"]"#),
+        (r#"list "b" 9 10 | sortAlpha"#, "[10 9 b]"),
+        (r#".CommonLabels.none | default "x""#, "x"),
+        (r#"(dict).none | default "x""#, "x"),
+        (r#""0" | default "x""#, "0"),
+        (r#""磁盘已满" | trunc (add 1 1)"#, "磁盘"),
+        (r#""磁盘已满" | trunc -1"#, "满"),
+        (r#""ab" | trunc -5"#, "ab"),
+        (r#"list ("abc" | hasPrefix "ab") ("abc" | hasPrefix "b")"#, "[true false]"),
+        (r#"list ("abc" | contains "b") ("b" | contains "abc")"#, "[true false]"),
+        ("list (humanize 1234567) (humanize -0.012) (humanize1024 1536)", "[1.235M -12m 1.5ki]"),
+        ("humanizeTimestamp 86400.25", "1970-01-02 00:00:00.25 +0000 UTC"),
+    ] {
+        assert_eq!(render(directory.path(), action, &[]).success(), expected, "{action}");
+    }
+    for (action, error) in [
+        ("div 1 0", "division by zero"),
+        (r#"add 1 "x""#, "invalid syntax"),
+        ("uniq 1", "expected a list, got int"),
+        ("humanizeTimestamp 1e12", "out of range"),
+    ] {
+        assert!(render(directory.path(), action, &[]).failure().contains(error), "{action}");
+    }
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn the_humanize_functions_agree_with_prometheus() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (mut templates, mut rendered) = (json!({}), json!({}));
+    for (kind, exponent_max) in
+        [("", 30), ("1024", 30), ("Percentage", 30), ("Duration", 15), ("Timestamp", 8)]
+    {
+        let mut values = String::from(r#"0 1 1023 1024 1435065584.128 "-0" "NaN" "+Inf" "-Inf""#);
+        for exponent in -30..=exponent_max {
+            values += &format!(r#" 1e{exponent} -1.23456e{exponent} "9.9996e{exponent}""#);
+        }
+        let name = format!("humanize{kind}");
+        let calls: Vec<_> = values.split(' ').map(|it| format!("{name} {it}")).collect();
+        let action = calls.join(" }}|{{ ");
+        templates[&name] = format!("{{{{ {action} }}}}").into();
+        rendered[&name] = render(directory.path(), &action, &[]).success().into();
+    }
+    let rule = json!({"alert": "A", "expr": "vector(1)", "annotations": templates});
+    let alerts = json!([{"exp_annotations": rendered}]);
+    let check = json!({"eval_time": "0m", "alertname": "A", "exp_alerts": alerts});
+    for (name, content) in [
+        ("rules.yml", json!({"groups": [{"name": "g", "rules": [rule]}]})),
+        ("test.yml", json!({"rule_files": ["rules.yml"], "tests": [{"alert_rule_test": [check]}]})),
+    ] {
+        fs::write(directory.path().join(name), content.to_string()).expect("a file");
+    }
+    let mut promtool = Command::new(tool("promtool"));
+    Output::of(promtool.current_dir(&directory).args(["test", "rules", "test.yml"])).success();
 }

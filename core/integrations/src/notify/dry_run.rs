@@ -1,6 +1,6 @@
 //! Finds out whether an integration can render and address a notification, without sending it.
 
-use alloc::string::String;
+use alloc::{format, string::String};
 
 use super::{
     Job, Kind,
@@ -22,8 +22,8 @@ pub struct Unsendable {
     pub lacks_template: bool,
 }
 
-/// Returns the error with which every attempt of a job fails before it reaches the service.
-/// Secrets that are masked or come from files are assumed to be valid.
+/// Returns the error with which every attempt of a job fails before it reaches the service, or
+/// for lack of a destination. Secrets that are masked or come from files count as valid.
 #[doc(hidden)]
 pub fn failure(job: &Job) -> Option<Unsendable> {
     let integration = &job.integration;
@@ -44,12 +44,16 @@ pub fn failure(job: &Job) -> Option<Unsendable> {
             diagnostics: &diagnostics,
         })
     };
-    let error = error_of(turn(&[])).or_else(|| is_jira.then(|| error_of(turn(&no_issues)))?)?;
+    let error = error_of(turn(&[])).or_else(|| is_jira.then(|| error_of(turn(&no_issues)))?);
     // The region and credentials of SNS may come from the server's environment.
     let needs_environment = matches!(integration.kind, Kind::Sns(_));
     let is_template = diagnostics.failed.borrow().iter().any(|it| it.role == Role::Needed);
     let lacks_template = diagnostics.lacks_template.get();
-    (!needs_environment || is_template).then_some(Unsendable { error, lacks_template })
+    let error = error.filter(|_| !needs_environment || is_template).or_else(|| {
+        let field = diagnostics.empty_destination.get()?;
+        Some(format!("{field} is empty after templating"))
+    })?;
+    Some(Unsendable { error, lacks_template })
 }
 
 fn error_of(turn: Result<NextAction, Outcome>) -> Option<String> {

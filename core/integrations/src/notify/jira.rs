@@ -132,7 +132,7 @@ impl JiraConfig {
         let mut render = context.render(0);
         // Render the issue now to find template errors before anything is sent.
         let _ = self.issue(context, &mut render, true, &[]);
-        let project = render.text(&self.project);
+        let project = render.destination("project", &self.project);
         render.finish()?;
         let mut jql = String::new();
         if !self.wont_fix_resolution.is_empty() {
@@ -218,7 +218,7 @@ impl JiraConfig {
         let mut fields: BTreeMap<&str, String> = BTreeMap::new();
         let project = render.text(&self.project);
         fields.insert("project", Object::new().text("key", &project).done());
-        fields.insert("issuetype", name(&render.text(&self.issue_type)));
+        fields.insert("issuetype", name(&render.destination("issue_type", &self.issue_type)));
         if is_new || self.summary.is_updated() {
             let form = FieldFormat::line(Markup::Plain, SUMMARY_MAX);
             let summary = render.message("summary", &self.summary.template, &form);

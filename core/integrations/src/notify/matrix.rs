@@ -138,7 +138,7 @@ impl Service for MatrixConfig {
         let message = render.message_within("message", &self.message, &form, &fits);
         let form = FieldFormat::lines(Markup::HtmlPage, FALLBACK_BYTES_MAX);
         let html = render.message_within("html", &self.html, &form, &fits);
-        let room = render.text(&self.room_id);
+        let room = render.destination("room_id", &self.room_id);
         render.finish()?;
         if room.trim().is_empty() {
             return Err(fail("room_id is empty after templating"));

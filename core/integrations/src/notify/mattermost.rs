@@ -263,7 +263,7 @@ impl MattermostConfig {
         };
         let mut body = Object::new();
         body.some_text("text", &text)
-            .some_text("channel", &render.text(&self.channel))
+            .some_text("channel", &render.webhook_channel(&self.channel))
             .some_text("username", &render.optional("username", &self.username, ""))
             .some_text("icon_url", &render.optional("icon_url", &self.icon_url, ""))
             .some_text("icon_emoji", &render.optional("icon_emoji", &self.icon_emoji, ""))

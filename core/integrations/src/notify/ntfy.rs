@@ -124,7 +124,8 @@ impl Service for NtfyConfig {
             return Ok(outcome.into());
         }
         let mut render = context.render(0);
-        let topic = render.text(context.inline_or_file(&self.topic, &self.topic_file));
+        let topic =
+            render.destination("topic", context.inline_or_file(&self.topic, &self.topic_file));
         let form = FieldFormat::line(Markup::Plain, TITLE_BYTES_MAX);
         let title = render.message("title", &self.title, &form);
         let priority = render.optional("priority", &self.priority, "5");

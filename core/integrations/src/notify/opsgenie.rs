@@ -187,6 +187,9 @@ impl OpsgenieConfig {
         }
         let mut responders = Vec::new();
         self.responders.iter().for_each(|responder| responder.write(render, &mut responders));
+        render.check_destination("responders", || {
+            responders.is_empty() && !self.responders.is_empty()
+        });
         body.text("alias", &context.key_hash()).text("message", &message);
         body.some_text("description", &description).raw("details", &properties.done());
         body.text("source", &render.optional("source", &self.source, ""));
@@ -255,7 +258,8 @@ impl Service for OpsgenieConfig {
         }
         let mut render = context.render(0);
         let (part, body) = self.request(context, &mut render);
-        let key = render.text(context.inline_or_file(&self.api_key, &self.api_key_file));
+        let key = render
+            .destination("api_key", context.inline_or_file(&self.api_key, &self.api_key_file));
         render.finish()?;
         let url = match part {
             "" => self.api_url.extended("v2/alerts", &[]),

@@ -206,7 +206,7 @@ impl Service for PagerdutyConfig {
         } else {
             ("routing", &self.routing_key, &self.routing_key_file)
         };
-        let key = render.text(context.inline_or_file(inline, file));
+        let key = render.destination("the integration key", context.inline_or_file(inline, file));
         let mut details = String::new();
         json::write_value(&mut details, &self.details(&mut render));
         let texts = self.texts(&mut render, key);

@@ -143,12 +143,11 @@ impl Service for PushoverConfig {
         let url = render.optional("url", &self.url, "");
         let url_title = render.optional("url_title", &self.url_title, "");
         let sound = render.optional("sound", &self.sound, "");
-        let [device, user, token] = [
-            &*self.device,
-            context.inline_or_file(&self.user_key, &self.user_key_file),
-            context.inline_or_file(&self.token, &self.token_file),
-        ]
-        .map(|template| render.text(template));
+        let device = render.text(&self.device);
+        let user = render
+            .destination("user_key", context.inline_or_file(&self.user_key, &self.user_key_file));
+        let token =
+            render.destination("token", context.inline_or_file(&self.token, &self.token_file));
         render.finish()?;
         for (key, value) in [("user_key", &user), ("token", &token)] {
             if value.is_empty() {

@@ -69,6 +69,8 @@ pub(super) struct Diagnostics {
     pub(super) skips_optional: bool,
     /// Whether a required field failed because it calls a template that is not defined.
     pub(super) lacks_template: Cell<bool>,
+    /// The first destination that rendered empty; collected only with `skips_optional`.
+    pub(super) empty_destination: OnceCell<&'static str>,
 }
 
 impl Diagnostics {
@@ -269,6 +271,29 @@ impl<'a> Render<'a> {
         self.render(Role::Needed, "", template, false).unwrap_or_default()
     }
 
+    /// Renders a required field without which the notification reaches nobody. An empty result
+    /// fails a dry run. A real attempt leaves the decision to the service.
+    pub(super) fn destination(&mut self, field: &'static str, template: &str) -> String {
+        let text = self.text(template);
+        self.check_destination(field, || !template.is_empty() && names_nobody(&text));
+        text
+    }
+
+    /// As [`destination`](Self::destination), for the channel of an incoming webhook. An empty one
+    /// selects the webhook's own channel, but a lone `#` does not.
+    pub(super) fn webhook_channel(&mut self, template: &str) -> String {
+        let text = self.text(template);
+        self.check_destination("channel", || !text.trim().is_empty() && names_nobody(&text));
+        text
+    }
+
+    /// Fails a dry run if a destination is empty.
+    pub(super) fn check_destination(&self, field: &'static str, is_empty: impl FnOnce() -> bool) {
+        if let Some(diagnostics) = self.diagnostics.filter(|it| it.skips_optional && is_empty()) {
+            diagnostics.empty_destination.get_or_init(|| field);
+        }
+    }
+
     /// Renders a required field as HTML.
     pub fn html(&mut self, template: &str) -> String {
         self.render(Role::Needed, "", template, true).unwrap_or_default()
@@ -432,6 +457,12 @@ impl<'a> Render<'a> {
             _ => {}
         }
     }
+}
+
+/// Returns whether a rendered destination has only the prefixes and separators of names.
+pub(super) fn names_nobody(text: &str) -> bool {
+    let name = text.trim_matches(|c: char| c.is_whitespace() || "#@!+,|".contains(c));
+    matches!(name, "" | "<no value>")
 }
 
 fn fallback(

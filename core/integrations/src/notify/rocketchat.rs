@@ -140,7 +140,7 @@ impl RocketchatConfig {
     fn body(&self, render: &mut Render<'_>) -> String {
         let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let mut body = Object::new();
-        body.some_text("channel", &render.text(&self.channel))
+        body.some_text("channel", &render.destination("channel", &self.channel))
             .some_text("emoji", &render.optional("emoji", &self.emoji, ""))
             .some_text("avatar", &render.optional("icon_url", &self.icon_url, ""))
             .some_text("text", &render.message("message_text", &self.message_text, &form))

@@ -348,7 +348,10 @@ impl Service for SlackConfig {
         let steps = self.steps(!is_new);
         let channel = match &known {
             Some(known) => known.channel.clone(),
-            None => render.text(&self.channel),
+            None if is_authorized(&context.job.integration.http) => {
+                render.destination("channel", &self.channel)
+            }
+            None => render.webhook_channel(&self.channel),
         };
         let mut message = known;
         let mut keep = SavedState::default();

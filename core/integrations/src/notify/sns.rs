@@ -33,7 +33,7 @@ use super::{
     },
     destination::Identity,
     fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
-    render::Render,
+    render::{Render, names_nobody},
     service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
@@ -140,6 +140,10 @@ impl SnsConfig {
         if targets.get(1).is_some_and(|(_, value)| !value.is_empty()) {
             render.warn(SEVERAL_TARGETS);
         }
+        render.check_destination("topic_arn, target_arn or phone_number", || {
+            // The last part of an ARN is the name.
+            targets.first().and_then(|(_, it)| it.rsplit(':').next()).is_some_and(names_nobody)
+        });
         targets.into_iter().next().unwrap_or(("TopicArn", String::new()))
     }
 

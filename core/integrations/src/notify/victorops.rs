@@ -157,7 +157,7 @@ impl Service for VictoropsConfig {
         put("message_type", kind);
         put("monitoring_tool", render.optional("monitoring_tool", &self.monitoring_tool, ""));
         put("state_message", state);
-        let routing_key = render.text(&self.routing_key);
+        let routing_key = render.destination("routing_key", &self.routing_key);
         render.finish()?;
         let mut body = Object::new();
         for (name, text) in &fields {

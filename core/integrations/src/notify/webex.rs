@@ -71,7 +71,7 @@ impl Service for WebexConfig {
         let mut render = context.render(0);
         let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
         let message = render.message("message", &self.message, &form);
-        let room = render.text(&self.room_id);
+        let room = render.destination("room_id", &self.room_id);
         render.finish()?;
         let body = Object::new().text("markdown", &message).some_text("roomId", &room).done();
         Ok(Request::post_json(&*self.api_url.0, body).into())

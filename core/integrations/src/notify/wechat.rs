@@ -20,6 +20,7 @@ use super::{
     global::Global,
     json::Object,
     pair,
+    render::{Render, names_nobody},
     service::{AttemptContext, NextAction, SavedState, Service},
 };
 use crate::{
@@ -105,8 +106,11 @@ impl WechatConfig {
         let mut render = context.render(0);
         // Send no request if the message cannot be rendered.
         let _ = self.message(&mut render);
-        let secret = render.text(context.inline_or_file(&self.api_secret, &self.api_secret_file));
-        let corp_id = render.text(&self.corp_id);
+        let secret = render.destination(
+            "api_secret",
+            context.inline_or_file(&self.api_secret, &self.api_secret_file),
+        );
+        let corp_id = render.destination("corp_id", &self.corp_id);
         render.finish()?;
         let query = [("corpid", &*corp_id), ("corpsecret", &*secret)];
         let mut request = Request::new("GET", self.api_url.extended("gettoken", &query));
@@ -151,7 +155,7 @@ impl WechatConfig {
         }
     }
 
-    fn message(&self, render: &mut super::render::Render<'_>) -> String {
+    fn message(&self, render: &mut Render<'_>) -> String {
         let form = FieldFormat::lines(Markup::Plain, MESSAGE_MAX);
         let content = render.message("message", &self.message, &form);
         let of = |kind: &str| {
@@ -160,10 +164,18 @@ impl WechatConfig {
         };
         let mut body = Object::new();
         body.raw("text", &of("text"));
-        body.some_text("touser", &render.text(&self.to_user));
-        body.some_text("toparty", &render.text(&self.to_party));
-        body.some_text("totag", &render.text(&self.to_tag));
-        body.some_text("agentid", &render.text(&self.agent_id));
+        let templates = [&self.to_user, &self.to_party, &self.to_tag, &self.agent_id];
+        let texts = templates.map(|template| render.text(template));
+        for (key, text) in ["touser", "toparty", "totag", "agentid"].into_iter().zip(&texts) {
+            body.some_text(key, text);
+        }
+        let is_set = |it: &&String| !it.is_empty() && !it.contains("\"wechat.default.");
+        for (field, range) in [("each of to_user, to_party and to_tag", 0..3), ("agent_id", 3..4)] {
+            render.check_destination(field, || {
+                templates[range.clone()].iter().any(is_set)
+                    && texts[range].iter().all(|it| names_nobody(it))
+            });
+        }
         body.text("safe", "0").text("msgtype", &self.message_type);
         body.raw("markdown", &of("markdown")).done()
     }

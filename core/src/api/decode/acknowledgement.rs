@@ -3,9 +3,9 @@
 use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
 use super::{
-    ParseError, Parser, Refusal, malformed, required,
+    ParseError, Parser, Refusal, expect_end, malformed, required,
     silence::{RawMatcher, TEXT, check_matchers, compile, read_matchers},
-    text_or_keep,
+    text_or_keep, time, unknown_field,
 };
 use crate::{
     api::json::{key_matches, lossy},
@@ -13,8 +13,14 @@ use crate::{
     label::{Mode, quote::quote},
     on_call::AcknowledgementDraft,
     silence::MATCHERS_PER_SILENCE_MAX,
-    time::{duration::parse_prometheus, rfc3339::parse_rfc3339},
+    time::{Stamp, duration::parse_prometheus, rfc3339::parse_rfc3339},
 };
+
+const FIELDS: &str =
+    "comment, createdBy, duration, endsAt, fingerprints, matchers, matcherSets, seenAt, startsAt";
+
+/// The read-only fields of a listed acknowledgement, which may be posted again.
+const LISTED_FIELDS: [&str; 3] = ["alerts", "id", "status"];
 
 /// An acknowledgement as posted.
 #[derive(Default)]
@@ -22,6 +28,8 @@ struct Raw<'a> {
     comment: Cow<'a, str>,
     created_by: Cow<'a, str>,
     duration: Cow<'a, str>,
+    starts_at: Option<Stamp>,
+    ends_at: Option<Stamp>,
     fingerprints: Option<Vec<Cow<'a, str>>>,
     seen_at: Option<Cow<'a, str>>,
     matchers: Option<Vec<RawMatcher<'a>>>,
@@ -58,8 +66,14 @@ pub(in crate::api) fn acknowledgement(
     let duration = duration.transpose().map_err(|error| {
         Refusal::Refused(format!("invalid acknowledgement: {error}; use a duration such as 2h"))
     })?;
-    let draft =
+    if duration.is_some() && raw.ends_at.is_some() {
+        let text = "invalid acknowledgement: set only one of duration and endsAt";
+        return Err(Refusal::Refused(text.into()));
+    }
+    let mut draft =
         AcknowledgementDraft::new(sets, raw.created_by.into(), raw.comment.into(), duration);
+    draft.starts_at = raw.starts_at.map(|it| it.at);
+    draft.ends_at = raw.ends_at.map(|it| it.at);
     let fingerprints = raw.fingerprints.as_ref().map(|all| all.iter().map(|it| &**it));
     limit_to_seen(draft, fingerprints, raw.seen_at.as_deref())
         .map_err(|why| Refusal::Refused(format!("invalid acknowledgement: {why}")))
@@ -103,20 +117,27 @@ fn read<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
         } else if key_matches(&key, "seenAt") {
             parser.text(TEXT).map(|text| raw.seen_at = text)
         } else if key_matches(&key, "matchers") {
-            read_matchers(parser).map(|matchers| raw.matchers = matchers)
+            read_matchers(parser, true).map(|matchers| raw.matchers = matchers)
         } else if key_matches(&key, "matcherSets") {
             read_sets(parser).map(|sets| raw.matcher_sets = sets)
-        } else {
+        } else if key_matches(&key, "startsAt") {
+            time(parser).map(|time| raw.starts_at = time)
+        } else if key_matches(&key, "endsAt") {
+            time(parser).map(|time| raw.ends_at = time)
+        } else if LISTED_FIELDS.contains(&&*key) {
             parser.skip()
+        } else {
+            Err(unknown_field(&key, FIELDS))
         }
     })?;
+    expect_end(parser)?;
     Ok(raw)
 }
 
 fn read_sets<'a>(parser: &mut Parser<'a>) -> Result<Vec<Vec<RawMatcher<'a>>>, ParseError> {
     let (mut sets, mut total) = (Vec::new(), 0);
     parser.array("value of type []models.Matchers", |parser, _| {
-        let set = read_matchers(parser)?.unwrap_or_default();
+        let set = read_matchers(parser, true)?.unwrap_or_default();
         total += set.len().max(1);
         sets.push(set);
         if total > MATCHERS_PER_SILENCE_MAX {

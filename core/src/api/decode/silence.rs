@@ -11,11 +11,11 @@ use alloc::{
 };
 
 use super::{
-    MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, alerts::LABELS_PER_ALERT_MAX, malformed,
-    required, text_or_keep, time,
+    MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, alerts::LABELS_PER_ALERT_MAX, expect_end,
+    malformed, required, text_or_keep, time, unknown_field,
 };
 use crate::{
-    api::json::{key_matches, lossy},
+    api::json::{Kind, key_matches, lossy},
     label::{Matcher, Matchers, Op, quote::quote},
     silence::{Draft, MATCHERS_PER_SILENCE_MAX, SetError},
     time::Stamp,
@@ -32,13 +32,25 @@ pub(super) const TEXT: &str = "value of type string";
 
 /// Reads a posted silence.
 pub(in crate::api) fn silence(body: &[u8]) -> Result<Draft, Refusal> {
+    read_one(body, draft)
+}
+
+/// Reads the silence of a forecast.
+pub(in crate::api) fn forecast(body: &[u8]) -> Result<Draft, Refusal> {
+    read_one(body, complete_draft)
+}
+
+fn read_one(
+    body: &[u8],
+    validate: fn(Raw<'_>) -> Result<Draft, Refusal>,
+) -> Result<Draft, Refusal> {
     let text = lossy(body);
     let mut parser = Parser::new(&text);
     if parser.is_blank() {
         return Err(required("silence"));
     }
     let raw = read_silence(&mut parser).map_err(|error| malformed("silence", &error))?;
-    draft(raw)
+    validate(raw)
 }
 
 /// Reads a list of silences. An invalid silence yields an error at its index and does not affect
@@ -62,17 +74,26 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
         drafts.push(if parser.at() - begins > SILENCE_BODY_MAX {
             Err(format!("silence too large: the limit is {SILENCE_BODY_MAX} bytes"))
         } else {
-            draft(raw).map_err(Refusal::into_text)
+            complete_draft(raw).map_err(Refusal::into_text)
         });
         Ok(())
     });
-    match read {
+    match read.and_then(|_| expect_end(&mut parser)) {
         Err(_) if too_many => Err(Refusal::TooMany(format!(
             "too many silences: the limit is {SILENCES_PER_POST_MAX} per request"
         ))),
         Err(error) => Err(malformed("silences", &error)),
-        Ok(_) => Ok(drafts),
+        Ok(()) => Ok(drafts),
     }
+}
+
+/// As [`draft`], but rejects the further matcher sets that Alertmanager's endpoint ignores.
+fn complete_draft(raw: Raw<'_>) -> Result<Draft, Refusal> {
+    if raw.has_more_sets {
+        let text = "invalid silence: matcherSets cannot be posted; send one silence per set";
+        return Err(Refusal::Refused(text.into()));
+    }
+    draft(raw)
 }
 
 /// Validates a silence as far as possible without the existing silences.
@@ -121,6 +142,8 @@ struct Raw<'a> {
     created_by: Option<Cow<'a, str>>,
     ends_at: Option<Stamp>,
     matchers: Option<Vec<RawMatcher<'a>>>,
+    /// Whether it is a listed silence of which `matchers` is only the first set.
+    has_more_sets: bool,
     starts_at: Option<Stamp>,
 }
 
@@ -166,7 +189,13 @@ fn read_silence<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
         } else if key_matches(&key, "startsAt") {
             time(parser).map(|time| raw.starts_at = time)
         } else if key_matches(&key, "matchers") {
-            read_matchers(parser).map(|matchers| raw.matchers = matchers)
+            read_matchers(parser, false).map(|matchers| raw.matchers = matchers)
+        } else if key == "matcherSets" && parser.kind()? == Kind::Array {
+            let sets = parser.array("value of type []models.Matchers", |parser, index| {
+                raw.has_more_sets = index > 0;
+                parser.skip()
+            });
+            sets.map(drop)
         } else {
             parser.skip()
         }
@@ -197,8 +226,10 @@ fn read_annotations(
     Ok(())
 }
 
+/// Reads a list of matchers. With `is_strict`, an unknown field is an error.
 pub(super) fn read_matchers<'a>(
     parser: &mut Parser<'a>,
+    is_strict: bool,
 ) -> Result<Option<Vec<RawMatcher<'a>>>, ParseError> {
     let mut matchers = Vec::new();
     let is_array = parser.array(
@@ -223,6 +254,8 @@ pub(super) fn read_matchers<'a>(
                     parser.text(TEXT).map(|text| matcher.name = text)
                 } else if key_matches(&key, "value") {
                     parser.text(TEXT).map(|text| matcher.value = text)
+                } else if is_strict {
+                    Err(unknown_field(&key, "isEqual, isRegex, name, value"))
                 } else {
                     parser.skip()
                 }

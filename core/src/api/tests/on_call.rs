@@ -213,6 +213,11 @@ fn an_invalid_acknowledgement_is_refused_with_the_reason() {
         ("duration", json!("soon"), 400, "use a duration such as 2h"),
         ("duration", json!(2), 400, "cannot unmarshal number"),
         ("duration", json!("5d"), 400, "at most 4d"),
+        ("endsAt", json!("2027-01-20T08:00:00Z"), 400, "at most 4d"),
+        ("endsAt", json!("2027-01-15T08:02:00Z"), 400, "endsAt must be in the future"),
+        ("startsAt", json!("2027-01-15T08:04:00Z"), 400, "startsAt is in the future"),
+        ("ends_at", json!("1h"), 400, "is unknown; valid fields: comment,"),
+        ("matchers", json!([{"isEquals": false}]), 400, "is unknown; valid fields: isEqual,"),
     ] {
         let mut body = json!({"matchers": [equal("alertname", "Disk")], "createdBy": "ann"});
         body[field] = value;
@@ -224,6 +229,23 @@ fn an_invalid_acknowledgement_is_refused_with_the_reason() {
         );
     }
     assert_eq!(server.json(&format!("{LIST}?expired=true")), json!([]));
+}
+
+#[test]
+fn an_acknowledgement_ends_at_the_requested_time() {
+    let mut server = Server::start();
+    let mut body = json!({
+        "matchers": [equal("alertname", "Disk")], "createdBy": "ann",
+        "startsAt": "2027-01-15T08:02:30Z", "endsAt": "2027-01-15T09:17:00+01:00",
+    });
+    assert_eq!(server.post(LIST, &body).status, 200);
+    let listed = server.json(LIST)[0].take();
+    assert_eq!(listed["endsAt"], "2027-01-15T08:17:00.000Z");
+    assert_eq!(server.post(LIST, &listed).status, 200);
+    body["duration"] = json!("1h");
+    assert!(text(&server.post(LIST, &body)).contains("only one of duration and endsAt"));
+    server.play_until(18);
+    assert_eq!(server.json(LIST), json!([]));
 }
 
 /// Returns each forecast notification as its time of day, receiver and reason.

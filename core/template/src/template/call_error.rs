@@ -105,6 +105,14 @@ pub(super) enum CallError {
     #[error(transparent)]
     Regex(#[from] RegexError),
 
+    // campana's functions.
+    #[error("division by zero")]
+    DivisionByZero,
+    #[error("expected a list, got {0}")]
+    NotAList(TypeName),
+    #[error("the timestamp is out of range; it must be in seconds since 1970")]
+    TimestampRange,
+
     // Times.
     #[error("time: missing Location in call to Time.In")]
     MissingLocation,

@@ -1,11 +1,11 @@
 //! The functions templates may call: their parameters and where they are implemented.
 
 use super::{
-    builtin,
+    arithmetic, builtin,
     call_error::CallError,
     compare,
     exec::Exec,
-    funcs,
+    funcs, humanize, strings,
     value::{IntType, StringsType, Val, Value},
 };
 
@@ -97,20 +97,29 @@ const fn open(name: &'static str, params: &'static [Param], rest: Param, call: C
 }
 
 /// All functions, by name.
-static FUNCTIONS: [Function; 47] = [
+static FUNCTIONS: [Function; 61] = [
+    open("add", &[A, A], A, arithmetic::add),
     fixed("addDuration", &[A, A], funcs::add_duration),
     open("and", &[R], R, builtin::short_circuit_stub),
     open("append", &[Param::List], A, funcs::append),
     fixed("base64decode", &[S], funcs::base64_decode),
     fixed("base64encode", &[S], funcs::base64_encode),
     open("call", &[R], R, builtin::call),
+    fixed("contains", &[S, S], strings::contains),
     fixed("date", &[S, Param::Time], funcs::date),
+    fixed("default", &[A, A], strings::default),
     open("dict", &[], A, funcs::dict),
+    fixed("div", &[A, A], arithmetic::div),
     open("eq", &[R], R, compare::eq),
     fixed("ge", &[R, R], compare::ge),
     fixed("gt", &[R, R], compare::gt),
+    fixed("hasPrefix", &[S, S], strings::has_prefix),
     open("html", &[], A, builtin::html),
-    fixed("humanizeDuration", &[A], funcs::humanize_duration),
+    fixed("humanize", &[A], humanize::decimal),
+    fixed("humanize1024", &[A], humanize::binary),
+    fixed("humanizeDuration", &[A], humanize::duration),
+    fixed("humanizePercentage", &[A], humanize::percentage),
+    fixed("humanizeTimestamp", &[A], humanize::timestamp),
     open("index", &[R], R, builtin::index),
     fixed("join", &[S, R], funcs::join),
     open("js", &[], A, builtin::js),
@@ -135,14 +144,19 @@ static FUNCTIONS: [Function; 47] = [
     fixed("since", &[Param::Time], funcs::since),
     fixed("slackEscape", &[S], funcs::slack_escape),
     open("slice", &[R], R, builtin::slice),
+    fixed("sortAlpha", &[A], strings::sort_alpha),
+    fixed("split", &[S, S], strings::split),
     open("stringSlice", &[], S, funcs::string_slice),
+    fixed("sub", &[A, A], arithmetic::sub),
     fixed("title", &[S], funcs::title),
     fixed("toDate", &[S, S], funcs::to_date),
     fixed("toJson", &[A], funcs::to_json),
     fixed("toLower", &[S], funcs::to_lower),
     fixed("toUpper", &[S], funcs::to_upper),
     fixed("trimSpace", &[S], funcs::trim_space),
+    fixed("trunc", &[Param::Int(IntType::Int), S], strings::trunc),
     fixed("tz", &[S, Param::Time], funcs::tz),
+    fixed("uniq", &[A], strings::uniq),
     fixed("urlUnescape", &[S], funcs::url_unescape),
     open("urlquery", &[], A, builtin::url_query),
 ];

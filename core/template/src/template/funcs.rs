@@ -1,6 +1,6 @@
 //! Alertmanager's own template functions.
 
-use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE};
 
@@ -9,7 +9,7 @@ use super::{
     clock::{Time, Zone},
     env::TEMPLATE_OUTPUT_MAX,
     exec::Exec,
-    json, layout, number, print,
+    json, layout, print,
     quote::lossy,
     value::{IntType, Safe, StringsType, Text, Val, Value},
 };
@@ -19,13 +19,13 @@ use crate::{
     wire::url::{self, InvalidEscape},
 };
 
-type Result = core::result::Result<Val, CallError>;
+pub(super) type Result = core::result::Result<Val, CallError>;
 
-fn text(args: &[Val], at: usize) -> Text {
+pub(super) fn text(args: &[Val], at: usize) -> Text {
     args.get(at).and_then(|arg| arg.value.as_text()).cloned().unwrap_or_default()
 }
 
-fn done(value: impl Into<Text>) -> Result {
+pub(super) fn done(value: impl Into<Text>) -> Result {
     Ok(Value::Str(value.into()).into())
 }
 
@@ -426,57 +426,4 @@ pub(super) fn dict(exec: &mut Exec<'_>, args: &[Val]) -> Result {
         map.insert(key.clone(), pair[1].value.clone());
     }
     Ok(Value::map(map).into())
-}
-
-pub(super) fn humanize_duration(_: &mut Exec<'_>, args: &[Val]) -> Result {
-    let seconds = match &args[0].value {
-        Value::Float(value) => *value,
-        Value::Str(text) => number::parse_float_strict(text)?,
-        Value::Int(ns, IntType::Duration) => {
-            (ns / 1_000_000_000) as f64 + (ns % 1_000_000_000) as f64 / 1e9
-        }
-        Value::Int(value, IntType::Int | IntType::Int64) => *value as f64,
-        other => return Err(CallError::NotAFloat(other.type_name())),
-    };
-    done(humanize(seconds))
-}
-
-/// Writes seconds as Prometheus does: `1h 2m 3s`, `12.35s`, `100ms`.
-fn humanize(mut seconds: f64) -> String {
-    const PREFIXES: [&str; 8] = ["m", "u", "n", "p", "f", "a", "z", "y"];
-    let digits = |value: f64| print::sprintf("%.4g", &[Value::Float(value)], 64);
-    if !seconds.is_finite() {
-        return digits(seconds);
-    }
-    if seconds == 0.0 {
-        return digits(seconds) + "s";
-    }
-    if seconds.abs() < 1.0 {
-        let mut prefix = "";
-        for next in PREFIXES {
-            if seconds.abs() >= 1.0 {
-                break;
-            }
-            prefix = next;
-            seconds *= 1000.0;
-        }
-        return format!("{}{prefix}s", digits(seconds));
-    }
-    let sign = if seconds < 0.0 { "-" } else { "" };
-    let seconds = seconds.abs();
-    // A value that overflows an integer becomes the minimum integer, as in Go.
-    let whole = if seconds < 9_223_372_036_854_775_808.0 { seconds as i64 } else { i64::MIN };
-    let s = whole % 60;
-    let m = whole / 60 % 60;
-    let h = whole / 3600 % 24;
-    let d = whole / 86_400;
-    if d != 0 {
-        format!("{sign}{d}d {h}h {m}m {s}s")
-    } else if h != 0 {
-        format!("{sign}{h}h {m}m {s}s")
-    } else if m != 0 {
-        format!("{sign}{m}m {s}s")
-    } else {
-        format!("{sign}{}s", digits(seconds))
-    }
 }

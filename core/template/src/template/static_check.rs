@@ -7,10 +7,9 @@
 use alloc::{collections::BTreeSet, format, vec::Vec};
 
 use super::{
-    acknowledge,
     ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Templates, Tree},
     error::{ExecError, ExecErrorKind},
-    exec, html, method, parse,
+    exec, html, links, method, parse,
     set::{Set, check_length},
     value::{Text, Value},
 };
@@ -244,7 +243,9 @@ impl<'a> Walk<'a> {
         }
         match value {
             Value::Kv(_) => Some(Value::text("")),
-            Value::Data(_) | Value::Alert(_) if name == acknowledge::FIELD => Some(Value::text("")),
+            Value::Data(_) | Value::Alert(_) if links::FIELDS.contains(&name) => {
+                Some(Value::text(""))
+            }
             Value::Nil | Value::Map(..) => None,
             _ => {
                 let type_name = value.type_name();

@@ -82,6 +82,7 @@ pub(super) fn sections() -> Vec<Section> {
         ]),
         Section::new("test_expectation", "A notification that must be sent. It needs `firing` or `resolved`.", vec![
             typed("receiver", "string", "The receiver that is notified.").required(),
+            typed("integration", "strings", "The integrations of the receiver that must get it, each by kind (`slack`) or by kind and position (`slack[1]`).").or_derived("any"),
             typed("firing", "alerts", "All firing alerts of the notification, each by name or by some of its labels."),
             typed("resolved", "alerts", "All resolved alerts of the notification, each by name or by some of its labels."),
             typed("at", "time", "Time of the notification. Excludes `between`.").or_derived("any time"),

@@ -171,7 +171,7 @@ fn online(server: &Path) {
         ("garbage", Same),
         ("[{}]", Same),
         ("{}", Differs(only)),
-        ("[] garbage", Differs(only)),
+        ("[] garbage", Same),
     ] {
         both(&["silence", "import", "--worker=1"], input, &expect);
         both(&["silence", "import", "--worker=1", "--force"], input, &expect);
@@ -180,7 +180,6 @@ fn online(server: &Path) {
 }
 
 fn writes() -> Vec<(Vec<&'static str>, Expect)> {
-    let literal = "what has an operator is not the name of an alert";
     vec![
         (
             vec![
@@ -244,19 +243,17 @@ fn writes() -> Vec<(Vec<&'static str>, Expect)> {
         (vec!["silence", "add", "a=b", "-c", "x", "--start=bad"], Same),
         (vec!["silence", "add", "a=b", "-c", "x", "--end=2020-01-01T00:00:00Z"], Same),
         (vec!["silence", "add", "a=b", "c", "-c", "x"], Same),
-        (vec!["silence", "add", "foo=~(", "-c", "x"], Differs(literal)),
+        (vec!["silence", "add", "foo=~(", "-c", "x"], Same),
         (vec!["silence", "expire"], Same),
         (vec!["silence", "update"], Same),
     ]
 }
 
 fn reads() -> Vec<(Vec<&'static str>, Expect)> {
-    let literal = "what has an operator is not the name of an alert";
-    let braces = "braces hold matchers";
     let mut cases: Vec<(Vec<&str>, Expect)> = vec![
-        (vec!["alert", "query", "foo=~("], Differs(literal)),
-        (vec!["alert", "query", "{team=\"db\"}"], Differs(braces)),
-        (vec!["silence", "query", "foo=~("], Differs(literal)),
+        (vec!["alert", "query", "foo=~("], Same),
+        (vec!["alert", "query", "{team=\"db\"}"], Same),
+        (vec!["silence", "query", "foo=~("], Same),
         (vec!["config", "show", "-o", "extended"], Differs("texts, not addresses")),
         (vec!["alert", "-rhook"], Differs("a value may follow its letter at once")),
         (vec!["alert", "query", "team=a b"], Differs(STDERR)),

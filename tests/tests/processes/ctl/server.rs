@@ -7,7 +7,7 @@ use std::{
     thread,
 };
 
-use super::Workdir;
+use super::{Ctl, Workdir};
 
 /// Starts a server that serves one fixed response. Its thread returns the request head.
 fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
@@ -110,9 +110,13 @@ fn misbehaving_servers_are_reported() {
     }
     let date = "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n";
     let posted = http_response("200 OK", date, "{\"silenceID\":\"an-id\"}");
-    let result = ask(posted, &["silence", "add", "a=b", "-c", "x"]);
+    let args = ["silence", "add", "a=b", "-c", "x"];
+    let result = ask(posted.clone(), &args);
     assert_eq!((result.code, result.out.as_str()), (0, "an-id\n"));
-    assert!(result.err.contains("ahead of the server's"), "{result:?}");
+    assert_eq!(result.err, "");
+    let (url, _) = serve_once(posted);
+    let client = Ctl::new(&workdir.directory).server(&url).flag("--no-version-check");
+    assert!(client.run_on_terminal(&args).contains("ahead of the server's"));
     let result = workdir.ours(&["--alertmanager.url=ftp://x", "alert"]);
     assert!(result.err.contains("only http and https"), "{result:?}");
 }

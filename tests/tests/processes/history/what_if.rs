@@ -75,6 +75,7 @@ fn the_first_line_names_the_worst_change() {
         (["[{}]", "[{send_resolved: false}]"], false, "chat would get fewer notifications"),
         (["[{}]", "[{}, {}]"], false, "and chat log[1] would gain 1."),
         ([wait, "repeat_interval: 1m"], false, "pager would get more notifications"),
+        ([wait, "group_interval: 4h"], false, "would be sent up to 3h50m later."),
         ([wait, "group_wait: 0s"], false, "earlier."),
         ([wait, wait], false, "and no notification would be added or rescheduled."),
     ] {
@@ -86,6 +87,26 @@ fn the_first_line_names_the_worst_change() {
     let Output { code, out, err } = what_if(directory.path(), ["=page", "=pgae"], &args);
     assert_eq!(code, 0, "the chat still gets it: {err}");
     assert_eq!(json_of(out.as_bytes())["losses"], json!([{"name": "pager", "alerts": 1}]));
+}
+
+#[test]
+fn changed_settings_are_listed_by_path() {
+    let directory = one_page().stop();
+    for (change, note) in [
+        (["route:", "global: {resolve_timeout: 1s}\nroute:"], "EVALUATED: global.resolve_timeout"),
+        (["/b'", "/b', timeout: 1s"], "EVALUATED: receivers[pager].webhook_configs[1].timeout"),
+        (["routes: [", "routes: [{matchers: [a=b]}, "], "recorded alerts: route.routes[0]"),
+        (["h/b", "h/c"], ", receivers[pager].webhook_configs[1].url"),
+    ] {
+        let out = what_if(directory.path(), change, &["--fail-if=dropped"]).success();
+        assert!(out.lines().any(|line| line.trim_end().ends_with(note)), "{note}: {out}");
+    }
+    let out = what_if(directory.path(), ["", ""], &[]).success();
+    assert!(!out.contains("changed settings") && !out.contains("secrets"), "{out}");
+    fs::write(directory.path().join("more.yml"), "access: {anonymous: [read]}").expect("a file");
+    let args = ["--config.extensions-file=more.yml", "--fail-if=dropped"];
+    let Output { code, err, .. } = what_if(directory.path(), ["", ""], &args);
+    assert!(code == 1 && err.contains("refuse all alerts"), "{err}");
 }
 
 #[test]

@@ -156,3 +156,94 @@ fn template_files_are_read_and_a_missing_one_fails_the_test() {
     let quiet = "tests: [{events: [{post: A}], expect: []}]";
     check(&elsewhere, &[(quiet, "no file matches /nowhere/*.tmpl"), (NOTIFIED, "cannot check")]);
 }
+
+#[test]
+fn an_empty_destination_fails_unless_the_service_has_a_default() {
+    let labelled = NOTIFIED.replace("post: A", "post: {alertname: A, to: db}");
+    for (kind, settings, failure) in [
+        ("jira", "api_url: 'http://h/', project: '$', issue_type: B", "project is empty"),
+        ("jira", "api_url: 'http://h/', project: P, issue_type: '$'", "issue_type is empty"),
+        ("matrix", "api_url: 'http://h/', access_token: t, room_id: '!$'", "room_id is empty"),
+        ("mattermost", "webhook_url: 'http://h/', channel: '@$'", "channel is empty"),
+        ("mattermost", "webhook_url: 'http://h/', channel: '$'", ""),
+        ("ntfy", "topic: '$'", "topic is empty"),
+        ("opsgenie", "api_key: '$'", "api_key is empty"),
+        ("opsgenie", "api_key: k, responders: [{type: team, name: '$'}]", "responders is empty"),
+        ("pagerduty", "service_key: '$ '", "key is empty"),
+        ("pushover", "token: t, user_key: '$ '", "user_key is empty"),
+        ("pushover", "token: t, user_key: u, device: '$'", ""),
+        ("rocketchat", "token: t, token_id: i, channel: '#$'", "channel is empty"),
+        ("slack", "app_token: t, channel: '$'", "channel is empty"),
+        ("slack", "api_url: 'http://h/', channel: '#$'", "channel is empty"),
+        ("slack", "api_url: 'http://h/', channel: '$'", ""),
+        ("sns", "phone_number: '$'", "phone_number is empty"),
+        ("sns", "topic_arn: 'arn:aws:sns:us-east-2:1:$'", "phone_number is empty"),
+        ("victorops", "api_key: k, routing_key: '$'", "routing_key is empty"),
+        ("webex", "room_id: '$', http_config: {authorization: {credentials: t}}", "id is empty"),
+        ("wechat", "api_secret: s, corp_id: c, to_user: '$'", "to_tag is empty"),
+        ("wechat", "api_secret: s, corp_id: c, agent_id: '$'", "agent_id is empty"),
+        ("wechat", "api_secret: s, corp_id: c, to_user: '$', to_tag: t", ""),
+    ] {
+        let settings = settings.replace('$', "{{ .CommonLabels.to }}");
+        let config = with_integration(&format!("{kind}_configs: [{{{settings}}}]"));
+        check(&config, &[(NOTIFIED, failure), (&labelled, "")]);
+    }
+}
+
+#[test]
+fn an_expectation_can_name_integrations() {
+    let config = with_integration(
+        "log_configs: [{}, {send_resolved: false}], pagerduty_configs: [{routing_key: k}]",
+    );
+    let expecting = |status: &str, names: &[&str]| {
+        let all = names.iter().map(|it| format!("{{receiver: a, integration: {it}, {status}}}"));
+        let events = "[{post: [A, B]}, {at: 1m, resolve: A}, {post: C}]";
+        let all = all.collect::<Vec<_>>().join(", ");
+        format!("tests: [{{events: {events}, others: allowed, expect: [{all}]}}]")
+    };
+    let (first, second) = ("firing: [A, B]", "firing: [B, C], resolved: A");
+    check(
+        &config,
+        &[
+            (expecting(first, &["[pagerduty, 'log[1]']"]), ""),
+            (expecting(first, &["pagerduty", "log"]), ""),
+            (expecting(first, &["log", "'log[0]'"]), "MISSING"),
+            (expecting(first, &["pager"]), "has: log[0], log[1], pagerduty[0]"),
+            (expecting(first, &["[]"]), "name an integration"),
+            (expecting(second, &["log"]), ""),
+            (expecting(second, &["[pagerduty, 'log[1]']"]), "MISSING"),
+            (expecting("firing: [B, C]", &["'log[1]'"]), ""),
+        ],
+    );
+}
+
+#[test]
+fn labels_and_matchers_are_not_misread() {
+    let event =
+        |it: &str| format!("tests: [{{events: [{{post: A}}, {{{it}}}], expect: [], until: 1s}}]");
+    let route = |it: &str| format!("routes:\n  {it}");
+    check(
+        CONFIG,
+        &[
+            (route("team=backed a=b: backed"), ""),
+            (route("team=backed a=b: pager"), "it is routed to backed"),
+            (route("team=\"backed a='b'\": pager"), ""),
+            (route("team='backed': pager"), "part of the value"),
+            (route("team=“backed”: pager"), "U+201C"),
+            (route("team=backed, team=b: pager"), "given twice"),
+            (event("silence: a=b c!~d"), "separate matchers with commas"),
+            (event("ack: alertname=A c=d"), "separate matchers with commas"),
+            (event("silence: 'a=b, c!~d'"), ""),
+            (event("post: team=db"), "would be an alert name"),
+            (event("post: {alertname: B, for: 5m}"), "`for:` would be a label"),
+            (event("post: {labels: {for: 5m}}"), ""),
+            (event("lose: 4294967297"), "no such member"),
+        ],
+    );
+}
+
+#[test]
+fn a_receiver_name_may_have_metacharacters() {
+    let config = "route: {receiver: a.b}\nreceivers: [{name: a.b, log_configs: [{}]}]";
+    check(config, &[(NOTIFIED.replace("receiver: a", "receiver: a.b"), "")]);
+}

@@ -4,13 +4,12 @@ use alloc::{borrow::Cow, format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     super::{
-        acknowledge,
         ast::{Action, At, Command, Number, Operand, OperandKind, Pipe},
         call_error::CallError,
         clock::Zone,
         func::{Call, Function, Param, lookup},
         html::escape::{self, Escaped},
-        method, print,
+        links, method, print,
         quote::quote,
         value::{Field, Text, Val, Value},
     },
@@ -180,7 +179,7 @@ impl<'a> Exec<'a> {
         let found = match value {
             Value::Map(map, _) => Val::dynamic(map.get(name).cloned().unwrap_or_default()),
             Value::Kv(kv) => Value::Str(kv.value_of(name).cloned().unwrap_or_default()).into(),
-            _ => match acknowledge::field(value, name, self.data) {
+            _ => match links::field(value, name, self.data) {
                 Some(link) => link.into(),
                 None => {
                     let type_name = receiver.type_name();

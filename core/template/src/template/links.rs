@@ -1,7 +1,7 @@
-//! `.AcknowledgeURL`: the link to the page that acknowledges a notification's alerts, or one alert.
+//! `.AcknowledgeURL` and `.SilenceURL`: links to the web UI for a notification, or for one alert.
 //!
-//! It is computed when a template asks for it, and is not one of a value's fields, so that printing
-//! the data gives the same text as in Alertmanager.
+//! They are computed when a template asks for them, and are not among a value's fields, so that
+//! printing the data gives the same text as in Alertmanager.
 
 use alloc::{
     format,
@@ -9,14 +9,15 @@ use alloc::{
     vec::Vec,
 };
 
-use super::value::{Data, Pair, Value};
+use super::value::{Data, Kv, Pair, Value};
 use crate::{
     label::{Matcher, Op},
     wire::url::{escape, is_unreserved},
 };
 
-/// The name by which templates ask for the link.
-pub(super) const FIELD: &str = "AcknowledgeURL";
+/// The names by which templates ask for the links.
+pub(super) const FIELDS: [&str; 2] = ["AcknowledgeURL", SILENCE];
+const SILENCE: &str = "SilenceURL";
 
 /// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
 const FALLBACK_LABEL: &str = "undelivered";
@@ -24,27 +25,34 @@ const FALLBACK_LABEL: &str = "undelivered";
 /// Returns the link if `name` asks for it and `value` is a notification or an alert. `root` is the
 /// data of the whole rendering, since an alert does not know the external URL.
 pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
-    if name != FIELD {
+    if !FIELDS.contains(&name) {
         return None;
     }
     let external_url = if let Value::Data(data) = root { &*data.external_url } else { "" };
-    let parameters = match value {
-        Value::Alert(alert) => filters(alert.labels.pairs()),
-        Value::Data(data) => {
-            let mut parameters = filters(&identifying_labels(data));
-            parameters.push(parameter("receiver", &unquote_meta(&data.receiver)));
-            parameters
-        }
+    let labels = match value {
+        Value::Alert(alert) => alert.labels.pairs().into(),
+        // A silence also mutes future alerts, for which the group's labels would be too broad.
+        Value::Data(data) if name == SILENCE => firing_labels(data, &data.common_labels),
+        Value::Data(data) => firing_labels(data, &data.group_labels),
         _ => return None,
     };
+    let matchers = matchers(&labels);
+    if name == SILENCE {
+        let filter = parameter("filter", &format!("{{{}}}", matchers.join(",")));
+        return Some(Value::text(format!("{external_url}/silences/new?{filter}")));
+    }
+    let mut parameters: Vec<_> = matchers.iter().map(|it| parameter("filter", it)).collect();
+    if let Value::Data(data) = value {
+        parameters.push(parameter("receiver", &unquote_meta(&data.receiver)));
+    }
     Some(Value::text(format!("{external_url}/acknowledge?{}", parameters.join("&"))))
 }
 
-/// Returns the labels that the firing alerts share, or the group's labels if none fires.
-fn identifying_labels(data: &Data) -> Vec<Pair> {
+/// Returns the labels that the firing alerts share, or `otherwise` if none fires.
+fn firing_labels(data: &Data, otherwise: &Kv) -> Vec<Pair> {
     let alerts = data.alerts.as_deref().unwrap_or_default();
     let firing: Vec<_> = alerts.iter().filter(|alert| &*alert.status == "firing").collect();
-    let Some(first) = firing.first() else { return data.group_labels.pairs().into() };
+    let Some(first) = firing.first() else { return otherwise.pairs().into() };
     if firing.len() == alerts.len() {
         // These also cover the alerts that were omitted to shorten a message.
         return data.common_labels.pairs().into();
@@ -55,10 +63,10 @@ fn identifying_labels(data: &Data) -> Vec<Pair> {
     first.labels.pairs().iter().filter(is_shared).cloned().collect()
 }
 
-fn filters(labels: &[Pair]) -> Vec<String> {
+fn matchers(labels: &[Pair]) -> Vec<String> {
     let labels = labels.iter().filter(|pair| &*pair.name != FALLBACK_LABEL);
     let matchers = labels.filter_map(|pair| Matcher::new(&pair.name, Op::Equal, &pair.value).ok());
-    matchers.map(|matcher| parameter("filter", &matcher.to_string())).collect()
+    matchers.map(|matcher| matcher.to_string()).collect()
 }
 
 fn parameter(name: &str, value: &str) -> String {
@@ -68,7 +76,7 @@ fn parameter(name: &str, value: &str) -> String {
 }
 
 /// Reverses the escaping of regular expression metacharacters in `.Receiver`.
-fn unquote_meta(text: &str) -> String {
+pub fn unquote_meta(text: &str) -> String {
     let mut chars = text.chars();
     core::iter::from_fn(|| {
         chars.next().and_then(|c| if c == '\\' { chars.next() } else { Some(c) })
@@ -120,6 +128,18 @@ mod tests {
         let expected = "http://h/am/acknowledge?filter=a%3D%22%5C%22%26%29%5Cn%22\
                         &filter=%22b%20c%22%3D%22%E7%9B%98%22";
         assert_eq!(render(text, &[alert]), expected);
+    }
+
+    #[test]
+    fn a_silence_link_has_labels_even_after_the_resolution() {
+        for (text, alerts, filter) in [
+            ("{{ .SilenceURL }}", &[FIRING, OTHER, RESOLVED][..], "a%3D%221%22%2Cb%3D%222%22"),
+            ("{{ .SilenceURL }}", &[RESOLVED], "a%3D%221%22"),
+            ("{{ (index .Alerts 0).SilenceURL }}", &[RESOLVED], "a%3D%221%22%2Cb%3D%229%22"),
+        ] {
+            let expected = format!("http://h/am/silences/new?filter=%7B{filter}%7D");
+            assert_eq!(render(text, alerts), expected);
+        }
     }
 
     #[test]
