@@ -47,7 +47,7 @@ use crate::{
     map::Map,
     nflog,
     notify::{
-        Attempt, Integration, Job, Notification, Step,
+        Attempt, Integration, Job, News, Notification, Step,
         service::{DEFERRED, SavedState},
     },
     rng::Rng,
@@ -154,6 +154,13 @@ impl Deliveries {
     pub(crate) fn set_intent_write(&mut self, id: DeliveryId, write: IntentWrite) {
         if let Some(delivery) = self.table.get_mut(&id) {
             delivery.intent_write = Some(write);
+        }
+    }
+
+    /// Sets the changes that a delivery's next attempt reports. Call it with each decision to send.
+    pub(crate) fn set_news(&mut self, id: DeliveryId, news: News) {
+        if let Some(delivery) = self.table.get_mut(&id) {
+            delivery.news = news;
         }
     }
 
@@ -606,8 +613,10 @@ impl Deliveries {
         delivery.job = Some(job);
         delivery.begin_attempt(now);
         let wall = delivery.plan.basis.wall + now.since(delivery.decided);
+        let news = core::mem::take(&mut delivery.news);
         let memory = self.memory_for(id);
-        let attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
+        let mut attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
+        attempt.set_news(news);
         self.step(ids, id, attempt, SessionInput::Start);
     }
 

@@ -17,6 +17,7 @@ pub mod global;
 pub mod integration;
 pub mod job;
 pub mod json;
+mod news;
 pub mod pair;
 pub mod render;
 pub mod route_labels;
@@ -121,6 +122,7 @@ pub use self::{
     global::Global,
     integration::{Integration, Kind},
     job::{Job, Notification, NotificationAlert},
+    news::{News, NewsKind},
     webhook::WebhookConfig,
 };
 

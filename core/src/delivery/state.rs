@@ -11,7 +11,7 @@ use crate::{
     client::{Cause, secret_cache::Account},
     id::{DeliveryId, ReadId, SendId},
     nflog,
-    notify::{Attempt, Job},
+    notify::{Attempt, Job, News},
     time::Instant,
 };
 
@@ -61,6 +61,8 @@ pub(super) struct Delivery {
     pub(super) plan: Plan,
     /// The last decision, until an attempt turns it into a job.
     pub(super) decision: Option<Decided>,
+    /// The changes that the next attempt reports.
+    pub(super) news: News,
     pub(super) intent_write: Option<IntentWrite>,
     pub(super) job: Option<Arc<Job>>,
     pub(super) state: State,
@@ -97,6 +99,7 @@ impl Delivery {
             account_wait: None,
             attempt_began: None,
             decision: None,
+            news: News::default(),
             intent_write: None,
             job: None,
             state: State::Waiting,

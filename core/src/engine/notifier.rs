@@ -8,6 +8,7 @@ mod decision;
 mod draft;
 pub(crate) mod fallback;
 pub(crate) mod lease;
+mod news;
 mod on_call;
 mod peer_log;
 pub(crate) mod receiver_tests;

@@ -9,7 +9,7 @@ mod request_tests;
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 
 use super::{
-    Integration, Job, Kind,
+    Integration, Job, Kind, News,
     email::LoginState,
     render::{Diagnostics, Role, TemplateFailure},
     service::{AttemptContext, NO_RESPONSE, NextAction, SavedState},
@@ -54,6 +54,7 @@ pub struct Attempt {
     session: HttpSession,
     responses: Vec<HttpResponse>,
     keep: SavedState,
+    news: News,
     /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<FallbackReport>,
     /// Whether template failures have already been recorded in this attempt.
@@ -115,6 +116,7 @@ impl Attempt {
             session: HttpSession::new(now, nonce, memory, Files::default()),
             responses: Vec::new(),
             keep: SavedState::default(),
+            news: News::default(),
             replaced: None,
             has_reported_fallback: false,
             warnings: None,
@@ -122,6 +124,16 @@ impl Attempt {
             unreached: Vec::new(),
             single_request: None,
         }
+    }
+
+    /// Sets the changes that the notification reports. Call it before the first step.
+    pub fn set_news(&mut self, news: News) {
+        self.news = news;
+    }
+
+    /// Returns the changes that the notification reports.
+    pub const fn news(&self) -> &News {
+        &self.news
     }
 
     /// Begins an attempt that sends one request with the `http_config` of the job's integration.
@@ -356,6 +368,7 @@ impl Attempt {
             answers: &self.responses,
             memory: &self.session.memory,
             token: self.session.token.as_ref(),
+            news: &self.news,
             files: &self.session.files,
             redactor: &self.session.hidden,
             diagnostics,

@@ -33,6 +33,7 @@ pub fn failure(job: &Job) -> Option<Unsendable> {
     let is_jira = matches!(integration.kind, Kind::Jira(_));
     let turn = |answers: &[HttpResponse]| {
         integration.kind.turn(&AttemptContext {
+            news: &super::News::default(),
             job,
             now: job.notification.tick,
             nonce: 0,

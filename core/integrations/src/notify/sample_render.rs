@@ -177,6 +177,7 @@ fn field_of(out: &Out, path: &str, template: &str) -> Option<String> {
 fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
     let integration = &job.integration;
     let context = AttemptContext {
+        news: &super::News::default(),
         job,
         now: Timestamp::from_parts(START + 120, 0),
         nonce: 0,

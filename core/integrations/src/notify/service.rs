@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    Job,
+    Job, News,
     constraint::Rule,
     data::Data,
     destination::Identity,
@@ -181,6 +181,8 @@ pub struct AttemptContext<'a> {
     pub memory: &'a SecretCache,
     /// The token that was asked for by [`NextAction::Token`].
     pub token: Option<&'a Secret>,
+    /// The changes that the notification reports.
+    pub news: &'a News,
     pub(super) files: &'a Files,
     pub(super) redactor: &'a Redactor,
     /// The collected template failures and warnings.

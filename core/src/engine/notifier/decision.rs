@@ -7,6 +7,7 @@ use super::{
     Abandoned, Notifier, Open, Report,
     draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
+    news,
     peer_log::PeerLog,
     recipients::{self, Audience},
     throttle::{Target, Urgency},
@@ -158,6 +159,11 @@ impl Notifier {
             Verdict::Send(reason) => integration_data(entry, reason),
             Verdict::Wait(..) | Verdict::Skip(_) => BTreeMap::new(),
         };
+        if matches!(verdict, Verdict::Send(_)) {
+            let owed = draft.as_ref().map(|it| &it.owed);
+            let news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
+            self.deliveries.set_news(id, news);
+        }
         if let Some(audience) = audience {
             audience.write(&mut stored);
             self.audiences.insert(id, audience);
