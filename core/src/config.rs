@@ -6,11 +6,13 @@
 //! lacks is rejected, never partly applied.
 
 mod client;
+mod connection;
 mod credentials;
 mod declarations;
 mod documents;
 mod dump;
 pub(crate) mod error;
+mod expand;
 mod extensions;
 pub mod glob;
 mod invisible;
@@ -20,12 +22,17 @@ mod location;
 pub mod parts;
 pub mod raw;
 pub(crate) mod resolve;
+mod rollback;
 #[cfg(test)]
 mod scope_tests;
+mod secret_files;
+#[cfg(test)]
+mod setup_tests;
 mod share;
 pub(crate) mod source;
 mod templates;
 mod tls;
+mod walk;
 pub(crate) mod web;
 
 use alloc::{
@@ -36,8 +43,6 @@ use alloc::{
 };
 use core::time::Duration;
 
-#[doc(hidden)]
-pub use self::documents::split_documents;
 pub use self::{
     client::http_client,
     declarations::{declarations, sections},
@@ -52,9 +57,14 @@ pub use self::{
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},
 };
+#[doc(hidden)]
+pub use self::{documents::split_documents, rollback::Rollback};
+pub(crate) use self::{expand::Expansion, load::load_with};
 pub use crate::schema::Warning;
 use crate::{
-    access, inhibit,
+    access,
+    client::redactor::Redactor,
+    inhibit,
     interval::Intervals,
     label::{Labels, Mode},
     nflog,
@@ -102,6 +112,11 @@ pub struct Config {
     /// The host's time zone, for the templates that [`Config::complete`] parses.
     local: LocalZone,
     extensions: Extensions,
+    /// See [`lint_warnings`].
+    lints: Vec<Warning>,
+    path_locations: Arc<secret_files::PathLocations>,
+    /// The values that were taken from the environment.
+    pub(crate) expanded: Redactor,
 }
 
 impl Config {
@@ -159,7 +174,7 @@ impl Config {
 
     /// Makes the warnings about the extensions file name it.
     fn relocate_warnings(&mut self) {
-        let all = self.warnings.iter_mut().chain(&mut self.untold);
+        let all = self.warnings.iter_mut().chain(&mut self.untold).chain(&mut self.lints);
         all.for_each(|Warning(problem)| self.extensions.relocate(problem));
     }
 

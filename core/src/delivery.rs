@@ -41,7 +41,7 @@ pub use self::{
 use crate::{
     client::{
         Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
-        secret_cache::SecretCache,
+        redactor::Redactor, secret_cache::SecretCache,
     },
     id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId, WorkOwner},
     map::Map,
@@ -80,6 +80,8 @@ pub struct Deliveries {
     nonces: Rng,
     user_agent: Arc<str>,
     environment: Arc<Environment>,
+    /// The values that any configuration since the start has taken from the environment.
+    expanded: Redactor,
     hostname: Arc<str>,
     templates: template::Set,
     /// The state that integrations cache between attempts.
@@ -106,6 +108,7 @@ impl Deliveries {
             nonces,
             user_agent,
             environment: Arc::default(),
+            expanded: Redactor::default(),
             hostname,
             templates: template::Set::new(),
             memories: BTreeMap::new(),
@@ -116,6 +119,11 @@ impl Deliveries {
     /// Sets the environment variables that integrations read.
     pub fn set_environment(&mut self, environment: Environment) {
         self.environment = Arc::new(environment);
+    }
+
+    /// Keeps values from the environment out of the errors and warnings of later attempts.
+    pub(crate) fn redact(&mut self, values: &Redactor) {
+        self.expanded.add_all(values);
     }
 
     /// Sets the templates of a configuration. The cached state of integrations is cleared unless
@@ -617,6 +625,9 @@ impl Deliveries {
         let memory = self.memory_for(id);
         let mut attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
         attempt.set_news(news);
+        if !self.expanded.is_empty() {
+            attempt.redact(&self.expanded);
+        }
         self.step(ids, id, attempt, SessionInput::Start);
     }
 

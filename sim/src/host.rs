@@ -236,6 +236,7 @@ impl Host {
         let file = format!("--config.file={CONFIG_FILE}");
         let flags: Vec<&str> = [&file].into_iter().chain(&spec.flags).map(String::as_str).collect();
         let settings = Settings::from_flags(&flags)?
+            .without_variables()
             .with_local_zone(spec.local_zone.clone())
             .with(Capability::AccessControl)
             .with(Capability::OrderedWrites);

@@ -97,6 +97,8 @@ macro_rules! table {
             /// The file name under which the binary was invoked.
             pub(crate) program: String,
             pub(crate) environment: Environment,
+            /// The values for `${env:NAME}`; `None` if references become placeholders.
+            pub(crate) variables: Option<Environment>,
             pub(crate) local_zone: LocalZone,
             pub(crate) capabilities: Vec<Capability>,
         }
@@ -109,6 +111,7 @@ macro_rules! table {
                     cluster: Cluster::default(),
                     program: program.into(),
                     environment: Environment::default(),
+                    variables: Some(Environment::default()),
                     local_zone: LocalZone::default(),
                     capabilities: Vec::new(),
                 }
@@ -144,6 +147,15 @@ table! {
          with the configuration file.",
     )
     .of("FILE"),
+    @config_expand_env: bool = flag(
+        "config.expand-env",
+        Switch,
+        "false",
+        set!(config_expand_env, Value::switch),
+        Unrecorded,
+        "Expand references to environment variables in the secrets, addresses and recipients of \
+         both configuration files.",
+    ),
     @storage_path: String = flag(
         "storage.path",
         Text,

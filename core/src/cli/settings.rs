@@ -130,6 +130,19 @@ impl Settings {
         Self { environment, ..self }
     }
 
+    /// Sets the variables that `--config.expand-env` may use. `read` is called only with that flag.
+    #[must_use]
+    pub fn with_variables(self, read: impl FnOnce() -> Environment) -> Self {
+        let variables = if self.config_expand_env { read() } else { Environment::new() };
+        Self { variables: Some(variables), ..self }
+    }
+
+    /// Makes `${env:NAME}` load as a placeholder, for an engine that sends nothing.
+    #[must_use]
+    pub fn without_variables(self) -> Self {
+        Self { variables: None, ..self }
+    }
+
     /// Sets the time zone that `Local` stands for. The default is UTC.
     #[must_use]
     pub fn with_local_zone(self, local_zone: LocalZone) -> Self {

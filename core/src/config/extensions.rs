@@ -30,7 +30,7 @@ pub(super) use self::{
     receivers::graft,
     text::{Texts, mark, split, unmark},
 };
-use super::{documents::split_documents, invisible, raw, source::file_problem};
+use super::{documents::second_document, invisible, raw, source::file_problem};
 use crate::{
     access::Rules,
     label::Mode,
@@ -121,13 +121,22 @@ pub(super) fn redirect_section(problem: &mut Problem) {
     }
 }
 
-/// Reads the file `name`. Its locations are [marked](mark).
-pub(super) fn read(name: &str, bytes: &[u8], mode: Mode) -> Result<File, Vec<Problem>> {
+/// Reads the file `name`. Its locations are [marked](mark). `prepare` edits the document first.
+pub(super) fn read(
+    name: &str,
+    bytes: &[u8],
+    mode: Mode,
+    prepare: impl Fn(&mut Node) -> Result<(), Vec<Problem>>,
+) -> Result<File, Vec<Problem>> {
     let directory = name.rsplit_once('/').map_or("", |(directory, _)| directory);
     let mut file = invisible::read(bytes, |text| {
         let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
-        refuse_more_documents(text)?;
-        let Some(root) = root else { return Ok(File::default()) };
+        // Its settings, such as access rules, must not be ignored.
+        if let Some(problem) = second_document(text, "a second YAML document is not allowed") {
+            return Err([problem].into());
+        }
+        let Some(mut root) = root else { return Ok(File::default()) };
+        prepare(&mut root)?;
         let (log, context) = (Log::default(), Context::new(mode, directory));
         let file = sections(&Cursor::root(&root, &log), &context)
             .map_err(|Abort(problem)| Vec::from([*problem]))?;
@@ -147,19 +156,6 @@ pub(super) fn read(name: &str, bytes: &[u8], mode: Mode) -> Result<File, Vec<Pro
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
     file.warnings.iter_mut().chain(&mut file.missed).for_each(|it| mark(&mut it.0.line));
     Ok(file)
-}
-
-/// Only the first YAML document is read. Settings in another one, such as access rules, must not be
-/// ignored.
-fn refuse_more_documents(text: &str) -> Result<(), Vec<Problem>> {
-    for document in split_documents(text).iter().skip(1) {
-        let root = yaml::load(document).map_err(|problem| Vec::from([problem]))?;
-        if let Some(Node { line, column, .. }) = root.filter(|it| !it.is_null()) {
-            let text = "a second YAML document is not allowed; remove the line with --- above it";
-            return Err([Problem { line, column, path: String::new(), text: text.into() }].into());
-        }
-    }
-    Ok(())
 }
 
 keys! {
@@ -238,7 +234,7 @@ impl File {
 
     /// Warns about the escalations of receivers that no route notifies, and about routes that need
     /// this file.
-    pub(super) fn warn_of_receivers(&mut self, routed: &BTreeSet<&str>, main: &raw::File) {
+    pub(super) fn warn_of_receivers(&mut self, routed: &BTreeSet<&str>) {
         for (name, location) in self.new_receivers.iter().filter(|it| routed.contains(&*it.0)) {
             let text = alloc::format!(
                 "a route names receiver {name:?}, so Alertmanager and amtool reject the main \
@@ -246,24 +242,13 @@ impl File {
             );
             self.warnings.push(Warning(location.problem("", text)));
         }
-        let escalations::Names { sources, steps } = &self.receiver_names;
-        let unrouted = sources.iter().filter(|(name, _)| !routed.contains(&**name));
-        let unrouted = unrouted.map(|(name, location)| {
+        for (name, location) in
+            self.receiver_names.sources.iter().filter(|it| !routed.contains(&*it.0))
+        {
             let text = alloc::format!(
                 "no route notifies receiver {name:?}, so this escalation never starts; name the \
                  receiver of a route"
             );
-            (location, text)
-        });
-        let is_empty =
-            |name: &str| main.receivers.iter().any(|it| it.name == name && it.entries.is_empty());
-        let empty = steps.iter().filter(|(name, _)| is_empty(name)).map(|(name, location)| {
-            let text = alloc::format!(
-                "receiver {name:?} has no integrations, so this step notifies nobody; add one"
-            );
-            (location, text)
-        });
-        for (location, text) in unrouted.chain(empty) {
             self.missed.push(Warning(location.problem("", text.clone())));
             self.warnings.push(Warning(location.problem("", text)));
         }

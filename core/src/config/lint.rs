@@ -2,13 +2,17 @@
 //! never take effect, and timings that behave differently than they read.
 
 mod comment;
+mod dash;
 mod logic;
+mod reach;
+mod settings;
 #[cfg(test)]
 mod tests;
 
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
+pub(super) use self::settings::SettingsLinter;
 use super::{
     Config,
     extensions::{self, Texts},
@@ -24,27 +28,32 @@ use crate::{
     route::{Route, Tree},
     schema::Warning,
     time::duration::format_prometheus,
-    yaml::{self, Node, Problem},
+    yaml::{Node, Problem},
 };
 
 /// Maximum pairs of sibling routes that the configuration linter compares; later routes get no
 /// reachability warnings. Enough for 600 siblings.
 pub const LINT_PAIRS_MAX: usize = 200_000;
 
-/// Returns the lint warnings, in the order of the file's sections.
+/// The weight of a lint warning.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Severity {
+    /// The setting may be intended.
+    Advice,
+    /// A notification will not be sent, or not as configured. A strict check fails.
+    Strict,
+}
+
+pub(super) type Finding = (Severity, Problem);
+
+/// Returns the lint warnings.
 ///
 /// `text` is the source of the configuration; the warnings refer to locations in it.
 pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
     let Ok(Texts { main, extensions }) = extensions::split(text) else { return Vec::new() };
     let text = decode(main).unwrap_or_default();
-    let mut root = yaml::load(&text).ok().flatten();
     let more = decode(extensions.unwrap_or_default().1).unwrap_or_default();
-    if let Some(root) = &mut root
-        && let Ok(Some(more)) = yaml::load(&more)
-    {
-        extensions::graft(root, &more);
-    }
-    let mut found = lint(config, root.as_ref()).found;
+    let mut found = config.lints.clone();
     let mut comments = comment::find(&more);
     comments.iter_mut().for_each(|it| extensions::mark(&mut it.line));
     found.extend(comment::find(&text).into_iter().chain(comments).map(|it| {
@@ -61,15 +70,10 @@ pub fn lint_warnings(config: &Config, text: &[u8]) -> Vec<Warning> {
     found
 }
 
-/// Returns the lint warnings which mean that a notification will not be sent.
-pub(super) fn undelivered(config: &Config, document: &Node) -> Vec<Warning> {
-    lint(config, Some(document)).undelivered
-}
-
-fn lint<'a>(config: &Config, document: Option<&'a Node>) -> Linter<'a> {
-    let found = Vec::new();
-    let undelivered = Vec::new();
-    let mut linter = Linter { document, found, undelivered, pairs_left: LINT_PAIRS_MAX };
+/// Checks the routes, inhibit rules and receivers as they are resolved.
+pub(super) fn resolved(config: &Config) -> Vec<Finding> {
+    let document = config.document.as_deref();
+    let mut linter = Linter { document, found: Vec::new(), pairs_left: LINT_PAIRS_MAX };
     let root = config.tree.root();
     linter.route(&config.tree, root, "route", &mut Vec::new());
     for (i, rule) in config.inhibit_rules.iter().enumerate() {
@@ -80,7 +84,15 @@ fn lint<'a>(config: &Config, document: Option<&'a Node>) -> Linter<'a> {
         linter.warn_undelivered(&format!("receivers[{i}]"), text);
     }
     linter.services(config);
-    linter
+    linter.found
+}
+
+fn matches_every_alert(matcher: &Matcher) -> String {
+    format!(
+        "{matcher} matches every alert, even without the label; use {}=~\".+\" to require the \
+         label",
+        matcher.name()
+    )
 }
 
 /// Warnings about services that will not deliver notifications, or not to the expected place.
@@ -91,18 +103,20 @@ const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Manage
 
 struct Linter<'d> {
     document: Option<&'d Node>,
-    found: Vec<Warning>,
-    /// The subset of `found` which means that a notification will not be sent.
-    undelivered: Vec<Warning>,
+    found: Vec<Finding>,
     /// How many more pairs of routes may be compared.
     pairs_left: usize,
 }
 
 impl Linter<'_> {
     fn warn(&mut self, path: &str, text: String) {
+        self.add(Severity::Advice, path, text);
+    }
+
+    fn add(&mut self, severity: Severity, path: &str, text: String) {
         let node = self.document.and_then(|root| find(root, path));
         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
-        self.found.push(Warning(Problem { line, column, path: path.to_owned(), text }));
+        self.found.push((severity, Problem { line, column, path: path.to_owned(), text }));
     }
 
     /// Checks for services that are retired or that ignore some of their settings.
@@ -141,8 +155,7 @@ impl Linter<'_> {
     }
 
     fn warn_undelivered(&mut self, path: &str, text: String) {
-        self.warn(path, text);
-        self.undelivered.extend(self.found.last().cloned());
+        self.add(Severity::Strict, path, text);
     }
 
     /// Checks a route and its descendants. `inherited` holds the matchers of its ancestors.
@@ -161,14 +174,7 @@ impl Linter<'_> {
             return;
         }
         for matcher in route.matchers.iter().filter(|matcher| logic::is_always(matcher)) {
-            self.warn(
-                path,
-                format!(
-                    "{matcher} matches every alert, even without the label; use {}=~\".+\" to \
-                     require the label",
-                    matcher.name()
-                ),
-            );
+            self.warn(path, matches_every_alert(matcher));
         }
         self.timing(tree, route, path);
         for (i, id) in route.children.iter().enumerate() {

@@ -1,17 +1,25 @@
 //! Loads a configuration: decodes, parses and resolves it.
 
 use alloc::{borrow::ToOwned as _, sync::Arc, vec::Vec};
+use core::cell::RefCell;
 
 use super::{
-    Config, ConfigError, LoadOptions, Origin,
+    Config, ConfigError, LoadOptions, Origin, Warning,
+    documents::second_document,
+    error::CONFIG_PROBLEMS_MAX,
+    expand::{self, Expansion, References},
     extensions::{self, Texts},
-    invisible, lint, raw, resolve,
-    source::file_problem,
+    invisible,
+    lint::{self, SettingsLinter, Severity},
+    raw, resolve,
+    secret_files::PathLocations,
+    source::{decode, file_problem},
+    walk::{EXTENSIONS, MAIN, Schema},
 };
 use crate::{
     hash::config_hash,
-    schema::Context,
-    yaml::{self, Abort, Cursor, Log, Problem},
+    schema::{Context, join},
+    yaml::{self, Abort, Cursor, Log, Node, Problem},
 };
 
 /// Loads a configuration, which may be [joined](super::join_extensions) with an extensions file.
@@ -21,21 +29,34 @@ use crate::{
 /// # Errors
 /// The input is too long, not UTF-8, not YAML, or fails validation; see [`ConfigError`].
 pub fn load(text: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, ConfigError> {
-    let error = |file: &str, problems| ConfigError { file: file.to_owned(), problems };
-    let Texts { main, extensions } =
-        extensions::split(text).map_err(|problem| error(origin.file, [problem].into()))?;
-    let name = extensions.as_ref().map_or("", |(name, _)| name);
-    let read = invisible::read(main, |main| {
-        let extensions = match &extensions {
-            Some((_, text)) => extensions::read(name, text, rules.mode)?,
-            None => extensions::File::default(),
-        };
-        parse(main, extensions, origin, rules)
-    });
+    load_with(text, origin, rules, Expansion::Off)
+}
+
+/// Like [`load`], with a meaning for `${env:NAME}`.
+pub(crate) fn load_with(
+    text: &[u8],
+    origin: &Origin<'_>,
+    rules: &LoadOptions,
+    expansion: Expansion<'_>,
+) -> Result<Config, ConfigError> {
+    let error = |file: &str, text: &[u8], mut problems: Vec<Problem>| {
+        let shown = problems.iter_mut().take(CONFIG_PROBLEMS_MAX);
+        shown.for_each(|it| expand::explain(it, text, expansion));
+        ConfigError { file: file.to_owned(), problems }
+    };
+    let texts = extensions::split(text).map_err(|it| error(origin.file, &[], [it].into()))?;
+    let loader =
+        Loader { texts, origin, rules, schema: Schema::new(), references: RefCell::default() };
+    let has_references = memchr::memmem::find(text, expand::OPENING.as_bytes()).is_some();
+    let read = loader.read_expanded(if has_references { expansion } else { Expansion::Off });
     let mut config = read.map_err(|mut problems| {
         let others: Vec<Problem> = problems.extract_if(.., extensions::unmark).collect();
-        if problems.is_empty() { error(name, others) } else { error(origin.file, problems) }
+        match &loader.texts.extensions {
+            Some((name, text)) if problems.is_empty() => error(name, text, others),
+            _ => error(origin.file, loader.texts.main, problems),
+        }
     })?;
+    loader.inspect(&mut config, expansion);
     config.hash = config_hash(text);
     config.relocate_warnings();
     if config.needs().is_empty() { config.complete(&[]) } else { Ok(config) }
@@ -49,34 +70,159 @@ pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
     }
 }
 
-fn parse(
-    text: &str,
-    mut extensions: extensions::File,
-    origin: &Origin<'_>,
-    rules: &LoadOptions,
-) -> Result<Config, Vec<Problem>> {
-    let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
-    let mut root = root.filter(|root| !root.is_null()).ok_or_else(|| {
-        let hint = "add at least `route: {receiver: NAME}` and that receiver";
-        Vec::from([file_problem(alloc::format!("no route provided in config; {hint}"))])
-    })?;
-    let log = Log::default();
-    let context = Context::new(rules.mode, origin.directory);
-    let at = Cursor::root(&root, &log);
-    let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
-    let mut problems = log.into_inner();
-    if !problems.is_empty() {
-        problems.iter_mut().for_each(extensions::redirect_section);
-        return Err(problems);
+struct Loader<'a> {
+    texts: Texts<'a>,
+    origin: &'a Origin<'a>,
+    rules: &'a LoadOptions,
+    schema: Schema,
+    references: RefCell<References>,
+}
+
+impl Loader<'_> {
+    /// Reads the files in the [two passes](expand) that references need.
+    fn read_expanded(&self, expansion: Expansion<'_>) -> Result<Config, Vec<Problem>> {
+        match expansion {
+            Expansion::Off => return self.read(expansion),
+            Expansion::Placeholders => {}
+            // An unset variable or a misplaced reference explains the errors that follow from it.
+            Expansion::Values(_) => {
+                for (section, _, mut root) in self.documents() {
+                    self.prepare(&mut root, section, expansion).map_err(|all| {
+                        all.into_iter().map(|it| in_file(section, it)).collect::<Vec<_>>()
+                    })?;
+                }
+                self.references.take();
+            }
+        }
+        let mut shown = self.read(Expansion::Placeholders)?;
+        for printed in [&mut shown.original, &mut shown.extensions.original] {
+            *printed = self.references.borrow().restore(printed).into();
+        }
+        if matches!(expansion, Expansion::Placeholders) {
+            return Ok(shown);
+        }
+        let (read, references) = (self.read(expansion), self.references.take());
+        let mut config = read.map_err(|mut problems| {
+            problems.iter_mut().for_each(|it| references.conceal(it));
+            problems
+        })?;
+        let warnings = config.warnings.iter_mut().chain(&mut config.untold);
+        warnings
+            .filter(|it| !shown.warnings.contains(it))
+            .for_each(|it| references.conceal(&mut it.0));
+        config.original = shown.original;
+        config.extensions.original = shown.extensions.original;
+        config.expanded = references.values;
+        Ok(config)
     }
-    extensions.compare(&root);
-    let mut config =
-        resolve::resolve(&mut file, &mut extensions, rules, context.warnings.into_inner())?;
-    config.untold = context.untold.into_inner();
-    config.warnings.append(&mut extensions.warnings);
-    config.untold.append(&mut extensions.missed);
-    extensions.document.inspect(|it| extensions::graft(&mut root, it));
-    config.untold.extend(lint::undelivered(&config, &root));
-    config.document = Some(Arc::new(root));
-    Ok(config)
+
+    fn read(&self, expansion: Expansion<'_>) -> Result<Config, Vec<Problem>> {
+        invisible::read(self.texts.main, |main| {
+            let extensions = match &self.texts.extensions {
+                Some((name, text)) => extensions::read(name, text, self.rules.mode, |root| {
+                    self.prepare(root, EXTENSIONS, expansion)
+                })?,
+                None => extensions::File::default(),
+            };
+            self.parse(main, extensions, expansion)
+        })
+    }
+
+    /// Rewrites the short forms and the references of a document.
+    fn prepare(
+        &self,
+        root: &mut Node,
+        section: &str,
+        expansion: Expansion<'_>,
+    ) -> Result<(), Vec<Problem>> {
+        let (mut references, mut problems) = (self.references.borrow_mut(), Vec::new());
+        self.schema.walk(root, section, &mut |place, node| match expansion {
+            Expansion::Off => {}
+            Expansion::Placeholders => references.put_placeholder(place, node),
+            Expansion::Values(all) => {
+                problems.extend(references.put_values(place, node, all).err())
+            }
+        });
+        if problems.is_empty() { Ok(()) } else { Err(problems) }
+    }
+
+    /// Returns the files that are valid YAML: the top-level section, the directory and the content.
+    fn documents(&self) -> impl Iterator<Item = (&'static str, &str, Node)> {
+        let more = self.texts.extensions.as_ref().map(|(name, text)| {
+            (EXTENSIONS, name.rsplit_once('/').map_or("", |(directory, _)| directory), *text)
+        });
+        let files = [(MAIN, self.origin.directory, self.texts.main)].into_iter().chain(more);
+        files.filter_map(|(section, directory, text)| {
+            Some((section, directory, yaml::load(&decode(text).ok()?).ok()??))
+        })
+    }
+
+    /// Lints the configuration, and notes where it names files.
+    fn inspect(&self, config: &mut Config, expansion: Expansion<'_>) {
+        let (mut found, mut paths) = (lint::resolved(config), PathLocations::new());
+        let linter =
+            SettingsLinter { config, schema: &self.schema, mode: self.rules.mode, expansion };
+        for (section, directory, mut root) in self.documents() {
+            self.schema.walk(&mut root, section, &mut |place, node| {
+                let new = linter.check(place, node).into_iter();
+                found.extend(new.map(|(severity, it)| (severity, in_file(section, it))));
+                let path = node.text().filter(|_| place.type_name == "path");
+                // Some paths start at the working directory.
+                for path in path.iter().flat_map(|it| [join("", it), join(directory, it)]) {
+                    paths.entry(path).or_insert_with(|| in_file(section, place.problem("")));
+                }
+            });
+        }
+        let main = decode(self.texts.main).unwrap_or_default();
+        let ignored = second_document(&main, "a second YAML document is ignored");
+        for (severity, problem) in found.into_iter().chain(ignored.map(|it| (Severity::Strict, it)))
+        {
+            if severity == Severity::Strict {
+                config.untold.push(Warning(problem.clone()));
+            }
+            config.lints.push(Warning(problem));
+        }
+        config.path_locations = Arc::new(paths);
+    }
+
+    fn parse(
+        &self,
+        text: &str,
+        mut extensions: extensions::File,
+        expansion: Expansion<'_>,
+    ) -> Result<Config, Vec<Problem>> {
+        let Self { origin, rules, .. } = self;
+        let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
+        let mut root = root.filter(|root| !root.is_null()).ok_or_else(|| {
+            let hint = "add at least `route: {receiver: NAME}` and that receiver";
+            Vec::from([file_problem(alloc::format!("no route provided in config; {hint}"))])
+        })?;
+        self.prepare(&mut root, MAIN, expansion)?;
+        let log = Log::default();
+        let context = Context::new(rules.mode, origin.directory);
+        let at = Cursor::root(&root, &log);
+        let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
+        let mut problems = log.into_inner();
+        if !problems.is_empty() {
+            problems.iter_mut().for_each(extensions::redirect_section);
+            return Err(problems);
+        }
+        extensions.compare(&root);
+        let mut config =
+            resolve::resolve(&mut file, &mut extensions, rules, context.warnings.into_inner())?;
+        config.untold = context.untold.into_inner();
+        config.warnings.append(&mut extensions.warnings);
+        config.untold.append(&mut extensions.missed);
+        extensions.document.inspect(|it| extensions::graft(&mut root, it));
+        config.document = Some(Arc::new(root));
+        Ok(config)
+    }
+}
+
+/// Assigns a problem to the file with this top-level section.
+fn in_file(section: &str, mut problem: Problem) -> Problem {
+    if section == EXTENSIONS {
+        extensions::mark(&mut problem.line);
+    }
+    problem
 }

@@ -22,6 +22,7 @@ use super::{
     source::file_problem,
 };
 use crate::{
+    client::redactor::Redactor,
     inhibit,
     interval::{Intervals, TimeInterval},
     label::{Labels, Matcher, Matchers, Op},
@@ -68,7 +69,7 @@ pub(super) fn resolve(
     checks.timing(root, (GROUP_INTERVAL, REPEAT_INTERVAL), rules.retention);
     let tree = Tree::new(draft(root));
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
-    extensions_file.warn_of_receivers(&used, file);
+    extensions_file.warn_of_receivers(&used);
     for name in used.clone() {
         used.extend(extensions.step_receivers(name).iter().map(|it| &**it));
     }
@@ -92,6 +93,9 @@ pub(super) fn resolve(
         untold: Vec::new(),
         broken_templates: 0,
         document: None,
+        lints: Vec::new(),
+        path_locations: Arc::default(),
+        expanded: Redactor::default(),
         local: crate::time::zone::LocalZone::default(),
         tree,
         extensions,

@@ -43,7 +43,8 @@ pub struct RequiredFiles {
     /// Files that have to be readable. They are read again for every attempt.
     pub files: Vec<String>,
     /// Files with secrets and addresses of receivers. If one is missing, its integration cannot
-    /// notify; that deserves a warning but is no reason to reject the rest.
+    /// notify; that deserves a warning but is no reason to reject the rest. A request for nothing
+    /// but secrets fails if one of them is unusable, which is how a reload gets that warning.
     pub secrets: Vec<String>,
 }
 
@@ -102,6 +103,7 @@ impl Config {
                 for defect in renderer.flaws(&receiver.name, integration) {
                     let hint = if renderer.lacks_template(&defect) { &unmatched_hint } else { "" };
                     let text = describe_failure(&receiver.name, integration, &defect, hint);
+                    let text = self.expanded.hide(&text);
                     for (path, node) in locations(document.as_deref(), &path, &defect) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
@@ -140,14 +142,13 @@ impl Config {
     /// Returns the files that the configuration needs before it can be used.
     pub fn needs(&self) -> RequiredFiles {
         let used = self.receivers.iter().filter(|receiver| receiver.used);
-        let kinds = || used.clone().flat_map(|it| &it.integrations).map(|it| &it.kind);
-        let files = kinds().flat_map(|kind| kind.early_files()).map(|path| path.to_string());
-        let secrets = kinds().flat_map(|kind| kind.files()).map(|(_, path)| path.to_string());
+        let kinds = used.flat_map(|it| &it.integrations).map(|it| &it.kind);
+        let files = kinds.flat_map(|kind| kind.early_files()).map(|path| path.to_string());
         RequiredFiles {
             globs: self.template_globs.clone(),
             tls: self.tls_material(),
             files: files.collect(),
-            secrets: secrets.filter(|path| !path.is_empty()).collect(),
+            secrets: self.secret_files(),
         }
     }
 

@@ -77,7 +77,13 @@ pub fn load_config(text: &[u8], settings: &Settings) -> Result<Config, ConfigErr
     };
     let rules =
         config::LoadOptions { mode: label_mode(settings), retention: settings.data_retention };
-    let mut config = config::load(text, &origin, &rules)?.in_zone(&settings.local_zone);
+    let expansion = match &settings.variables {
+        None => config::Expansion::Placeholders,
+        Some(variables) if settings.config_expand_env => config::Expansion::Values(variables),
+        Some(_) => config::Expansion::Off,
+    };
+    let mut config =
+        config::load_with(text, &origin, &rules, expansion)?.in_zone(&settings.local_zone);
     config.warnings.extend(config::lint_warnings(&config, text));
     if !settings.features.event_recorder {
         config.event_recorder = None;

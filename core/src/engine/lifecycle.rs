@@ -66,6 +66,7 @@ impl Engine {
         let recorder = super::recorder::start(recorder, &hostname, &user_agent, rng(Stream::Event));
         let mut deliveries = Deliveries::new(backoff, nonces, Arc::from(user_agent), hostname);
         deliveries.set_environment(settings.environment.clone());
+        deliveries.redact(&config.expanded);
         deliveries.configure(config.template_set(), true);
         let mut node = Self {
             state: State::new(now, &settings, config.clone(), seed),
@@ -261,6 +262,7 @@ impl Engine {
         // Integrations keep their cached state if the receivers are unchanged.
         let keeps_memory = self.state.config().receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
+        self.notifier.deliveries_mut().redact(&self.state.config().expanded);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
         self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.drain(now, Scope::Changes);

@@ -24,7 +24,7 @@ use self::regroup::Regrouping;
 use super::{Output, ReloadDryRun, Work, effects::Effects};
 use crate::{
     cli::{Capability, Settings},
-    config::{Config, ConfigError, TemplateFile, join_extensions},
+    config::{Config, ConfigError, RequiredFiles, TemplateFile, join_extensions},
     event::Event,
     id::{CallId, ReadId, Requester, WorkId},
     request::{RequestError, Response},
@@ -58,6 +58,8 @@ enum Phase {
     Parsing(WorkId),
     /// The next credential file of a complete configuration is being read, after these contents.
     ReadingCredentials(ReadId, Box<Config>, Vec<Result<Vec<u8>, String>>),
+    /// The last of these secret files is being checked; the others follow.
+    CheckingSecrets(ReadId, Box<Config>, Vec<String>),
     /// The configuration is loaded and is being applied.
     Applying,
     /// The configuration is being applied [in the background](regroup).
@@ -127,17 +129,6 @@ impl Reloader {
 
     fn is_reading(&self, id: ReadId) -> bool {
         matches!(self.phase, Phase::Reading(it) | Phase::ReadingExtensions(it, _) if it == id)
-    }
-
-    /// Takes the configuration that waits for the template files of this read.
-    fn take_globbed(&mut self, id: ReadId) -> Option<Box<Config>> {
-        match core::mem::take(&mut self.phase) {
-            Phase::Globbing(globbing, config) if globbing == id => Some(config),
-            phase => {
-                self.phase = phase;
-                None
-            }
-        }
     }
 
     pub(super) fn is_parsing(&self, id: WorkId) -> bool {
@@ -266,8 +257,8 @@ impl Reloader {
                 self.read_credentials(Box::new(config), Vec::new(), settings, fx)
             }
             Ok(config) => {
-                self.phase = Phase::Applying;
-                Loading::Loaded(Arc::new(config))
+                let paths = config.secret_files();
+                self.check_secrets(config, paths, fx)
             }
             Err(error) => Loading::Failed(error.to_string()),
         }
@@ -289,28 +280,54 @@ impl Reloader {
             self.phase = Phase::ReadingCredentials(id, config, contents);
             return Loading::Continues;
         }
-        self.phase = Phase::Applying;
         let files: BTreeMap<_, _> = paths.into_iter().zip(contents).collect();
         match config.load_credentials(web_file, |path| files[path].clone()) {
-            Ok(()) => Loading::Loaded(config.into()),
+            Ok(()) => {
+                let paths = config.secret_files();
+                self.check_secrets(*config, paths, fx)
+            }
             Err(error) => Loading::Failed(error),
         }
     }
 
-    /// Handles the template files of the configuration.
+    /// Checks the next secret file, or ends the loading.
+    fn check_secrets(&mut self, config: Config, paths: Vec<String>, fx: &mut Effects) -> Loading {
+        let Some(path) = paths.last() else {
+            self.phase = Phase::Applying;
+            return Loading::Loaded(Arc::new(config));
+        };
+        let id = ReadId::of(Requester::Reload, fx.ids().read.next());
+        let needs = RequiredFiles { secrets: [path.clone()].into(), ..RequiredFiles::default() };
+        fx.push(Output::Glob(id, Box::new(needs)));
+        self.phase = Phase::CheckingSecrets(id, Box::new(config), paths);
+        Loading::Continues
+    }
+
+    /// Handles the template files of the configuration, or the check of a secret file.
     pub(super) fn on_templates(
         &mut self,
         id: ReadId,
         files: Result<Vec<TemplateFile>, String>,
         fx: &mut Effects,
     ) -> Loading {
-        match (self.take_globbed(id), files) {
-            (None, _) => Loading::Unexpected,
-            (Some(config), Ok(files)) => {
-                self.phase = Phase::Parsing(fx.work(Work::CompleteConfig { config, files }));
-                Loading::Continues
+        match core::mem::take(&mut self.phase) {
+            Phase::Globbing(awaited, config) if awaited == id => match files {
+                Ok(files) => {
+                    self.phase = Phase::Parsing(fx.work(Work::CompleteConfig { config, files }));
+                    Loading::Continues
+                }
+                Err(error) => Loading::Failed(error),
+            },
+            Phase::CheckingSecrets(awaited, mut config, mut paths) if awaited == id => {
+                if let (Some(path), Err(error)) = (paths.pop(), files) {
+                    config.warn_of_secret_file(&path, &error);
+                }
+                self.check_secrets(*config, paths, fx)
             }
-            (Some(_), Err(error)) => Loading::Failed(error),
+            phase => {
+                self.phase = phase;
+                Loading::Unexpected
+            }
         }
     }
 

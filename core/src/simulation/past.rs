@@ -41,12 +41,13 @@ pub const REPLAY_STOPS: usize = 4096;
 /// The monotonic time at which a replay starts: late enough for all earlier times in its state.
 const FIRST: Instant = Instant::from_nanos(1 << 58);
 
-/// Reads a configuration for its routing only: the files that it names are on another host.
+/// Reads a configuration for its routing only: the files that it names are on another host. It
+/// may come from a client, so it gets no environment variables.
 ///
 /// # Errors
 /// The configuration is invalid.
 pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
-    let mut config = load_config(text, settings)?;
+    let mut config = load_config(text, &settings.clone().without_variables())?;
     if config.templates.is_none() {
         config.templates = Some(template::Set::with_defaults().in_zone(&settings.local_zone));
     }

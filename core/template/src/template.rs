@@ -36,11 +36,14 @@ pub(crate) mod set;
 pub(crate) mod static_check;
 mod strings;
 mod structure;
+mod symbols;
 #[cfg(test)]
 mod tests;
 mod truncate;
 mod value;
 
+#[doc(hidden)]
+pub use self::symbols::{Symbol, symbols};
 pub use self::{
     clock::{Time, Zone},
     env::{Env, Limits, RouteLabel},

@@ -1,13 +1,19 @@
 //! The command `check-config`.
 
-use std::io::{self, IsTerminal as _, Read as _};
+use std::io::{self, IsTerminal as _, Read as _, Write as _};
+
+use campana_core::{
+    cli::Settings,
+    config::{Config, RequiredFiles, Rollback},
+    engine::load_config,
+};
+use campana_host::{files, trust, validate};
 
 use crate::{
-    configuration,
+    configuration::{self, EXPAND_ENV},
     session::{Failure, Session, print},
     source,
 };
-use campana_host::files;
 
 /// The file name that is used for standard input.
 const STDIN: &str = "/dev/stdin";
@@ -22,84 +28,117 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
         }
         files.push(STDIN.to_owned());
     }
+    let flags = [EXPAND_ENV, "web.config.file", "cluster.listen-address", "cluster.tls-config"];
+    let mut settings = configuration::settings(session, &flags)?;
+    if session.switch("alertmanager") && !session.switch(EXPAND_ENV) {
+        // The references are listed as obstacles.
+        settings = settings.without_variables();
+    }
     let mut failed = 0;
     for file in &files {
-        failed += check_one(session, file)?;
+        let mut check =
+            Check { session, file, out: format!("Checking '{file}'"), has_failed: false };
+        if let Err(error) = check.run(&settings.clone().with_config_file(file)) {
+            check.fail(&error);
+        }
+        failed += u32::from(check.has_failed);
+        print(&(check.out + "\n"))?;
     }
     if failed > 0 { Err(format!("failed to validate {failed} file(s)")) } else { Ok(()) }
 }
 
-/// Checks a file and returns the number of failures. The file itself and its templates count, and
-/// with `--strict` also warnings that mean lost or altered notifications.
-fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
-    let mut out = format!("Checking '{file}'");
-    let mut failed = 0;
-    let text = if file == STDIN { stdin() } else { source::read(file) };
-    let text = text.and_then(|text| configuration::with_extensions(session, text));
-    let loaded = text.and_then(|text| Ok((configuration::parse(session, file, &text)?, text)));
-    match loaded {
-        Err(error) => {
-            failed += 1;
-            out.push_str(&format!("  FAILED: {error}\n"));
+/// The check of one file.
+struct Check<'a> {
+    session: &'a Session,
+    file: &'a str,
+    out: String,
+    has_failed: bool,
+}
+
+impl Check<'_> {
+    /// Takes the steps of a server's start. An error ends the check.
+    fn run(&mut self, settings: &Settings) -> Result<(), Failure> {
+        let Self { session, file, .. } = *self;
+        let text = if file == STDIN { stdin() } else { source::read(file) }?;
+        let text = configuration::with_extensions(session, text)?;
+        let config = load_config(&text, settings).map_err(|e| e.to_string())?;
+        self.summarize(&config);
+        let templates = files::glob(&config.template_globs)?;
+        let mut config = config.complete(&templates).map_err(|e| e.to_string())?;
+        if !config.template_globs.is_empty() {
+            self.out += "  SUCCESS\n";
         }
-        Ok((config, text)) => {
-            let globs = config.template_globs.clone();
-            out.push_str(&format!(
-                "  SUCCESS\nFound:\n - global config\n - route\n - {} inhibit rules\n - {} \
-                 receivers\n - {} templates\n",
-                config.inhibit_rules.len(),
-                config.receivers.len(),
-                globs.len(),
-            ));
-            if let Some(name) = &config.extensions().file {
-                out.push_str(&format!(" - extensions file '{name}'\n"));
+        if session.switch("alertmanager") {
+            let version = session.text("rollback-version");
+            let minor = version.trim_start_matches("0.").parse();
+            let minor = minor.map_err(|_| format!("invalid --rollback-version {version:?}"))?;
+            let rollback = Rollback::of(&config, file, &text, &templates, minor);
+            rollback.losses.iter().for_each(|it| session.warn(it));
+            if !rollback.obstacles.is_empty() {
+                let list = rollback.obstacles.join("\n");
+                self.fail(&format!("cannot roll back to Alertmanager {version}:\n{list}"));
             }
-            let complete = files::glob(&globs)
-                .and_then(|files| config.complete(&files).map_err(|e| e.to_string()));
-            match complete {
-                Ok(mut config) => {
-                    if !globs.is_empty() {
-                        out.push_str("  SUCCESS\n");
-                    }
-                    let is_strict = session.switch("strict");
-                    let web_file = session.optional("web.config.file");
-                    match config.load_credentials(web_file, files::read) {
-                        Ok(()) => {}
-                        Err(error) if is_strict => {
-                            failed += 1;
-                            out.push_str(&format!("  FAILED: {error}\n"));
-                        }
-                        Err(error) => session.warn(error),
-                    }
-                    if is_strict && !config.untold.is_empty() {
-                        failed += 1;
-                        let why = "some notifications will not be sent, or not as configured";
-                        out.push_str(&format!(
-                            "  FAILED: {why}:\n{}\n",
-                            config.missed_notifications_text(file)
-                        ));
-                    }
-                    let is_gossip_open = session.optional("cluster.listen-address").is_some()
-                        && session.optional("cluster.tls-config").is_none();
-                    let bypasses = config.access_rules().map(|it| it.warnings(is_gossip_open));
-                    bypasses.into_iter().flatten().for_each(|warning| session.warn(warning));
-                    let lints = campana_core::config::lint_warnings(&config, &text);
-                    for warning in config.warnings.iter().chain(&lints) {
-                        if !is_strict || !config.untold.contains(warning) {
-                            session.warn(config.warning_text(file, warning));
-                        }
-                    }
-                }
-                Err(error) => {
-                    failed += 1;
-                    out.push_str(&format!("  FAILED: {error}\n"));
-                }
-            }
+        }
+        self.check_required_files(&mut config, settings);
+        self.report_warnings(config);
+        Ok(())
+    }
+
+    fn fail(&mut self, error: &str) {
+        self.has_failed = true;
+        self.out += &format!("  FAILED: {error}\n");
+    }
+
+    fn summarize(&mut self, config: &Config) {
+        self.out += &format!(
+            "  SUCCESS\nFound:\n - global config\n - route\n - {} inhibit rules\n - {} \
+             receivers\n - {} templates\n",
+            config.inhibit_rules.len(),
+            config.receivers.len(),
+            config.template_globs.len(),
+        );
+        if let Some(name) = &config.extensions().file {
+            self.out += &format!(" - extensions file '{name}'\n");
         }
     }
-    out.push('\n');
-    print(&out)?;
-    Ok(failed)
+
+    /// Checks each file without which a server does not start. Only a strict check fails, because
+    /// amtool passes on a host that lacks them.
+    fn check_required_files(&mut self, config: &mut Config, settings: &Settings) {
+        let tokens = config.load_credentials(settings.web_config_file().as_deref(), files::read);
+        let (needs, none) = (config.needs(), RequiredFiles::default);
+        let tls = needs.tls.into_iter().map(|it| RequiredFiles { tls: vec![it], ..none() });
+        let files = needs.files.into_iter().map(|it| RequiredFiles { files: vec![it], ..none() });
+        let errors =
+            tls.chain(files).filter_map(|it| trust::check_and_read_files(&it, |_| ()).err());
+        let errors = errors.map(|it| config.locate_file_error(self.file, &it));
+        for error in
+            errors.chain(tokens.err()).chain(validate::listener_files(settings)).collect::<Vec<_>>()
+        {
+            let text = format!("{error}; a server with these files does not start");
+            if self.session.switch("strict") { self.fail(&text) } else { self.session.warn(text) }
+        }
+    }
+
+    fn report_warnings(&mut self, mut config: Config) {
+        let Self { session, file, .. } = *self;
+        if session.switch("strict") && !config.untold.is_empty() {
+            let why = "some notifications will not be sent, or not as configured";
+            self.fail(&format!("{why}:\n{}", config.missed_notifications_text(file)));
+            config.warnings.retain(|it| !config.untold.contains(it));
+        }
+        let is_gossip_open = session.optional("cluster.listen-address").is_some()
+            && session.optional("cluster.tls-config").is_none();
+        let bypasses = config.access_rules().map(|it| it.warnings(is_gossip_open));
+        bypasses.into_iter().flatten().for_each(|warning| session.warn(warning));
+        config.warnings.iter().for_each(|it| session.warn(config.warning_text(file, it)));
+        // A server starts without the secrets, and the host of a check rarely has them.
+        config.warnings.clear();
+        validate::secret_files(&mut config);
+        for note in &config.warnings {
+            writeln!(io::stderr(), "Note: {}", config.warning_text(file, note)).ok();
+        }
+    }
 }
 
 fn stdin() -> Result<Vec<u8>, Failure> {

@@ -2,8 +2,10 @@
 
 use campana_core::{
     cli::Settings,
-    config::{self, Config, LoadOptions, Origin},
+    config::{self, Config},
+    engine::load_config,
 };
+use campana_host::process;
 
 use crate::{
     server::status,
@@ -14,9 +16,17 @@ use crate::{
 /// The flag that names the extensions file.
 pub(crate) const EXTENSIONS_FILE: &str = "config.extensions-file";
 
+/// The flag that enables `${env:NAME}`.
+pub(crate) const EXPAND_ENV: &str = "config.expand-env";
+
 /// Reads the configuration of `--config.file` or, without it, of the server.
-/// `--config.extensions-file` replaces the server's extensions.
+/// `--config.extensions-file` replaces the server's extensions. Environment variables are not read.
 pub(crate) fn load(session: &Session) -> Result<Config, Failure> {
+    load_with(session, settings(session, &[])?.without_variables())
+}
+
+/// Like [`load`], with the given settings.
+pub(crate) fn load_with(session: &Session, settings: Settings) -> Result<Config, Failure> {
     let (file, text) = match session.optional("config.file") {
         Some(path) => {
             check(path)?;
@@ -34,7 +44,8 @@ pub(crate) fn load(session: &Session) -> Result<Config, Failure> {
             ("(the server's configuration)".to_owned(), text)
         }
     };
-    let mut config = parse(session, &file, &text)?;
+    let mut config =
+        load_config(&text, &settings.with_config_file(&file)).map_err(|e| e.to_string())?;
     // A node in this process gets no beats, and must not report them as missing.
     config.retain_heartbeats(|_| false);
     Ok(config)
@@ -47,11 +58,13 @@ pub(crate) fn with_extensions(session: &Session, main: Vec<u8>) -> Result<Vec<u8
     Ok(config::join_extensions(&main, path, &read(path)?))
 }
 
-/// Reads a configuration's text.
-pub(crate) fn parse(session: &Session, file: &str, text: &[u8]) -> Result<Config, Failure> {
-    let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    let rules =
-        LoadOptions { mode: session.mode, retention: *Settings::default().data_retention() };
-    let config = config::load(text, &Origin { file, directory }, &rules);
-    Ok(config.map_err(|e| e.to_string())?.in_zone(&session.local_zone()))
+/// Returns the settings of a server that has the command's features and its values of `flags`.
+pub(crate) fn settings(session: &Session, flags: &[&str]) -> Result<Settings, Failure> {
+    let word = |name: &&str| match *name {
+        EXPAND_ENV => session.switch(name).then(|| format!("--{name}")),
+        _ => session.optional(name).map(|value| format!("--{name}={value}")),
+    };
+    let words: Vec<String> = flags.iter().chain(&["enable-feature"]).filter_map(word).collect();
+    let settings = Settings::from_flags(&words.iter().map(String::as_str).collect::<Vec<_>>())?;
+    Ok(settings.with_variables(process::variables).with_local_zone(session.local_zone()))
 }

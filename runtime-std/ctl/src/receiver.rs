@@ -149,7 +149,8 @@ impl Tester {
             }
             return connect(session).map(Self::Server);
         }
-        let config = configuration::load(session)?;
+        let settings = configuration::settings(session, &[configuration::EXPAND_ENV])?;
+        let config = configuration::load_with(session, settings)?;
         let files = trust::check_and_read_files(&config.needs(), |_| ())?;
         let config = config.complete(&files).map_err(|e| e.to_string())?;
         Ok(Self::Local(Arc::new(config)))

@@ -314,6 +314,13 @@ const EXTENSIONS_FILE: Flag = Flag::new(
 )
 .of("FILE");
 
+const EXPAND_ENV: Flag = Flag::new(
+    "config.expand-env",
+    Switch,
+    "false",
+    "Expand references to environment variables in the configuration files, as the server does.",
+);
+
 const CONFIG: Command = Command {
     commands: &[
         Command {
@@ -781,6 +788,7 @@ const RECEIVER: Command = Command {
                 Flag::new("all", Switch, "false", "Test all receivers; --timeout applies to each."),
                 CONFIG_FILE,
                 EXTENSIONS_FILE,
+                EXPAND_ENV,
             ],
             values: values("receiver", "The receiver, then labels of the alert, NAME=VALUE each."),
             ..Command::new("test", "Send test notifications and show the responses.")
@@ -823,10 +831,23 @@ pub(crate) const PROGRAM: Command = Command {
                     Switch,
                     "false",
                     "Also fail on warnings that mean lost or altered notifications, such as a \
-                 template that always fails.",
+                 template that always fails, and on files without which the server does not start.",
+                ),
+                Flag::new(
+                    "alertmanager",
+                    Switch,
+                    "false",
+                    "Also fail on everything that prevents a rollback to Alertmanager, and list it.",
+                ),
+                Flag::new(
+                    "rollback-version",
+                    Choice(&["0.33", "0.34", "0.35"]),
+                    "0.33",
+                    "Alertmanager version for --alertmanager.",
                 ),
                 Flag::new("web.config.file", File, "", "The server's web configuration file.")
                     .of("FILE"),
+                EXPAND_ENV,
                 CLUSTER_ADDRESS,
                 CLUSTER_TLS,
                 EXTENSIONS_FILE,
@@ -834,6 +855,7 @@ pub(crate) const PROGRAM: Command = Command {
             examples: &[
                 ("check-config alertmanager.yml", "one file"),
                 ("check-config --strict alertmanager.yml", "before a change is rolled out"),
+                ("check-config --alertmanager alertmanager.yml", "before a rollback"),
                 ("check-config < alertmanager.yml", "or standard input"),
             ],
             values: Some(Values {

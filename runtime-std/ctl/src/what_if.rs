@@ -69,7 +69,7 @@ fn last_config(history: &RecordedHistory) -> Option<Cow<'_, str>> {
 
 /// Loads a configuration with those of its template files that exist on this host.
 fn candidate(path: &str, text: &[u8]) -> Result<Candidate, Failure> {
-    let settings = Settings::default().with_config_file(path);
+    let settings = Settings::default().with_config_file(path).without_variables();
     let config = load_config(text, &settings).map_err(|e| e.to_string())?;
     let templates = files::glob(&config.template_globs)?;
     let lacks_templates = !config.unmatched_globs(&templates).is_empty();

@@ -26,8 +26,8 @@ use crate::{
     memory::{self, Consolidator},
     readers,
     storage::Writer,
-    trust,
     unwind::run_work,
+    validate,
 };
 
 /// A message to the event loop. `R` and `V` are the channels that return a reply and a snapshot.
@@ -264,10 +264,7 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Glob(id, needs) => {
                 let log = *log;
                 backend.spawn_disk_io(move || {
-                    Input::Globbed(
-                        id,
-                        trust::check_and_read_files(&needs, |event| log.write(event)),
-                    )
+                    Input::Globbed(id, validate::glob(&needs, |event| log.write(event)))
                 });
             }
             Output::Grpc(id, call, at) => {

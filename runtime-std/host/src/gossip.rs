@@ -96,7 +96,7 @@ pub fn open(log: &Log, options: &Settings) -> Result<Option<(Sockets, cluster::S
 }
 
 /// Reads the file of `--cluster.tls-config` and the files that it references.
-fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
+pub(crate) fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
     let GossipTls { server, client } =
         gossip_tls(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())?;

@@ -38,6 +38,7 @@ pub mod start;
 pub mod storage;
 pub mod trust;
 pub mod unwind;
+pub mod validate;
 mod volume;
 pub mod web;
 pub mod zone;

@@ -44,6 +44,13 @@ pub fn environment() -> BTreeMap<String, Secret> {
     known.map(|(name, value)| (name.to_owned(), Secret::new(value))).collect()
 }
 
+/// Returns all environment variables that are valid UTF-8.
+pub fn variables() -> BTreeMap<String, Secret> {
+    let all = env::vars_os();
+    all.filter_map(|(name, it)| Some((name.into_string().ok()?, Secret::new(it.to_str()?))))
+        .collect()
+}
+
 /// The host's name, for links in notifications.
 pub fn hostname() -> String {
     let name = rustix::system::uname().nodename().to_string_lossy().into_owned();

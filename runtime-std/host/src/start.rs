@@ -28,7 +28,7 @@ use crate::{
     log::Log,
     process, service_manager, socket_activation,
     storage::{self, Lock},
-    trust,
+    trust, validate,
     web::WebConfig,
     zone,
 };
@@ -91,6 +91,7 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
             });
             let settings = settings
                 .with_environment(process::environment())
+                .with_variables(process::variables)
                 .with_local_zone(zone)
                 .with(Capability::AccessControl)
                 .with(Capability::Credentials)
@@ -178,7 +179,8 @@ fn read_config(log: &Log, settings: &Settings) -> Result<config::Config, Event> 
         file: settings.config_file().clone().unwrap_or_default(),
         err,
     };
-    let config = load_config(&text, settings).map_err(|e| failed(e.to_string()))?;
+    let mut config = load_config(&text, settings).map_err(|e| failed(e.to_string()))?;
+    validate::secret_files(&mut config);
     let files =
         trust::check_and_read_files(&config.needs(), |event| log.write(event)).map_err(failed)?;
     let mut config = config.complete(&files).map_err(|e| failed(e.to_string()))?;

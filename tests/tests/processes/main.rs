@@ -37,4 +37,5 @@ mod services;
 mod templates;
 mod testing;
 mod tracing;
+mod validation;
 mod web;

@@ -88,6 +88,12 @@ impl Files {
         files
     }
 
+    /// Returns the paths of all files.
+    #[doc(hidden)]
+    pub fn paths(&self) -> impl Iterator<Item = &str> {
+        self.wanted.iter().map(|wanted| &*wanted.path)
+    }
+
     /// Returns the next file to read, or `None` once all have been read.
     pub fn missing(&self) -> Option<Arc<str>> {
         self.wanted.get(self.contents.len()).map(|wanted| wanted.path.clone())

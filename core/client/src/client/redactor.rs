@@ -36,6 +36,19 @@ impl Redactor {
         }
     }
 
+    /// Adds the secrets of another redactor.
+    #[doc(hidden)]
+    pub fn add_all(&mut self, other: &Self) {
+        other.0.iter().for_each(|secret| self.add(secret.expose()));
+    }
+
+    /// Returns whether there is no secret.
+    #[doc(hidden)]
+    #[inline]
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Returns `text` with every secret replaced by `<redacted>`.
     pub fn hide(&self, text: &str) -> String {
         // Longer ones first, since one secret may be a part of another.

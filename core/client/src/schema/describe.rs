@@ -1,7 +1,4 @@
-//! The declarations of `schema!` and `keys!`, as data for references and JSON Schemas.
-//!
-//! Only [`Describe::describe`] refers to the descriptions, so the linker omits them from a binary
-//! that does not call it.
+//! The declarations of `schema!` and `keys!`, as data for lints, references and JSON Schemas.
 
 use alloc::{
     boxed::Box,
@@ -79,6 +76,8 @@ pub struct DeclaredKey {
     pub is_template: bool,
     /// Whether Alertmanager rejects the key.
     pub is_campana_only: bool,
+    /// Whether a single value may be written in place of a list.
+    pub accepts_single_value: bool,
 }
 
 /// The effect of omitting a key.

@@ -21,7 +21,7 @@ use crate::{
         files::Files,
         http::Auth,
         outcome::fail,
-        redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
+        redactor::{ERROR_DETAIL_BYTES_MAX, Redactor, shorten},
         secret_cache::{Exclusive, SecretCache},
         session::Next,
         smtp::{self, Session},
@@ -75,6 +75,8 @@ pub struct Attempt {
     is_mailing: bool,
     /// Whether an access token that the mail server refused was replaced already.
     has_replaced_token: bool,
+    /// See [`Attempt::redact`].
+    redacts_all: bool,
 }
 
 /// Reports a message that is sent with fallback values because templates failed.
@@ -113,6 +115,7 @@ impl Attempt {
             exclusive: None,
             is_mailing: false,
             has_replaced_token: false,
+            redacts_all: false,
             session: HttpSession::new(now, nonce, memory, Files::default()),
             responses: Vec::new(),
             keep: SavedState::default(),
@@ -143,6 +146,27 @@ impl Attempt {
         Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
+    /// Redacts values from every error and warning, even those of settings that are not secrets.
+    #[doc(hidden)]
+    pub fn redact(&mut self, values: &Redactor) {
+        self.session.hidden.add_all(values);
+        self.redacts_all = true;
+    }
+
+    #[cold]
+    fn redact_reports(&mut self, step: &mut Step) {
+        let error = match step {
+            Step::Done(Outcome::Retry { error, .. } | Outcome::Fail { error, .. }) => Some(error),
+            _ => None,
+        };
+        let warnings = self.warnings.iter_mut().flat_map(|it| &mut it.texts);
+        let failures = self.replaced.iter_mut().flat_map(|it| &mut it.texts);
+        let failures = failures.map(|it| &mut it.error);
+        for text in warnings.chain(failures).chain(&mut self.unreached).chain(error) {
+            *text = self.session.hidden.hide(text);
+        }
+    }
+
     /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
     pub fn step(&mut self, job: &Job, fed: SessionInput) -> Step {
         if let Some(request) = self.single_request.clone() {
@@ -168,7 +192,7 @@ impl Attempt {
         } else {
             self.session.feed(&job.sender(), fed)
         };
-        let step = match next {
+        let mut step = match next {
             Next::Turn(response) => {
                 self.responses.extend(response);
                 self.turn(job)
@@ -182,6 +206,9 @@ impl Attempt {
             }
             next => next.into(),
         };
+        if self.redacts_all {
+            self.redact_reports(&mut step);
+        }
         self.is_mailing = matches!(step, Step::Mail(_));
         self.exclusive = match step {
             Step::Mail(_) => {

@@ -309,7 +309,7 @@ mod tests {
             (grant("may: [write]"), "may[0]: unknown permission \"write\"; use one of health, "),
             (grant("may: [basic]"), "unknown permission"),
             (grant("may: []"), "no permission; add"),
-            (grant("may: read"), "write `- ` before each element"),
+            (grant("may: {read: 1}"), "write `- ` before each element"),
             (grant("may: [silence], scope: {}"), "the scope is empty; name a label"),
             (grant("may: [silence], scope: "), "the scope is empty; name a label"),
             (grant("may: [silence], scopes: {a: [b]}"), "field scopes not found"),

@@ -29,7 +29,7 @@ keys! {
         "matchers": ["matcher"] => required(),
         /// Names of the time intervals in which the window mutes.
         "during": ["string"] => or_derived("always"),
-        /// RFC 3339 timestamp from which the window mutes nothing.
+        /// RFC 3339 timestamp from which the window mutes nothing. A plain date means 00:00 UTC.
         "until": "string" => or_derived("no end"),
         /// Reason for the window, shown in the web UI.
         "comment": "string",
@@ -98,11 +98,15 @@ fn read_during(at: &Cursor<'_>, intervals: &mut IntervalNames) -> Result<Vec<Arc
 
 fn read_until(at: &Cursor<'_>) -> Result<Timestamp, Abort> {
     let text = at.text().unwrap_or_default();
-    parse_rfc3339(text).map(|it| it.at).map_err(|_| {
-        at.fail(format!(
-            "{text:?} is not a valid RFC 3339 timestamp; write for example 2027-06-30T00:00:00Z"
-        ))
-    })
+    parse_rfc3339(text)
+        .or_else(|_| parse_rfc3339(&format!("{text}T00:00:00Z")))
+        .map(|it| it.at)
+        .map_err(|_| {
+            at.fail(format!(
+                "{text:?} is not a valid RFC 3339 timestamp or date; write for example \
+             2027-06-30T00:00:00Z or 2027-06-30"
+            ))
+        })
 }
 
 /// Reports the names that no time interval of the main file has.

@@ -71,7 +71,7 @@ fn bad_maintenance_windows_are_refused_with_file_line_and_fix() {
         ("{name: b, matchers: [a=b], during: [nights]}", "\"nights\"; define it under"),
         ("{name: b, matchers: [a=b], during: []}", "remove it to mute always"),
         ("{name: b, matchers: [a=b], during: }", "remove it to mute always"),
-        ("{name: b, matchers: [a=b], until: 2027-06-30}", "2027-06-30T00:00:00Z"),
+        ("{name: b, matchers: [a=b], until: 2027-06-31}", "2027-06-30T00:00:00Z"),
         ("{name: b, matchers: [a=b], until: }", "2027-06-30T00:00:00Z"),
     ];
     let valid = "{name: a, matchers: [a=b], during: [night, old], until: 2027-06-30T00:00:00Z}";

@@ -190,10 +190,7 @@ impl<'a> Cursor<'a> {
             let of_key =
                 Self { node: key, path: path.clone(), field: "", key: None, log: self.log };
             let is_merged = is_replaced(key, &entries[i + 1..]);
-            // Merged matchers accumulate instead of being replaced.
-            let accumulates =
-                ["match", "match_re", "matchers"].iter().any(|end| name.ends_with(end));
-            if is_merged && !accumulates {
+            if key.is_overridden(&entries[i + 1..]) {
                 continue;
             }
             if is_merged {
@@ -334,6 +331,17 @@ impl<'a> Cursor<'a> {
     /// Collects a type error for this value.
     pub fn wrong_type(&self, wanted: &str, hint: &str) {
         self.mistyped(wanted, hint);
+    }
+}
+
+impl Node {
+    /// Returns whether this key of a map with fixed keys has no effect, given the entries after it.
+    #[doc(hidden)]
+    pub fn is_overridden(&self, later: &[(Self, Self)]) -> bool {
+        let name = self.text().unwrap_or_default();
+        // Merged matchers accumulate instead of being replaced.
+        is_replaced(self, later)
+            && !["match", "match_re", "matchers"].iter().any(|end| name.ends_with(end))
     }
 }
 

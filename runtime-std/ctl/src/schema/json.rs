@@ -36,6 +36,11 @@ fn of_section(section: &Section) -> Value {
 
 fn of_key(key: &DeclaredKey) -> Value {
     let mut schema = of_type(&key.type_name);
+    if key.accepts_single_value {
+        let is_map = key.type_name.starts_with("map of ");
+        let list = if is_map { &mut schema["additionalProperties"] } else { &mut schema };
+        *list = json!({"anyOf": [list["items"], list]});
+    }
     // Draft 7 ignores every keyword next to `$ref`.
     if schema.get("$ref").is_some() {
         schema = json!({"allOf": [schema]});

@@ -97,7 +97,7 @@ impl Reader<'_, '_> {
             text = String::from_utf8_lossy(&joined).into_owned();
             name = format!("{name} and {}", more.name);
         }
-        let settings = Settings::default().with_config_file(&path);
+        let settings = Settings::default().with_config_file(&path).without_variables();
         let note = |error: &dyn ToString| value.note(error.to_string());
         let mut config = load_config(text.as_bytes(), &settings).map_err(|it| note(&it)).ok()?;
         if let Some(patterns) =

@@ -1,0 +1,203 @@
+//! Finds everything in a configuration that Alertmanager rejects or cannot render.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{
+    Config, TemplateFile,
+    expand::{OPENING, substitute},
+    extensions,
+    source::decode,
+    walk::{MAIN, Place, Schema},
+};
+use crate::{
+    template::{Set, Symbol, symbols},
+    yaml::{self, Cursor, Log, Node, Value},
+};
+
+/// Alertmanager's template functions, including Go's, by the minor version that has them.
+const FUNCTIONS: [(u32, &str); 3] = [
+    (
+        33,
+        "and append call date dict eq ge gt html humanizeDuration index join js le len list lt \
+         match ne not now or print printf println reReplaceAll safeHtml safeUrl since slice \
+         stringSlice title toJson toLower toUpper trimSpace tz urlUnescape urlquery",
+    ),
+    (34, "base64decode base64encode mustToDate routeLabels toDate"),
+    (35, "addDuration"),
+];
+
+/// The keys that Alertmanager added after 0.33: the minor version, the section and the key.
+const NEWER_KEYS: [(u32, &str, &str); 15] = [
+    (34, "route", "labels"),
+    (34, "sigv4", "external_id"),
+    (34, "event_recorder", "stdout_outputs"),
+    (34, "webhook_output", "batch"),
+    (34, "webhook_output", "batch_max_events"),
+    (34, "webhook_output", "batch_max_bytes"),
+    (34, "webhook_output", "batch_flush_interval"),
+    (35, "file_output", "name"),
+    (35, "kafka_output", "name"),
+    (35, "stdout_output", "name"),
+    (35, "webhook_output", "name"),
+    (35, "incidentio_config", "metadata"),
+    (35, "rocketchat_config", "message_text"),
+    (35, "slack_config", "post_updates_to_thread"),
+    (35, "telegram_config", "timeout"),
+];
+
+/// The consequences of a rollback, each as `FILE:LINE...: text`.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Rollback {
+    /// The settings that Alertmanager rejects, or with which it loses notifications.
+    pub obstacles: Vec<String>,
+    /// The sections of the extensions file, which stop working.
+    pub losses: Vec<String>,
+}
+
+impl Rollback {
+    /// Compares a configuration, loaded from `text` in `file`, with Alertmanager 0.`minor`.
+    pub fn of(
+        config: &Config,
+        file: &str,
+        text: &[u8],
+        templates: &[TemplateFile],
+        minor: u32,
+    ) -> Self {
+        let mut found = Self::default();
+        let Ok(texts) = extensions::split(text) else { return found };
+        let parse = |text| yaml::load(&decode(text).ok()?).ok()?;
+        let Some(mut root) = parse(texts.main) else { return found };
+        let sources = || templates.iter().filter_map(|it| Some((&it.path, decode(&it.text).ok()?)));
+        let mut target = Target { minor, receivers: receiver_names(&root), defined: Set::new() };
+        // Syntax errors are reported when the configuration is completed.
+        sources().for_each(|(path, text)| drop(target.defined.parse(path, &text)));
+        let mut unknown_key: Option<String> = None;
+        Schema::new().walk(&mut root, MAIN, &mut |place, node| {
+            let rest = unknown_key.as_ref().and_then(|it| place.path.strip_prefix(it));
+            if rest.is_some_and(|it| it.starts_with(['.', '['])) {
+                return;
+            }
+            let of_key = target.key(place).inspect(|_| unknown_key = Some(place.path.into()));
+            let texts = of_key.map_or_else(|| target.value(place, node), |it| [it].into());
+            found.obstacles.extend(texts.iter().map(|it| format!("{file}:{}", place.problem(it))));
+        });
+        let known =
+            config.warnings.iter().filter(|it| it.0.text.starts_with("Alertmanager cannot"));
+        found.obstacles.extend(known.map(|it| config.warning_text(file, it)));
+        for (path, text) in sources() {
+            let all = target.template(&text).into_iter();
+            found.obstacles.extend(all.map(|(line, text)| format!("{path}:{line}: {text}")));
+        }
+        let (name, more) = texts.extensions.unwrap_or_default();
+        for (key, _) in parse(more).iter().flat_map(Node::entries) {
+            let (line, key) = (key.line, key.text().unwrap_or_default());
+            found.losses.push(format!("{name}:{line}: {key}: stops working after a rollback"));
+        }
+        found
+    }
+}
+
+/// The Alertmanager to return to.
+struct Target {
+    minor: u32,
+    /// The receivers of the main file.
+    receivers: Vec<String>,
+    /// The templates of the user's files.
+    defined: Set,
+}
+
+impl Target {
+    /// Describes a feature if the target lacks it. Alertmanager has it `since` a version, or never.
+    fn lacks(&self, feature: &str, since: Option<u32>) -> Option<String> {
+        match since {
+            None => Some(format!("only campana has {feature}; remove it")),
+            Some(since) => (since > self.minor)
+                .then(|| format!("{feature} needs Alertmanager 0.{since} or later; remove it")),
+        }
+    }
+
+    fn key(&self, place: &Place<'_>) -> Option<String> {
+        let newer = NEWER_KEYS.iter().find(|it| (it.1, it.2) == (place.section, place.key.name));
+        let since = if place.key.is_campana_only { None } else { Some(newer?.0) };
+        let text = self.lacks(&format!("the key {}", place.key.name), since)?;
+        let can_move = place.section == "receiver";
+        Some(text + if can_move { ", or move it to the extensions file" } else { "" })
+    }
+
+    fn value(&self, place: &Place<'_>, node: &Node) -> Vec<String> {
+        let mut found = Vec::new();
+        if place.type_name == "slack_config" && updates_without_url(node) {
+            found.extend(self.lacks("update_message without an api_url beside it", Some(35)));
+        }
+        let Some(text) = node.text().filter(|it| !it.is_empty() && !node.is_null()) else {
+            return found;
+        };
+        drop(substitute(text, |name| {
+            found.push(format!(
+                "Alertmanager does not expand ${{env:{name}}}; write the value, or use a *_file key"
+            ));
+            Ok(String::new())
+        }));
+        if found.is_empty() && text.contains(OPENING) {
+            found.push("Alertmanager reads ${env: and $${env: literally; write the value".into());
+        }
+        if place.key.is_template {
+            found.extend(self.template(text).into_iter().map(|(_, text)| text));
+        }
+        if place.key.name == "receiver" && !self.receivers.iter().any(|it| it == text) {
+            found.push(format!("receiver {text:?} is only in the extensions file; define it here"));
+        }
+        if place.key.name == "weekdays" && wraps_around(text) {
+            found.extend(self.lacks("a range that continues after Saturday", Some(35)));
+        }
+        found
+    }
+
+    fn template(&self, text: &str) -> Vec<(usize, String)> {
+        let check = |symbol: Symbol| match symbol {
+            Symbol::Function(name) => {
+                let known = FUNCTIONS.iter().find(|it| it.1.split(' ').any(|it| *it == *name));
+                self.lacks(&format!("the template function {name}"), known.map(|it| it.0))
+            }
+            Symbol::Field(name) => {
+                let since = match &*name {
+                    "AcknowledgeURL" | "SilenceURL" => None,
+                    "RouteLabels" | "Join" => Some(34),
+                    _ => return None,
+                };
+                self.lacks(&format!("the template field .{name}"), since)
+            }
+            Symbol::Template(name) => {
+                let is_own = name.trim_start_matches('_').starts_with("campana")
+                    && self.defined.names().all(|it| *it != *name);
+                self.lacks(&format!("the template {name:?}"), None).filter(|_| is_own)
+            }
+            _ => None,
+        };
+        symbols(text).into_iter().filter_map(|(line, it)| Some((line, check(it)?))).collect()
+    }
+}
+
+fn receiver_names(root: &Node) -> Vec<String> {
+    let lists = root.entries().iter().filter(|(key, _)| key.text() == Some("receivers"));
+    let receivers = lists.flat_map(|(_, list)| match &list.value {
+        Value::List(items) => &items[..],
+        _ => &[],
+    });
+    let names = receivers.flat_map(Node::entries).filter(|(key, _)| key.text() == Some("name"));
+    names.filter_map(|(_, name)| name.text()).map(String::from).collect()
+}
+
+/// Returns whether a Slack integration has the settings on which older versions crash.
+fn updates_without_url(slack: &Node) -> bool {
+    let value = |name| slack.entries().iter().rfind(|it| it.0.text() == Some(name)).map(|it| &it.1);
+    let is_true = |it: &Node| Cursor::root(it, &Log::default()).boolean() == Some(true);
+    value("update_message").is_some_and(is_true) && value("api_url").is_none_or(Node::is_null)
+}
+
+fn wraps_around(weekdays: &str) -> bool {
+    let days = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
+    let index = |day: &str| days.iter().position(|it| day.to_lowercase().starts_with(it));
+    weekdays.split_once(':').is_some_and(|(first, last)| index(first) > index(last))
+}
