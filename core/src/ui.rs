@@ -191,6 +191,9 @@ impl Page {
             "/history" => Self::Past(PastChoice::read(&last, all("filter"))),
             "/what-if" => Self::WhatIf(WhatIfChoice::read(&last)),
             _ => {
+                if let Some(token) = path.strip_prefix(crate::template::ShortLink::PATH) {
+                    return Self::find(acknowledge::PATH, &[("link".into(), token.into())]);
+                }
                 if let Some(fingerprint) = path.strip_prefix("/alerts/") {
                     let days = last("days").and_then(|days| days.parse().ok());
                     let fingerprint = fingerprint.to_owned();

@@ -5,6 +5,7 @@
 //! - `#! told {…}` an alert as JSON: labels, annotations, generatorURL, startsAt, endsAt
 //! - `#! firing NAME`, `#! resolved NAME` an alert with nothing but a name
 //! - `#! group {…}` the group's labels, `#! reason TEXT` the reason for the notification
+//! - `#! new NAME` the only new firing alert, `#! step NUMBER` an escalation step after 15 minutes
 //! - `#! file PATH TEXT` a file's content; other files are missing
 //! - `#! environment NAME VALUE` an environment variable
 //! - `#! answer STATUS TEXT` the server's next response, `#! header NAME VALUE` one of its headers
@@ -37,7 +38,7 @@ use campana_core::{
     config::{LoadOptions, Origin, load},
     label::{Labels, Mode},
     nflog::{self, Reason},
-    notify::{Attempt, Integration, Job, Notification, NotificationAlert, Step},
+    notify::{Attempt, Integration, Job, News, Notification, NotificationAlert, Step},
     template,
     time::{Stamp, Timestamp, rfc3339::parse_api},
 };
@@ -50,6 +51,7 @@ struct Case {
     alerts: Vec<NotificationAlert>,
     group: Labels,
     reason: String,
+    news: News,
     files: BTreeMap<String, String>,
     environment: Environment,
     responses: Vec<Result<HttpResponse, String>>,
@@ -101,6 +103,11 @@ impl Case {
                 "told" => case.alerts.push(parse_alert(&json(rest))),
                 "firing" => case.alerts.push(named(None)),
                 "resolved" => case.alerts.push(named(Some("2024-01-02T00:00:00Z"))),
+                "new" => case.news.new = Some([named(None).hash].into()),
+                "step" => {
+                    case.news.step = rest.parse().unwrap();
+                    case.news.unacknowledged_for = Duration::from_secs(905);
+                }
                 "group" => case.group = labels(&json(rest)),
                 "reason" => rest.clone_into(&mut case.reason),
                 "file" => drop(case.files.insert(first.into(), second.replace("\\n", "\n"))),
@@ -173,6 +180,7 @@ impl Case {
             }
             let mut attempt =
                 Attempt::new(Timestamp::from_parts(now, 5_000_000), 7, Arc::clone(&memory));
+            attempt.set_news(self.news.clone());
             let mut fed = SessionInput::Start;
             loop {
                 let step = attempt.step(&job, fed);

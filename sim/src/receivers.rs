@@ -114,7 +114,10 @@ impl Receivers {
             Behaviour::Hangs => (0, Reaction::Nothing),
             Behaviour::Responds { status, headers, after } => (
                 status,
-                Reaction::After(after, Ok(HttpResponse { status, headers, body: Vec::new() })),
+                Reaction::After(
+                    after,
+                    Ok(HttpResponse { status, headers, body: confirmation(exchange).into() }),
+                ),
             ),
         };
         let path = path_of(exchange.url.expose()).to_owned();
@@ -179,6 +182,19 @@ fn path_of(url: &str) -> &str {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let path = rest.find('/').map_or("", |at| &rest[at..]);
     path.split(['?', '#']).next().unwrap_or_default()
+}
+
+/// Returns the body with which a service confirms a message, if its integration requires one.
+fn confirmation(exchange: &Exchange) -> &'static str {
+    match host_name(exchange.url.expose()) {
+        "dingtalk" => r#"{"errcode":0}"#,
+        "feishu" => r#"{"code":0}"#,
+        "matrix" => r#"{"event_id":"$1"}"#,
+        "ntfy" => r#"{"event":"message"}"#,
+        "slack" => "ok",
+        _ if exchange.url.expose().contains("/Accounts/") => r#"{"status":"queued"}"#,
+        _ => "",
+    }
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ pub mod job;
 pub mod json;
 mod news;
 pub mod pair;
+mod rejection;
 pub mod render;
 pub mod route_labels;
 pub mod sample_render;

@@ -36,6 +36,7 @@ pub(crate) fn mask_config<'a>(actor: Option<&Actor>, yaml: &'a str) -> Cow<'a, s
         return yaml.into();
     }
     let (mut out, mut section, mut key) = (String::new(), "", "");
+    let mut listed = 0;
     for line in yaml.split_inclusive('\n') {
         let mut value = line.trim_start_matches([' ', '-']);
         if let Some((name, rest)) = value.split_once(':') {
@@ -46,6 +47,10 @@ pub(crate) fn mask_config<'a>(actor: Option<&Actor>, yaml: &'a str) -> Cow<'a, s
             && value.bytes().all(|it| it.is_ascii_digit() || b"+-()./ \"'\n".contains(&it));
         if ROUTING_KEYS.contains(&section) {
             out += line;
+        } else if key == "to" && is_number && !line.contains(':') {
+            // Twilio's list must have distinct valid numbers. No country code starts with 0.
+            listed += 1;
+            out += &format!("{}'+{listed:03}'\n", &line[..line.len() - value.len()]);
         } else if KEYS.contains(&key) && is_number {
             out += &format!("{}{MASK}\n", &line[..line.len() - value.len()]);
         } else {
@@ -107,6 +112,8 @@ mod tests {
              from: Ops\n  url: http://h/?n=<secret>&x=1\n"
         );
         assert_eq!(mask_config(Some(&reader), &yaml), masked);
+        let list = mask_config(Some(&reader), "  to:\n  - \"+15555550100\"\n  - \"+12\"\n");
+        assert_eq!(list, "  to:\n  - '+001'\n  - '+002'\n");
         assert_eq!(mask_config(None, &yaml), yaml);
         assert_eq!(
             mask_json_errors(

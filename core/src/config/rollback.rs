@@ -162,7 +162,10 @@ impl Target {
             }
             Symbol::Field(name) => {
                 let since = match &*name {
-                    "AcknowledgeURL" | "SilenceURL" => None,
+                    "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
+                    | "Headline" | "IsNew" | "IsRecovery" | "LeadingAlerts" | "NewAlerts"
+                    | "ReplyCode" | "Subject" | "Summary" | "UnacknowledgedFor"
+                    | "UnchangedAlerts" => None,
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };

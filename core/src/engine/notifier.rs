@@ -10,6 +10,7 @@ pub(crate) mod fallback;
 pub(crate) mod lease;
 mod news;
 mod on_call;
+mod pacing;
 mod peer_log;
 pub(crate) mod receiver_tests;
 mod recipients;
@@ -107,6 +108,7 @@ pub(super) struct Notifier {
     /// The keys whose last delivery failed, until the next flush continues with them.
     failed: BTreeMap<Key, Open>,
     throttles: Throttles,
+    pacing: pacing::Pacing,
     leases: Leases,
     fallbacks: Fallbacks,
     tests: ReceiverTests,
@@ -170,6 +172,7 @@ impl Notifier {
             open: Map::new(),
             failed: BTreeMap::new(),
             throttles: Throttles::default(),
+            pacing: pacing::Pacing::default(),
             leases: Leases::new(settings.cluster.peer_timeout, settings.cluster.gossip_interval),
             fallbacks: Fallbacks::default(),
             tests: ReceiverTests::new(external_url.clone()),
@@ -463,6 +466,7 @@ impl Notifier {
     /// Records that a peer wrote the log entry of a key.
     pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key) {
         self.leases.on_peer_entry(now, key);
+        self.pacing.on_peer_entry(now, key);
     }
 
     /// Begins a shutdown. Every delivery that has failed or waits for this member's turn is sent at

@@ -29,6 +29,7 @@ use crate::{
     id::AlertId,
     label::{Labels, Matcher, Matchers, Mode, parse},
     on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
+    template::ShortLink,
     time::duration::format_prometheus,
     wire::json::Json,
 };
@@ -76,26 +77,51 @@ pub(crate) fn parse_matcher_sets<'a>(
     texts.map(set).collect()
 }
 
-/// Renders the page for the alerts that `filter`, `receiver` and `alert` of the query select.
+/// Renders the page for the alerts that `link`, `filter`, `receiver` and `alert` of the query select.
 pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let all = |name| query.iter().filter(move |(key, _)| key == name).map(|(_, it)| &**it);
+    let link = match all("link").next_back().map(ShortLink::parse) {
+        Some(None) => return damaged(cx, "it is incomplete"),
+        link => link.flatten(),
+    };
     let filter: Vec<Matcher> = match parse_matcher_sets(cx.about.mode, all("filter")) {
         Ok(sets) => sets.iter().flat_map(Matchers::iter).cloned().collect(),
-        Err(why) => {
-            return frame(
-                cx,
-                &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } },
-            );
-        }
+        Err(why) => return damaged(cx, &why.to_string()),
     };
-    let (receiver, alert) = (all("receiver").next_back(), all("alert").next_back());
-    let is_selected = |(id, entry): &(AlertId, &Entry)| {
+    let alert = all("alert").next_back();
+    let is_listed = |entry: &Entry| link.as_ref().is_some_and(|it| it.lists(entry.fingerprint.0));
+    let is_selected = |(_, entry): &(AlertId, &Entry)| {
         filter.iter().all(|it| it.matches(&entry.alert.labels))
             && alert.is_none_or(|it| it.as_bytes() == entry.fingerprint.digits())
-            && receiver.is_none_or(|it| reaches(cx, *id, entry, it))
+            && link.as_ref().is_none_or(|it| is_listed(entry) || it.matches(&entry.alert.labels))
     };
     let alerts = cx.view.alerts.iter().map(|(id, entry)| (AlertId(id), entry));
-    page(cx, query, &filter, &alerts.filter(is_selected).map(|it| it.0).collect::<Vec<_>>())
+    let mut alerts: Vec<_> = alerts.filter(is_selected).collect();
+
+    let mut names = cx.view.config.receivers.iter().map(|it| &*it.name);
+    let named = link.as_ref().and_then(|link| names.find(|it| link.has_receiver(it)));
+    let mut note = None;
+    if let Some(receiver) = all("receiver").next_back().or(named) {
+        let is_reached = |it: &(AlertId, &Entry)| reaches(cx, it.0, it.1, receiver);
+        // A reload may have given the alerts to another receiver.
+        if alerts.iter().any(is_reached)
+            && alerts.iter().filter(|it| is_listed(it.1)).all(is_reached)
+        {
+            alerts.retain(is_reached);
+        } else {
+            note = Some("The alerts that match this link now go to another receiver.");
+        }
+    }
+    let is_incomplete = link.as_ref().is_some_and(|it| alerts.len() < it.count);
+    if is_incomplete && alerts.iter().all(|it| it.1.alert.is_resolved(cx.now)) {
+        // The missing alerts may still fire.
+        alerts.clear();
+    }
+    page_with_note(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
+}
+
+fn damaged(cx: Context<'_>, why: &str) -> Markup {
+    frame(cx, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
 /// Returns whether a receiver gets an alert: from a route, a step, or as the fallback of those.
@@ -114,6 +140,16 @@ fn reaches(cx: Context<'_>, id: AlertId, entry: &Entry, receiver: &str) -> bool 
 
 /// Renders the page for some alerts, all of which satisfy `filter`.
 pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[AlertId]) -> Markup {
+    page_with_note(cx, query, filter, ids, None)
+}
+
+fn page_with_note(
+    cx: Context<'_>,
+    query: &Query,
+    filter: &[Matcher],
+    ids: &[AlertId],
+    note: Option<&str>,
+) -> Markup {
     let entries = ids.iter().filter_map(|id| cx.view.alerts.get(id.0));
     let (resolved, mut firing): (Vec<&Entry>, Vec<&Entry>) =
         entries.partition(|it| it.alert.is_resolved(cx.now));
@@ -126,7 +162,8 @@ pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[Al
                         (if resolved.len() == 1 { "The alert" } else { "The alerts" })
                         " resolved at " (cx.time(at)) "."
                     },
-                    None => "No such alert is firing; it has probably resolved.",
+                    None => "This server cannot find the alerts of this link, so their state is \
+                        unknown. Check the list of all alerts.",
                 }
             }
         };
@@ -150,6 +187,7 @@ pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[Al
         @if query.iter().any(|(name, _)| name == LATE) {
             p.error role="alert" { "Nothing was acknowledged: the alerts had resolved. These fire now." }
         }
+        @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
         @if outside > 0 {
             // The script shows the verdict if the page has no form.

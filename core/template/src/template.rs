@@ -9,6 +9,7 @@ mod arithmetic;
 mod ast;
 mod builtin;
 mod call_error;
+mod changes;
 mod clock;
 mod compare;
 mod data;
@@ -33,9 +34,11 @@ pub(crate) mod parse;
 mod print;
 mod quote;
 pub(crate) mod set;
+mod short_link;
 pub(crate) mod static_check;
 mod strings;
 mod structure;
+mod subject;
 mod symbols;
 #[cfg(test)]
 mod tests;
@@ -44,6 +47,10 @@ mod value;
 
 #[doc(hidden)]
 pub use self::symbols::{Symbol, symbols};
+#[doc(hidden)]
+pub use self::{
+    changes::Changes, links::unquote_meta, markdown::escape_markdown, short_link::ShortLink,
+};
 pub use self::{
     clock::{Time, Zone},
     env::{Env, Limits, RouteLabel},
@@ -55,6 +62,4 @@ pub use self::{
     truncate::{truncate_bytes, truncate_chars},
     value::{Alert, Data, Depth, IntType, Kv, Pair, Safe, StringsType, Text, Value},
 };
-#[doc(hidden)]
-pub use self::{links::unquote_meta, markdown::escape_markdown};
 pub use crate::wire::url::escape_query;

@@ -4,6 +4,7 @@
 #! firing A3
 #! firing A4
 #! firing A5
+#! answer 201 {"sid":"SM1"}
 route: {receiver: x}
 receivers:
 - name: x

@@ -1,12 +1,12 @@
 #! answer 400 {}
 #! broken connection reset
-#! answer 201 {}
+#! answer 201 {"sid":"SM1"}
 #! answer 503 {}
 #! broken connection reset
 #! answer 503 {}
-#! answer 201 {}
+#! answer 201 {"sid":"SM1"}
 #! answer 503 {}
-#! answer 201 {}
+#! answer 201 {"sid":"SM1"}
 #! after 1
 #! after 1
 #! after 1

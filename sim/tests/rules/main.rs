@@ -9,6 +9,7 @@ mod heartbeats;
 mod incident;
 mod isolation;
 mod maintenance;
+mod messages;
 mod owed;
 mod recipients;
 mod restart;

@@ -48,6 +48,7 @@ fn receiver(mocks: &Mocks, secret: &str) -> Value {
     let twilio = |mode: &str, to: &[&str]| {
         json!({
             "api_url": url("twilio"), "account_sid": "AC1", "auth_token": secret,
+            "send_resolved": true,
             "from": "+15555550100", "to": to, "mode": mode,
         })
     };
@@ -134,8 +135,8 @@ fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
         assert!(resolved.to_lowercase().contains("resolved"), "{destination}: {resolved}");
         assert!(firing.contains("DiskFull db00: 磁盘"), "{firing}");
         let has_link = !["ntfy", "Calls +15555550104"].contains(&&*destination);
-        assert_eq!(firing.contains("/acknowledge?filter=alertname"), has_link, "{firing}");
-        assert!(!resolved.contains("/acknowledge"), "{resolved}");
+        assert_eq!(firing.contains("/a/"), has_link, "{firing}");
+        assert!(!resolved.contains("/a/"), "{resolved}");
     }
     assert!(host.log().iter().any(|line| line.contains("rejected the request for +15555550101")));
     for (integration, count) in [("feishu", 2), ("webhook", 0)] {

@@ -128,8 +128,8 @@ pub const TRY_LATER: &str = "try-later";
 /// own code is not used, since 502 to 504 would be taken for an outage.
 pub(crate) const ALL_REFUSED: u16 = 550;
 
-/// The reply code for too many recipients in one transaction.
-const TOO_MANY_RECIPIENTS: u16 = 452;
+/// The reply codes for too many recipients in one transaction (RFC 5321, section 4.5.3.1.10).
+const TOO_MANY_RECIPIENTS: [u16; 2] = [452, 552];
 
 /// The I/O state of a session.
 enum State {
@@ -427,7 +427,7 @@ impl Session {
                 self.result = Some(Ok(HttpResponse { status: code, headers: Vec::new(), body }));
                 let accepted = mem::take(&mut self.accepted);
                 self.refused.retain(|it| !accepted.contains(&it.address));
-                let left = self.refused.iter().filter(|it| it.code == TOO_MANY_RECIPIENTS);
+                let left = self.refused.iter().filter(|it| TOO_MANY_RECIPIENTS.contains(&it.code));
                 let left: Vec<String> = left.map(|it| it.address.clone()).collect();
                 if left.is_empty() {
                     self.quit_or_keep_open();

@@ -11,6 +11,7 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use super::{
     Integration, Job, Kind, News,
     email::LoginState,
+    rejection,
     render::{Diagnostics, Role, TemplateFailure},
     service::{AttemptContext, NO_RESPONSE, NextAction, SavedState},
 };
@@ -55,6 +56,8 @@ pub struct Attempt {
     responses: Vec<HttpResponse>,
     keep: SavedState,
     news: News,
+    /// The optional parts that are omitted because the service rejected them.
+    rejected: Vec<&'static str>,
     /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<FallbackReport>,
     /// Whether template failures have already been recorded in this attempt.
@@ -120,6 +123,7 @@ impl Attempt {
             responses: Vec::new(),
             keep: SavedState::default(),
             news: News::default(),
+            rejected: Vec::new(),
             replaced: None,
             has_reported_fallback: false,
             warnings: None,
@@ -402,9 +406,32 @@ impl Attempt {
         }
     }
 
+    /// Builds the last request again without the optional parts that its response blames, if it had
+    /// any. An attempt does so only once.
+    #[cold]
+    fn without_rejected(&mut self, job: &Job) -> Option<(NextAction, Diagnostics)> {
+        let (last, answers) = self.responses.split_last().filter(|_| self.rejected.is_empty())?;
+        let rejected = rejection::blamed_parts(job.integration.name, last);
+        if rejected.is_empty() {
+            return None;
+        }
+        let diagnostics = Diagnostics { rejected, ..Diagnostics::default() };
+        let context = AttemptContext { answers, ..self.context(job, &diagnostics) };
+        let next = job.integration.kind.turn(&context).ok();
+        let next = next.filter(|_| diagnostics.has_dropped.get())?;
+        self.responses.pop();
+        self.rejected.clone_from(&diagnostics.rejected);
+        Some((next, diagnostics))
+    }
+
     fn turn(&mut self, job: &Job) -> Step {
-        let diagnostics = Diagnostics::default();
-        let turn = job.integration.kind.turn(&self.context(job, &diagnostics));
+        let mut diagnostics = Diagnostics { rejected: self.rejected.clone(), ..Default::default() };
+        let mut turn = job.integration.kind.turn(&self.context(job, &diagnostics));
+        if let Ok(NextAction::Done(Outcome::Fail { .. }, _)) = turn
+            && let Some(again) = self.without_rejected(job)
+        {
+            (turn, diagnostics) = (Ok(again.0), again.1);
+        }
         self.record_warnings(job, &diagnostics);
         self.record_fallbacks(job, diagnostics);
         let request = match turn {

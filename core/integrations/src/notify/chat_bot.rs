@@ -3,8 +3,10 @@
 use alloc::{format, string::String};
 
 use serde_json::Value as Json;
+use sha2::{Digest as _, Sha256};
 
 use super::{
+    data::Data,
     fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     service::AttemptContext,
 };
@@ -51,6 +53,21 @@ pub(super) fn render_body(
     let message = render.message_within("message", message, &form, &fits);
     render.finish()?;
     Ok(body(&title, &message))
+}
+
+/// Returns the ID by which a service drops a duplicate: the same for retries, and another for the
+/// next flush. A retry whose content has changed gets another too, or the change would be lost.
+pub(super) fn message_id(context: &AttemptContext<'_>) -> String {
+    let mut digest = Sha256::new().chain_update(context.digest());
+    for entry in Data::new(context.job, 0).alerts {
+        digest.update(entry.hash.to_le_bytes());
+        digest.update([u8::from(entry.resolved)]);
+    }
+    if context.news.is_step() {
+        digest.update(context.news.step.to_le_bytes());
+    }
+    digest.update(context.diagnostics.rejected.concat());
+    crate::hash::hex(&digest.finalize()[..16])
 }
 
 /// What the body of a response says about a message.

@@ -142,6 +142,16 @@ impl Constraint {
         }
     }
 
+    /// Returns whether the constraint is a maximum length, which `text` exceeds.
+    pub(super) fn is_too_long(self, text: &str) -> bool {
+        match self {
+            Self::Bytes(max) => text.len() > max,
+            Self::Chars(max) | Self::Ascii(max) => text.len() > max && text.chars().count() > max,
+            Self::Utf16(max) => text.len() > max && text.encode_utf16().count() > max,
+            _ => false,
+        }
+    }
+
     /// Repairs a map, and returns whether it violated the constraint.
     pub(super) fn repair_map(self, map: &mut BTreeMap<String, String>) -> bool {
         let Self::TotalChars(max) = self else { return false };

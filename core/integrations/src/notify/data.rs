@@ -3,7 +3,7 @@
 use alloc::{string::String, vec::Vec};
 use core::cmp::Ordering;
 
-use super::{Job, Notification, NotificationAlert};
+use super::{Job, News, Notification, NotificationAlert};
 use crate::{label::Labels, nflog::Reason};
 
 /// The data of one integration's notification.
@@ -39,6 +39,11 @@ impl<'a> Data<'a> {
     /// The limit is applied first: the status and the common labels and annotations reflect only
     /// the remaining alerts.
     pub fn new(job: &'a Job, max_alerts: u64) -> Self {
+        Self::with_news(job, max_alerts, &News::default())
+    }
+
+    /// As [`new`](Self::new). The limit prefers the firing alerts that have joined the group.
+    pub(super) fn with_news(job: &'a Job, max_alerts: u64, news: &News) -> Self {
         let mut alerts = sorted(job.sent_alerts());
         let mut truncated = 0;
         if max_alerts > 0
@@ -46,6 +51,10 @@ impl<'a> Data<'a> {
             && alerts.len() > max
         {
             truncated = (alerts.len() - max) as u64;
+            let has_joined = |it: &NotificationAlert| !it.resolved && news.is_new(it);
+            if news.new.is_some() && alerts[max..].iter().any(|it| has_joined(it)) {
+                alerts.sort_by_key(|it| !has_joined(it));
+            }
             alerts.truncate(max);
         }
         Self { truncated, ..Self::about(&job.notification, alerts, job.reason) }

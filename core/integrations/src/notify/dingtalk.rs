@@ -62,12 +62,12 @@ impl DingtalkConfig {
         at_most_one(at, "secret", !self.secret.is_empty(), !self.secret_file.is_empty())
     }
 
-    fn body(&self, title: &str, message: &str, is_firing: bool) -> String {
+    fn body(&self, title: &str, message: &str, id: &str, mentions: bool) -> String {
         // Brackets that a space follows cannot be a link, and every default title has a pair.
         let heading = escape_markdown(title).replace("&#91;", "[").replace("&#93; ", "] ");
         let mut text = format!("### {heading}\n\n{}", message.trim_end());
         let mut at = Object::new();
-        if is_firing {
+        if mentions {
             // A member is mentioned only if both `at` and the text name them.
             let members = self.mention_mobiles.iter().chain(&self.mention_user_ids);
             for (index, member) in members.enumerate() {
@@ -79,8 +79,9 @@ impl DingtalkConfig {
         }
         Object::new()
             .text("msgtype", "markdown")
+            .text("msgUuid", id)
             .raw("markdown", &Object::new().text("title", title).text("text", &text).done())
-            .raw("at", &at.boolean("isAtAll", is_firing && self.mention_all).done())
+            .raw("at", &at.boolean("isAtAll", mentions && self.mention_all).done())
             .done()
     }
 }
@@ -96,8 +97,11 @@ impl Service for DingtalkConfig {
         if let [response, ..] = context.answers {
             return Ok(chat_bot::judge(context, response, verdict).into());
         }
+        let members = self.mention_mobiles.len() + self.mention_user_ids.len();
+        let mentions = context.mentions(self.mention_all || members > 0);
+        let id = chat_bot::message_id(context);
         let body = chat_bot::render_body(context, &self.title, &self.message, |title, message| {
-            self.body(title, message, context.is_firing())
+            self.body(title, message, &id, mentions)
         })?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         let mut request = Request::post_json(url, body).secret(url);
@@ -118,7 +122,7 @@ fn verdict(body: &Json) -> Verdict {
     let code = &body["errcode"];
     match code.as_i64().or_else(|| code.as_str()?.parse().ok()) {
         Some(0) => Verdict::Accepted,
-        Some(130_101 | 410_100) => Verdict::RateLimited,
+        Some(130_101 | 410_100 | 660_026) => Verdict::RateLimited,
         // -1 means that the system is busy.
         None | Some(-1) => Verdict::Unconfirmed,
         Some(_) => Verdict::Rejected,

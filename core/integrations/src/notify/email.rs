@@ -324,7 +324,8 @@ impl EmailConfig {
         if !self.headers.contains_key("Message-Id") {
             headers.push(("Message-Id".to_string(), message_id(context)));
         }
-        if self.threading.enabled {
+        // An escalation step must not end up in a muted thread.
+        if self.threading.enabled && !context.news.is_step() {
             let root = self.thread_root(context);
             headers.push(("References".to_string(), root.clone()));
             headers.push(("In-Reply-To".to_string(), root));

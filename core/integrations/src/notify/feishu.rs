@@ -67,11 +67,17 @@ impl FeishuConfig {
         }
     }
 
-    fn card(&self, title: &str, message: &str, is_firing: bool) -> String {
+    fn card(&self, title: &str, message: &str, context: &AttemptContext<'_>) -> String {
+        let mentions = context.mentions(self.mention_all || !self.mention_user_ids.is_empty());
+        let color = match (context.needs_attention(), context.is_firing()) {
+            (true, _) => "red",
+            (false, true) => "blue",
+            (false, false) => "green",
+        };
         // Only the settings mention somebody: a tag in the text may come from an alert.
         let mut content = disable_mentions(message.trim_end(), "<at");
         let ids = self.mention_user_ids.iter().map(String::as_str);
-        let ids = ids.chain(self.mention_all.then_some("all")).filter(|_| is_firing);
+        let ids = ids.chain(self.mention_all.then_some("all")).filter(|_| mentions);
         for (index, id) in ids.enumerate() {
             content += &format!("{}<at id={id}></at>", if index == 0 { "\n\n" } else { " " });
         }
@@ -79,7 +85,7 @@ impl FeishuConfig {
         let title = disable_mentions(title, "<at");
         let header = Object::new()
             .raw("title", &element("plain_text", &title))
-            .text("template", if is_firing { "red" } else { "green" })
+            .text("template", color)
             .done();
         let elements = json::list([element("markdown", &content)]);
         Object::new().raw("header", &header).raw("elements", &elements).done()
@@ -108,7 +114,7 @@ impl Service for FeishuConfig {
             if let Some(sign) = &sign {
                 body.text("timestamp", &seconds).text("sign", sign);
             }
-            let card = self.card(title, message, context.is_firing());
+            let card = self.card(title, message, context);
             body.text("msg_type", "interactive").raw("card", &card).done()
         })?;
         let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
@@ -123,10 +129,11 @@ fn verdict(body: &Json) -> Verdict {
     // Older servers report success only as `StatusCode`.
     match body["code"].as_i64().or_else(|| body["StatusCode"].as_i64()) {
         Some(0) => Verdict::Accepted,
-        Some(11_232 | 99_991_400) => Verdict::RateLimited,
+        Some(11_232 | 11_233 | 99_991_400) => Verdict::RateLimited,
         // This code also means a malformed request.
         Some(9499) if is_too_many => Verdict::RateLimited,
+        // 19006 is an internal error.
+        None | Some(19_006) => Verdict::Unconfirmed,
         Some(_) => Verdict::Rejected,
-        None => Verdict::Unconfirmed,
     }
 }

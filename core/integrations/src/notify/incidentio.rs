@@ -109,7 +109,9 @@ impl Service for IncidentioConfig {
         render.finish()?;
         let mut json = write_body(&render.data, &metadata);
         if json.len() > BODY_MAX {
-            // As in Alertmanager: keep only the first alert, and leave the other fields unchanged.
+            // As in Alertmanager: keep only one alert, and leave the common labels unchanged.
+            render.data = render.ranked();
+            render.data.truncated += render.data.alerts.len() as u64 - 1;
             render.data.alerts.truncate(1);
             json = write_body(&render.data, &metadata);
             render.warn(format!("the body must be at most {BODY_MAX} bytes; sent the first alert"));
@@ -166,7 +168,8 @@ fn write_body(data: &Data<'_>, metadata: &BTreeMap<String, String>) -> String {
 fn detail(body: &[u8]) -> String {
     let Ok(json) = serde_json::from_slice::<Json>(body) else { return String::new() };
     let text = |value: &Json| value.as_str().unwrap_or_default().to_string();
-    let errors = json["errors"].as_array().into_iter().flatten().map(text);
+    let errors = json["errors"].as_array().into_iter().flatten();
+    let errors = errors.map(|it| text(it.get("message").or(it.get("code")).unwrap_or(it)));
     let parts =
         [text(&json["message"]), text(&json["error"]), errors.collect::<Vec<_>>().join(", ")];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": ")

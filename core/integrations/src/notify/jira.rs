@@ -238,9 +238,7 @@ impl JiraConfig {
         let description = render.message("description", &self.description.template, &form);
         let is_written = is_wanted("description") && (is_new || self.description.is_updated());
         if !description.is_empty() && is_written {
-            let path = self.api_url.0.split('?').next().unwrap_or_default();
-            let json = if path.trim_end_matches('/').ends_with("/3") {
-                // API version 3 accepts only documents, and would reject plain text.
+            let json = if self.needs_documents() {
                 issue::compact(&description).unwrap_or_else(|| issue::document(&description))
             } else {
                 json::text(&description)
@@ -259,7 +257,22 @@ impl JiraConfig {
         Object::new().raw("fields", &object.done()).done()
     }
 
-    /// The third and fourth requests: reopens or resolves the issue to match the alerts.
+    /// Makes an escalation step visible, since an update that changes nothing notifies nobody.
+    fn comment_on_step(&self, context: &AttemptContext<'_>, issue: &Issue) -> Request {
+        let template = "Escalation step {{ .EscalationStep }}: unacknowledged for \
+                        {{ .UnacknowledgedFor }}. Acknowledge: {{ .AcknowledgeURL }}";
+        let text = context.render(0).text(template);
+        let text = if self.needs_documents() { issue::document(&text) } else { json::text(&text) };
+        let body = Object::new().raw("body", &text).done();
+        self.request("POST", self.url(&format!("{}/comment", issue.path())), Some(body))
+    }
+
+    /// Returns whether the API has version 3, which rejects plain text.
+    fn needs_documents(&self) -> bool {
+        self.api_url.0.split('?').next().unwrap_or_default().trim_end_matches('/').ends_with("/3")
+    }
+
+    /// The last two requests: reopens or resolves the issue to match the alerts.
     fn apply_transition(
         &self,
         context: &AttemptContext<'_>,
@@ -346,6 +359,17 @@ impl Service for JiraConfig {
         require_success(context, write_response, &write_prefix(found.as_ref()))?;
         match found {
             None => Ok(Outcome::Delivered.into()),
+            Some(issue) if context.news.is_step() => {
+                let Some((comment, responses)) = responses.split_first() else {
+                    return Ok(self.comment_on_step(context, &issue).into());
+                };
+                // The account may lack the permission to comment.
+                match require_success(context, comment, "failed to comment on the escalation: ") {
+                    Err(Outcome::Fail { error, .. }) => context.warn(error),
+                    result => result?,
+                }
+                self.apply_transition(context, &issue, responses)
+            }
             Some(issue) => self.apply_transition(context, &issue, responses),
         }
     }

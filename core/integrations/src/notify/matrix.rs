@@ -8,12 +8,10 @@ use alloc::{
 use core::time::Duration;
 
 use serde_json::Value as Json;
-use sha2::{Digest as _, Sha256};
 
 use super::{
     chat_bot::{self, Verdict, disable_mentions},
     constraint::{Constraint::Required, Rule},
-    data::Data,
     destination::Identity,
     fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
@@ -24,7 +22,6 @@ use crate::{
     client::{
         Cause, HttpConfig, Outcome, Request, Secret, outcome::fail, request::RETRY_AFTER_MAX,
     },
-    hash::hex,
     schema::{Context, Url, schema},
     wire::url::{escape, is_unreserved},
     yaml::{Abort, Cursor},
@@ -85,13 +82,14 @@ impl MatrixConfig {
     }
 
     /// Returns the mentions. Even if empty, they keep clients from searching the text for names.
-    fn mentions(&self, is_firing: bool) -> String {
+    fn mentions(&self, context: &AttemptContext<'_>) -> String {
+        let is_wanted = context.mentions(self.mention_all || !self.mention_user_ids.is_empty());
         let mut mentions = Object::new();
-        if is_firing && !self.mention_user_ids.is_empty() {
+        if is_wanted && !self.mention_user_ids.is_empty() {
             let ids = self.mention_user_ids.iter().map(|id| json::text(id));
             mentions.raw("user_ids", &json::list(ids));
         }
-        if is_firing && self.mention_all {
+        if is_wanted && self.mention_all {
             mentions.boolean("room", true);
         }
         mentions.done()
@@ -149,25 +147,14 @@ impl Service for MatrixConfig {
         if !html.trim().is_empty() {
             body.text("format", "org.matrix.custom.html").text("formatted_body", &safe(&html));
         }
-        let body = body.raw("m.mentions", &self.mentions(context.is_firing())).done();
+        let body = body.raw("m.mentions", &self.mentions(context)).done();
         let mut path = String::from("/_matrix/client/v3/rooms/");
         escape(&mut path, room.trim(), is_unreserved);
-        path += &format!("/send/m.room.message/{}", transaction_id(context, &render.data));
+        path += &format!("/send/m.room.message/{}", chat_bot::message_id(context));
         let url = Url::new(self.api_url.0.trim_end_matches('/')).extended(&path, &[]);
         let token = context.inline_or_file(&self.access_token, &self.access_token_file);
         let request =
             Request::post_json(url, body).header("Authorization", format!("Bearer {token}"));
         Ok(Request { method: "PUT", reads_answer: true, ..request }.into())
     }
-}
-
-/// Returns the ID by which the server drops a duplicate: the same for retries, and another for the
-/// next flush. A retry whose alerts have changed gets another too, or the change would be lost.
-fn transaction_id(context: &AttemptContext<'_>, data: &Data<'_>) -> String {
-    let mut digest = Sha256::new().chain_update(context.digest());
-    for entry in &data.alerts {
-        digest.update(entry.hash.to_le_bytes());
-        digest.update([u8::from(entry.resolved)]);
-    }
-    hex(&digest.finalize()[..16])
 }

@@ -258,6 +258,7 @@ impl MattermostConfig {
         } else {
             let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);
             let text = render.message("text", &self.text, &form);
+            let text = render.fit_constraints("text (with attachments)", &self.text, &form, text);
             let attachments = self.attachments.iter().map(|one| one.body(render)).collect();
             (render.repair("text (with attachments)", text, ""), attachments)
         };

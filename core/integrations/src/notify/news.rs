@@ -3,7 +3,8 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::NotificationAlert;
+use super::{NotificationAlert, data::Data};
+use crate::{label::Severity, nflog::Reason, template::Changes};
 
 /// The changes since an integration's last notification of a group. The notifier computes them for
 /// each attempt, and they are never stored. By default, every alert is new.
@@ -60,5 +61,42 @@ impl News {
     pub fn acknowledged_by(&self, alert: &NotificationAlert) -> Option<&Arc<str>> {
         let index = self.acknowledged.binary_search_by_key(&alert.hash, |it| it.0).ok()?;
         Some(&self.acknowledged[index].1)
+    }
+
+    /// Returns whether resolutions are the only reason for a notification of these alerts.
+    pub(super) fn is_recovery<'a>(
+        &self,
+        alerts: impl Iterator<Item = &'a NotificationAlert>,
+        reason: Reason,
+    ) -> bool {
+        let mut new = alerts.filter(|it| self.is_new(it)).peekable();
+        reason != Reason::RepeatIntervalElapsed && new.peek().is_some() && new.all(|it| it.resolved)
+    }
+
+    /// Orders the alerts for a message that cannot have them all: its reason first, then by
+    /// severity.
+    pub(super) fn rank(&self, data: &mut Data<'_>) {
+        let is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);
+        data.alerts.sort_by_cached_key(|it| {
+            let (is_new, is_acknowledged) = (self.is_new(it), self.acknowledged_by(it).is_some());
+            let leads = is_new && it.resolved == is_recovery;
+            (!leads, it.resolved, !is_new, is_acknowledged, Severity::of(&it.alert.labels))
+        });
+    }
+
+    /// Returns the news as templates see it.
+    pub(super) fn for_templates(&self, data: &Data<'_>) -> Changes {
+        let mut changes = Changes::default();
+        for alert in &data.alerts {
+            let id = alert.fingerprint.0;
+            changes.unchanged.extend((!self.is_new(alert)).then_some(id));
+            changes.acknowledged.extend(self.acknowledged_by(alert).map(|it| (id, it.clone())));
+        }
+        changes.unchanged.sort_unstable();
+        changes.acknowledged.sort_unstable();
+        changes.is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);
+        (changes.step, changes.unacknowledged_for) = (self.step, self.unacknowledged_for);
+        changes.reply_code.clone_from(&self.reply_code);
+        changes
     }
 }

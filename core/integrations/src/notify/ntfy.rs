@@ -6,13 +6,14 @@ use alloc::{
     vec::Vec,
 };
 
+use serde_json::Value as Json;
+
 use super::{
     chat_bot::{self, Verdict},
     constraint::{
         Constraint::{self, Bytes, List, OneLine, OneOfOr, Required, StartsWith, Valid},
         Rule,
     },
-    data::Data,
     destination::Identity,
     fallback_message::{FALLBACK_BYTES_MAX, FieldFormat, Markup},
     json::{self, Object},
@@ -20,7 +21,7 @@ use super::{
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{HttpConfig, Outcome, Request, Secret},
+    client::{HttpConfig, Outcome, Request, Secret, outcome::fail},
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };
@@ -36,6 +37,9 @@ const LINK: &[Constraint] = &[
     StartsWith(&["http://", "https://"]),
     Valid("at most 2000 bytes", |it| json::text(it).len() <= 2002),
 ];
+/// The values of `priority`.
+const PRIORITIES: &[&str] =
+    &["1", "2", "3", "4", "5", "min", "low", "default", "high", "max", "urgent", ""];
 
 schema! {
     /// Publishes a push notification to an ntfy topic. Either `topic` or `topic_file` is required.
@@ -58,7 +62,7 @@ schema! {
         pub title: String = r#"{{ template "campana.title" . }}"#.to_string() => templated(),
         /// Text of the notification, in plain text.
         pub message: String = r#"{{ template "campana.list" . }}"#.to_string() => templated(),
-        /// Priority, from 1 to 5.
+        /// Priority, from 1 to 5, or `min`, `low`, `default`, `high`, `max` or `urgent`.
         pub priority: String => templated().or_derived("the label `severity`"),
         /// Tags or emoji names, separated by commas.
         pub tags: String => templated(),
@@ -98,7 +102,7 @@ impl Service for NtfyConfig {
     const CONSTRAINTS: &'static [Rule] = &[
         ("title", &[OneLine, Bytes(TITLE_BYTES_MAX)]),
         ("message", &[Required]),
-        ("priority", &[OneOfOr(&["1", "2", "3", "4", "5", ""], "5")]),
+        ("priority", &[OneOfOr(PRIORITIES, "5")]),
         ("tags", &[List(10, 30)]),
         ("click_url", LINK),
         ("acknowledge_url", LINK),
@@ -118,9 +122,16 @@ impl Service for NtfyConfig {
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
+            let mut is_garbled = false;
             let outcome = chat_bot::judge(context, response, |body| {
+                is_garbled = is_published_verbatim(body);
                 if body["event"] == "message" { Verdict::Accepted } else { Verdict::Unconfirmed }
             });
+            if is_garbled {
+                return Err(fail(
+                    "ntfy published the request as plain text; remove the topic from api_url",
+                ));
+            }
             return Ok(outcome.into());
         }
         let mut render = context.render(0);
@@ -129,7 +140,14 @@ impl Service for NtfyConfig {
         let form = FieldFormat::line(Markup::Plain, TITLE_BYTES_MAX);
         let title = render.message("title", &self.title, &form);
         let priority = render.optional("priority", &self.priority, "5");
-        let priority = priority.parse().unwrap_or_else(|_| priority_by_severity(&render.data));
+        let priority = match &*priority {
+            "1" | "min" => 1,
+            "2" | "low" => 2,
+            "3" | "default" => 3,
+            "4" | "high" => 4,
+            "" => default_priority(context),
+            _ => 5,
+        };
         let tags = render.optional("tags", &self.tags, "");
         let tags: Vec<_> = tags.split(',').map(str::trim).filter(|it| !it.is_empty()).collect();
         let click = render.optional("click_url", &self.click_url, "");
@@ -166,10 +184,19 @@ impl Service for NtfyConfig {
     }
 }
 
-/// Returns the priority of the most severe firing alert. Priority 3 and above make a sound, so an
-/// unknown severity does, and a resolved notification does not.
-fn priority_by_severity(data: &Data<'_>) -> i64 {
-    let firing = data.alerts.iter().filter(|entry| !entry.resolved);
+/// Returns whether the published message is the JSON request itself, or has it as an attachment.
+fn is_published_verbatim(body: &Json) -> bool {
+    let text = body["message"].as_str().unwrap_or_default();
+    body["priority"].is_null()
+        && (text.starts_with(r#"{"topic":"#) || body["attachment"].is_object())
+}
+
+/// Returns the priority of the most severe firing alert that is new or unacknowledged. Priority 3
+/// and above make a sound, so an unknown severity and a step do, and good news does not.
+fn default_priority(context: &AttemptContext<'_>) -> i64 {
+    let (news, needs_attention) = (context.news, context.needs_attention());
+    let firing = context.job.sent_alerts().filter(|it| needs_attention && !it.resolved);
+    let firing = firing.filter(|it| news.is_new(it) || news.acknowledged_by(it).is_none());
     let priorities = firing.map(|entry| {
         match &*entry.alert.labels.get("severity").unwrap_or_default().to_ascii_lowercase() {
             "critical" | "page" => 5,
@@ -178,5 +205,5 @@ fn priority_by_severity(data: &Data<'_>) -> i64 {
             _ => 3,
         }
     });
-    priorities.max().unwrap_or(2)
+    priorities.fold(if news.is_step() { 3 } else { 2 }, i64::max)
 }

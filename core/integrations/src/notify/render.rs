@@ -7,6 +7,8 @@
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
 
+mod shorten;
+
 use alloc::{
     collections::BTreeMap,
     format,
@@ -19,7 +21,7 @@ use core::cell::{Cell, OnceCell, RefCell};
 use serde_json::Value as Json;
 
 use super::{
-    NotificationAlert,
+    News, NotificationAlert,
     constraint::{self, Constraint, Repair, Rule},
     data::{Data, status},
     fallback_message::{self, FieldFormat, Markup},
@@ -71,9 +73,23 @@ pub(super) struct Diagnostics {
     pub(super) lacks_template: Cell<bool>,
     /// The first destination that rendered empty; collected only with `skips_optional`.
     pub(super) empty_destination: OnceCell<&'static str>,
+    /// The optional parts that the service has rejected in this attempt.
+    pub(super) rejected: Vec<&'static str>,
+    /// Whether the message had one of them.
+    pub(super) has_dropped: Cell<bool>,
 }
 
 impl Diagnostics {
+    /// Returns whether a part of the message has to be omitted, and records it if so.
+    pub(super) fn drops(&self, part: &str) -> bool {
+        let is_rejected = self.rejected.contains(&part);
+        if is_rejected {
+            self.has_dropped.set(true);
+            self.add_warning(format!("the service rejected the message; sent it without {part}"));
+        }
+        is_rejected
+    }
+
     /// Adds a warning for the operator, unless it is a duplicate.
     pub(super) fn add_warning(&self, text: String) {
         let mut warnings = self.warnings.borrow_mut();
@@ -114,6 +130,9 @@ pub struct Render<'a> {
     /// The data as a template value. Built lazily, since many integrations render no template.
     value: OnceCell<Value>,
     set: &'a Set,
+    news: Option<&'a News>,
+    /// `set` with the news, if there is any. Built lazily too.
+    set_with_news: OnceCell<Option<Set>>,
     env: Env<'a>,
     error: Option<String>,
     diagnostics: Option<&'a Diagnostics>,
@@ -134,6 +153,8 @@ impl<'a> Render<'a> {
             data,
             value,
             set,
+            news: None,
+            set_with_news: OnceCell::new(),
             env,
             error,
             diagnostics,
@@ -148,6 +169,13 @@ impl<'a> Render<'a> {
     #[must_use]
     pub(super) fn with_character_references(mut self) -> Self {
         self.uses_references = true;
+        self
+    }
+
+    /// Gives templates the changes that the notification reports.
+    #[must_use]
+    pub(super) const fn with_news(mut self, news: &'a News) -> Self {
+        self.news = Some(news);
         self
     }
 
@@ -168,9 +196,12 @@ impl<'a> Render<'a> {
     /// Renders a human-readable field. If its template fails, returns the fallback message.
     pub fn message(&mut self, field: &str, template: &str, form: &FieldFormat) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
-        let text = text.unwrap_or_else(|error| {
-            fallback(&self.data, field, &error.to_string(), form, self.uses_references)
-        });
+        let text = match text {
+            Ok(text) => self.fit_constraints(field, template, form, text),
+            Err(error) => {
+                fallback(&self.ranked(), field, &error.to_string(), form, self.uses_references)
+            }
+        };
         self.repair_message(field, text, form)
     }
 
@@ -190,6 +221,9 @@ impl<'a> Render<'a> {
 
     /// Applies the constraints of a field whose substitute is `default`.
     pub(super) fn repair(&mut self, field: &str, text: String, default: &str) -> String {
+        if !text.is_empty() && self.diagnostics.is_some_and(|it| it.drops(field)) {
+            return String::new();
+        }
         self.apply(field, text, &|_| (default.into(), sent_instead(default)))
     }
 
@@ -209,46 +243,12 @@ impl<'a> Render<'a> {
         }
     }
 
-    /// Renders a human-readable field for a message with a size limit. If `fits` rejects the full
-    /// text, renders it with fewer alerts and appends the number omitted.
-    pub fn message_within(
-        &mut self,
-        field: &str,
-        template: &str,
-        form: &FieldFormat,
-        fits: &dyn Fn(&str) -> bool,
-    ) -> String {
-        let whole = self.message(field, template, form);
-        if fits(&whole) {
-            return whole;
-        }
-        self.warn(format!("{field} makes the message too large for the service; shortened"));
-        // Binary search: `few` alerts are known to fit, and `many` are known not to.
-        let (mut few, mut many) = (0, self.data.alerts.len());
-        let mut best = None;
-        while many - few > 1 {
-            let count = few.midpoint(many);
-            let data = self.data.with_first(count);
-            let left = self.data.alerts.len() - count;
-            let mut render = Render::new(data, self.set, self.env.now);
-            render.uses_references = self.uses_references;
-            let text = render.message(field, template, form) + &format!("\n\n... and {left} more");
-            if fits(&text) {
-                few = count;
-                best = Some(text);
-            } else {
-                many = count;
-            }
-        }
-        best.unwrap_or_else(|| cut_to_fit(&whole, fits))
-    }
-
     /// Renders a human-readable structure, like [`structure`](Self::structure). If a template in it
     /// fails, returns the fallback message.
     pub fn message_structure(&mut self, field: &str, any: &Any, form: &FieldFormat) -> Json {
         let json = self.render_structure(Role::Told, field, any);
         json.unwrap_or_else(|error| {
-            Json::String(fallback_message::write(&self.data, field, &error.to_string(), form))
+            Json::String(fallback_message::write(&self.ranked(), field, &error.to_string(), form))
         })
     }
 
@@ -256,7 +256,7 @@ impl<'a> Render<'a> {
     /// other than a template error.
     pub fn replace(&mut self, field: &str, why: &str, form: &FieldFormat) -> String {
         self.fail(Role::Told, field, "", why.into());
-        fallback_message::write(&self.data, field, why, form)
+        fallback_message::write(&self.ranked(), field, why, form)
     }
 
     /// Renders an optional field, such as a colour or an image. If its template fails, returns
@@ -342,7 +342,7 @@ impl<'a> Render<'a> {
                 None => continue,
                 Some(Repair::Value(value, how)) => (value, how.into()),
                 Some(Repair::Choice(value)) => (value.clone(), sent_instead(&value)),
-                Some(Repair::Substitute) => substitute(&self.data),
+                Some(Repair::Substitute) => substitute(&self.ranked()),
             };
             self.warn(constraint.warning(field, &text, &how));
             text = repaired;
@@ -351,6 +351,14 @@ impl<'a> Render<'a> {
             self.filled.extend(constraint::dependency(self.rules, field));
         }
         text
+    }
+
+    fn set(&self) -> &Set {
+        let own = self.set_with_news.get_or_init(|| {
+            let news = self.news.filter(|it| **it != News::default())?;
+            Some(self.set.with_changes(news.for_templates(&self.data)))
+        });
+        own.as_ref().unwrap_or(self.set)
     }
 
     fn value(&self) -> &Value {
@@ -375,9 +383,9 @@ impl<'a> Render<'a> {
             return Ok("-".into());
         }
         let text = if is_html {
-            self.set.render_html(template, self.value(), &self.env)
+            self.set().render_html(template, self.value(), &self.env)
         } else if template.contains("{{") {
-            self.set.render(template, self.value(), &self.env)
+            self.set().render(template, self.value(), &self.env)
         } else {
             return Ok(template.into());
         };
@@ -403,7 +411,7 @@ impl<'a> Render<'a> {
         if self.error.is_some() {
             return Ok(Json::Null);
         }
-        let json = json.and_then(|json| render_json(&json, self.set, self.value(), &self.env));
+        let json = json.and_then(|json| render_json(&json, self.set(), self.value(), &self.env));
         json.inspect_err(|error| match error {
             StructureError::Template(error) => self.fail_template(role, field, "", error),
             StructureError::NotJson(why) => self.fail(role, field, "", why.clone()),
@@ -487,14 +495,6 @@ fn fallback(
 
 fn sent_instead(value: &str) -> String {
     if value.is_empty() { "omitted".into() } else { format!("sent {value:?}") }
-}
-
-/// Returns the longest prefix of `text` that fits with `...` appended.
-fn cut_to_fit(text: &str, fits: &dyn Fn(&str) -> bool) -> String {
-    let cut = |end: usize| format!("{}...", &text[..end]);
-    let ends: Vec<usize> = text.char_indices().map(|(end, _)| end).collect();
-    let count = ends.partition_point(|end| fits(&cut(*end)));
-    cut(count.checked_sub(1).map_or(0, |last| ends[last]))
 }
 
 /// Renders every string in a structure and parses the result as YAML, since that is how users write

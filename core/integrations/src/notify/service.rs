@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    Job, News,
+    Job, News, NewsKind,
     constraint::Rule,
     data::Data,
     destination::Identity,
@@ -211,9 +211,10 @@ impl<'a> AttemptContext<'a> {
     /// Returns a template renderer for the notification's data, with at most `max_alerts` alerts (0
     /// means all).
     pub fn render(&self, max_alerts: u64) -> Render<'a> {
-        let data = Data::new(self.job, max_alerts);
+        let data = Data::with_news(self.job, max_alerts, self.news);
         let render = Render::new(data, &self.job.templates, self.now);
         render
+            .with_news(self.news)
             .with_diagnostics(self.diagnostics)
             .constrained(self.job.integration.kind.constraints())
     }
@@ -221,6 +222,18 @@ impl<'a> AttemptContext<'a> {
     /// Returns whether any alert of the notification fires.
     pub fn is_firing(&self) -> bool {
         self.job.sent_alerts().any(|entry| !entry.resolved)
+    }
+
+    /// Returns whether the notification asks for a reaction, which good news does not.
+    pub(super) fn needs_attention(&self) -> bool {
+        self.is_firing()
+            && self.news.kind != NewsKind::Acknowledgement
+            && !self.news.is_recovery(self.job.sent_alerts(), self.job.reason)
+    }
+
+    /// Returns whether the message mentions people, if the settings name any.
+    pub(super) fn mentions(&self, names_any: bool) -> bool {
+        self.needs_attention() && !(names_any && self.diagnostics.drops("mentions"))
     }
 
     /// Returns the hexadecimal hash of the group's key, by which other systems know the group.

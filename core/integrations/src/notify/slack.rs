@@ -92,7 +92,8 @@ impl SlackConfig {
             _ => None,
         };
         let [ts, channel] = STORED.map(stored);
-        if self.reuses_message() {
+        // An edit or a thread reply would hide an escalation step.
+        if self.reuses_message() && !context.news.is_step() {
             Some(PostedMessage { ts: ts?, channel: channel? })
         } else {
             None
@@ -167,7 +168,7 @@ impl SlackConfig {
         if let Some(error) = refusal {
             render
                 .warn(format!("Slack refused the content with {error}; sent the fallback message"));
-            let text = fallback_message::write(&render.data, "the message", error, &form);
+            let text = fallback_message::write(&render.ranked(), "the message", error, &form);
             return body.text("text", &text).raw("attachments", "[]").done();
         }
         body.some_text("text", &render.message("message_text", &self.message_text, &form));

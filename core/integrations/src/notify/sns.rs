@@ -191,6 +191,8 @@ impl SnsConfig {
             let mark = ("truncated".to_string(), "true".to_string());
             let room = room.saturating_sub(attribute_size((&mark.0, &mark.1)));
             render.warn(format!("message must be at most {} bytes; truncated", room.min(max)));
+            let fits = |text: &str| text.len() <= room.min(max);
+            text = render.shorten("message", &self.message, &lines, text, &fits);
             text.truncate(text.floor_char_boundary(room.min(max)));
             attributes.insert(mark.0, mark.1);
         }

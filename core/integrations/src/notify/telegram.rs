@@ -108,6 +108,16 @@ impl TelegramConfig {
         if self.is_only_markup(&message) {
             message = render.repair_message("message", String::new(), &form);
         }
+        let fits = |text: &str| {
+            let length = match (&*self.parse_mode, is_plain) {
+                _ if text.len() <= MESSAGE_CHARS_MAX => return true,
+                ("HTML", _) => visible_html_text(text).chars().count(),
+                ("Markdown" | "MarkdownV2", false) => visible_markdown_len(text),
+                _ => text.chars().count(),
+            };
+            length <= MESSAGE_CHARS_MAX
+        };
+        let message = render.shorten("message", &self.message, &form, message, &fits);
         let visible = match (&*self.parse_mode, is_plain) {
             ("HTML", true) => visible_html_text(&message),
             ("HTML", false) if visible_html_text(&message).chars().count() > MESSAGE_CHARS_MAX => {
@@ -220,7 +230,7 @@ impl Service for TelegramConfig {
             body.text("disable_notification", "true");
         }
         body.text("disable_web_page_preview", "true");
-        if self.message_thread_id != 0 {
+        if self.message_thread_id != 0 && !context.diagnostics.drops("message_thread_id") {
             body.text("message_thread_id", &self.message_thread_id.to_string());
         }
         if !is_plain {

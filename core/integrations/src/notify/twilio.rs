@@ -10,6 +10,7 @@ use core::time::Duration;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::{
+    chat_bot::{self, Verdict},
     constraint::{Constraint::Required, Rule},
     destination::Identity,
     fallback_message::{FieldFormat, Markup},
@@ -17,7 +18,7 @@ use super::{
     service::{AttemptContext, DEFERRED, NO_RESPONSE, NextAction, SavedState, Service},
 };
 use crate::{
-    client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry, secret::MASK},
+    client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry},
     nflog::Value,
     schema::{Context, Url, schema},
     template::escape_query,
@@ -41,7 +42,7 @@ schema! {
     /// Sends an SMS or makes a phone call through Twilio. Either `auth_token` or `auth_token_file`
     /// is required.
     pub struct TwilioConfig as "twilio_config" check Self::check {
-        /// Whether resolved notifications are sent.
+        /// Whether resolved notifications are sent. With `mode: call`, the default is `false`.
         pub send_resolved: bool = true; always,
         /// HTTP client settings. They replace the global ones as a whole.
         pub http_config: Option<HttpConfig> => or_global("http_config"),
@@ -49,7 +50,9 @@ schema! {
         pub api_url: Url = Url::new("https://api.twilio.com/"),
         /// SID of the account.
         pub account_sid: String => required(),
-        /// Auth token of the account.
+        /// SID of an API key, which then authenticates instead of the account.
+        pub api_key_sid: String,
+        /// Auth token of the account, or the secret of the API key.
         pub auth_token: Secret,
         /// File that contains the value of `auth_token`. Set only one of the two.
         pub auth_token_file: String,
@@ -77,6 +80,14 @@ impl TwilioConfig {
             "call" => r#"{{ template "campana.speech" . }}"#,
             mode => return Err(at.fail(format!("unknown mode {mode:?}; use sms or call"))),
         };
+        if self.mode == "call" {
+            let mut is_set = false;
+            at.entries(|key, value| {
+                is_set |= key == "send_resolved" && value.boolean().is_some();
+                Ok(())
+            })?;
+            self.send_resolved &= is_set;
+        }
         if self.message.is_empty() {
             self.message = default.into();
         }
@@ -101,8 +112,7 @@ impl TwilioConfig {
                  to twilio_configs"
             )));
         }
-        // A server with access rules prints the mask in place of each number.
-        for (index, number) in self.to.iter().enumerate().filter(|(_, it)| *it != MASK) {
+        for (index, number) in self.to.iter().enumerate() {
             let digits = number.strip_prefix('+').unwrap_or_default();
             if !(2..=15).contains(&digits.len()) || !digits.bytes().all(|it| it.is_ascii_digit()) {
                 return Err(at.fail(format!(
@@ -136,10 +146,12 @@ impl TwilioConfig {
         let path = format!("/2010-04-01/Accounts/{account}/{resource}.json");
         let url = Url::new(self.api_url.0.trim_end_matches('/')).extended(&path, &[]);
         let token = context.inline_or_file(&self.auth_token, &self.auth_token_file);
-        let credentials = STANDARD.encode(format!("{}:{token}", self.account_sid));
+        let user = if self.api_key_sid.is_empty() { &self.account_sid } else { &self.api_key_sid };
+        let credentials = STANDARD.encode(format!("{user}:{token}"));
         let request = Request {
             content_type: "application/x-www-form-urlencoded",
             body: format!("To={to}&From={from}&{key}={content}").into(),
+            reads_answer: true,
             timeout: Some(PHONE_REQUEST_TIMEOUT),
             ..Request::new("POST", url)
         };
@@ -233,7 +245,10 @@ fn conclude(context: &AttemptContext<'_>, numbers: &[&str], is_follow_up: bool) 
 fn judge(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
     match response.status {
         NO_RESPONSE => retry(String::from_utf8_lossy(&response.body)),
-        _ => context.judge_body(response, &[]),
+        _ => chat_bot::judge(context, response, |body| {
+            let is_accepted = body["sid"].is_string() || body["status"] == "queued";
+            if is_accepted { Verdict::Accepted } else { Verdict::Unconfirmed }
+        }),
     }
 }
 

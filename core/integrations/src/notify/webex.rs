@@ -66,7 +66,8 @@ impl Service for WebexConfig {
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
         if let [response, ..] = context.answers {
-            return Ok(context.judge_body(response, &[]).into());
+            // 423 means that the room is locked temporarily.
+            return Ok(context.judge_body(response, &[423]).into());
         }
         let mut render = context.render(0);
         let form = FieldFormat::lines(Markup::Markdown, FALLBACK_BYTES_MAX);

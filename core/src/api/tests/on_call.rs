@@ -394,6 +394,8 @@ fn the_form_acknowledges_only_the_alerts_that_its_page_shows() {
     let page = server.read(value(&response, "Location").expect("a redirect"));
     assert!(page.contains("Nothing to acknowledge. The alert resolved at 08:01."), "{page}");
     assert_eq!(server.json(LIST), json!([]));
+    let moved = server.read("/acknowledge?filter=instance%3Db&receiver=removed");
+    assert!(moved.contains("another receiver") && moved.contains("Acknowledge 1 alert"), "{moved}");
     let damaged = server.get("/acknowledge?filter=%7Ba");
     assert!(damaged.contains("The link is damaged") && !damaged.contains("<form"), "{damaged}");
 }

@@ -8,6 +8,7 @@ use super::{
     draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
     news,
+    pacing::Pacing,
     peer_log::PeerLog,
     recipients::{self, Audience},
     throttle::{Target, Urgency},
@@ -70,6 +71,11 @@ impl Notifier {
             {
                 return Verdict::Wait(wait, until);
             }
+        }
+        if Pacing::applies_to(&plan.log_key)
+            && let Some(until) = self.pacing.hold(cx, &self.deliveries, open.id)
+        {
+            return Verdict::Wait(Wait::RateLimit, Some(until));
         }
         let Some(cluster) = cx.cluster.filter(|cluster| cluster.member_count() > 1) else {
             return Verdict::Send(reason);
@@ -163,6 +169,9 @@ impl Notifier {
             let owed = draft.as_ref().map(|it| &it.owed);
             let news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
             self.deliveries.set_news(id, news);
+            if Pacing::applies_to(&plan.log_key) {
+                self.pacing.on_send(cx, &self.deliveries, id);
+            }
         }
         if let Some(audience) = audience {
             audience.write(&mut stored);

@@ -1,5 +1,5 @@
 //! The default templates, which integrations use unless the receiver sets its own. Users override
-//! them by name, so their names and output equal Alertmanager's.
+//! them by name, so their names and output equal Alertmanager's, except in an escalation step.
 
 use alloc::{
     format,
@@ -36,7 +36,7 @@ const EMAIL_PARTS: [(&str, &str); 6] = [
 ];
 
 /// Templates that are aliases of others.
-const ALIASES: [(&str, &str); 40] = [
+const ALIASES: [(&str, &str); 39] = [
     ("slack.default.title", "__subject"),
     ("slack.default.username", "__alertmanager"),
     ("slack.default.titlelink", "__alertmanagerURL"),
@@ -63,7 +63,6 @@ const ALIASES: [(&str, &str); 40] = [
     ("mattermost.default.title", "__subject"),
     ("mattermost.default.titlelink", "__alertmanagerURL"),
     ("slack.default.callbackid", ""),
-    ("slack.default.pretext", ""),
     ("slack.default.iconemoji", ""),
     ("slack.default.iconurl", ""),
     ("slack.default.text", ""),
@@ -103,7 +102,6 @@ fn aliases() -> String {
     for (name, of) in ALIASES {
         define(name, of);
     }
-    define("slack.default.fallback", "slack.default.title|slack.default.titlelink");
     out
 }
 

@@ -3,12 +3,14 @@
 use alloc::{format, string::String, vec::Vec};
 
 use super::{
+    Changes,
     ast::{At, Branch, Call, List, Node, Pipe, Templates, Tree},
     call_error::CallError,
     env::Env,
     error::{ExecError, ExecErrorKind},
-    print,
+    links, print,
     quote::quote,
+    subject,
     value::{Kv, Val, Value, entries},
 };
 use crate::time::zone::LocalZone;
@@ -39,6 +41,7 @@ pub(super) struct Exec<'a> {
     pub(super) route_labels: Kv,
     /// The root data.
     data: &'a Value,
+    changes: Option<&'a Changes>,
 }
 
 /// The control flow after a node.
@@ -56,6 +59,7 @@ pub(super) fn run<'a>(
     data: &'a Value,
     env: &'a Env<'a>,
     local: &'a LocalZone,
+    changes: Option<&'a Changes>,
 ) -> Result<String> {
     let root = Val::from(data.clone());
     let route_labels = match data {
@@ -76,11 +80,24 @@ pub(super) fn run<'a>(
         depth: 0,
         route_labels,
         data,
+        changes,
     };
     exec.vars.push(("$", root.clone()));
     exec.list(&root, &tree.root)?;
     exec.charge(0)?;
     Ok(exec.out)
+}
+
+/// Returns a field that only campana has. `root` is the data of the whole rendering.
+#[inline(never)]
+pub(super) fn computed_field(
+    value: &Value,
+    name: &str,
+    root: &Value,
+    changes: Option<&Changes>,
+) -> Option<Value> {
+    let found = changes.unwrap_or(&Changes::default()).field(value, name);
+    found.or_else(|| links::field(value, name, root)).or_else(|| subject::field(value, name, root))
 }
 
 /// Returns an execution error with its location.
@@ -238,7 +255,11 @@ impl<'a> Exec<'a> {
                 _ => (Value::int(i as i64).into(), value.item(i).unwrap_or_default()),
             };
             self.bind(&branch.pipe, index, &item)?;
+            let length = self.out.len();
             let flow = self.list(&item, &branch.list)?;
+            if self.changes.is_some_and(|it| it.omits(&item.value)) {
+                self.out.truncate(length);
+            }
             self.vars.truncate(mark);
             if flow == Flow::Break {
                 break;

@@ -9,52 +9,61 @@ use alloc::{
     vec::Vec,
 };
 
-use super::value::{Data, Kv, Pair, Value};
+use super::{
+    changes::fingerprint,
+    short_link::{self, ShortLink},
+    value::{Data, Pair, Value},
+};
 use crate::{
     label::{Matcher, Op},
     wire::url::{escape, is_unreserved},
 };
 
-/// The names by which templates ask for the links.
-pub(super) const FIELDS: [&str; 2] = ["AcknowledgeURL", SILENCE];
-const SILENCE: &str = "SilenceURL";
-
 /// The label that a fallback notification adds to its alerts. The stored alerts do not have it.
-const FALLBACK_LABEL: &str = "undelivered";
+pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
 /// Returns the link if `name` asks for it and `value` is a notification or an alert. `root` is the
 /// data of the whole rendering, since an alert does not know the external URL.
 pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
-    if !FIELDS.contains(&name) {
-        return None;
-    }
-    let external_url = if let Value::Data(data) = root { &*data.external_url } else { "" };
-    let labels = match value {
-        Value::Alert(alert) => alert.labels.pairs().into(),
-        // A silence also mutes future alerts, for which the group's labels would be too broad.
-        Value::Data(data) if name == SILENCE => firing_labels(data, &data.common_labels),
-        Value::Data(data) => firing_labels(data, &data.group_labels),
+    let path = match (value, name) {
+        (Value::Alert(alert), "SilenceURL") => silence(alert.labels.pairs()),
+        (Value::Data(data), "SilenceURL") => silence(&firing_labels(data)),
+        (Value::Alert(alert), "AcknowledgeURL") => acknowledge(&[fingerprint(alert)], "", &[]),
+        (Value::Data(data), "AcknowledgeURL") => {
+            let alerts = data.alerts.as_deref().unwrap_or_default().iter();
+            let alerts = alerts.filter(|it| it.status == data.status);
+            let fingerprints: Vec<u64> = alerts.map(|it| fingerprint(it)).collect();
+            let mut labels = firing_labels(data);
+            labels.sort_by_key(|it| {
+                let is_selective = matches!(&*it.name, "alertname" | "namespace" | "severity");
+                (data.group_labels.value_of(&it.name).is_none(), !is_selective)
+            });
+            acknowledge(&fingerprints, &unquote_meta(&data.receiver), &labels)
+        }
         _ => return None,
     };
-    let matchers = matchers(&labels);
-    if name == SILENCE {
-        let filter = parameter("filter", &format!("{{{}}}", matchers.join(",")));
-        return Some(Value::text(format!("{external_url}/silences/new?{filter}")));
-    }
-    let mut parameters: Vec<_> = matchers.iter().map(|it| parameter("filter", it)).collect();
-    if let Value::Data(data) = value {
-        parameters.push(parameter("receiver", &unquote_meta(&data.receiver)));
-    }
-    Some(Value::text(format!("{external_url}/acknowledge?{}", parameters.join("&"))))
+    let external_url = if let Value::Data(data) = root { &*data.external_url } else { "" };
+    Some(Value::text(format!("{external_url}{path}")))
 }
 
-/// Returns the labels that the firing alerts share, or `otherwise` if none fires.
-fn firing_labels(data: &Data, otherwise: &Kv) -> Vec<Pair> {
+fn acknowledge(fingerprints: &[u64], receiver: &str, labels: &[Pair]) -> String {
+    let labels = labels.iter().map(|it| (&*it.name, &*it.value));
+    let labels = labels.filter(|it| it.0 != FALLBACK_LABEL);
+    format!("{}{}", ShortLink::PATH, short_link::token(fingerprints, receiver, labels))
+}
+
+fn silence(labels: &[Pair]) -> String {
+    let mut path = String::from("/silences/new?filter=");
+    escape(&mut path, &format!("{{{}}}", matchers(labels).join(",")), is_unreserved);
+    path
+}
+
+/// Returns the labels that the firing alerts share, or all alerts if none fires.
+fn firing_labels(data: &Data) -> Vec<Pair> {
     let alerts = data.alerts.as_deref().unwrap_or_default();
     let firing: Vec<_> = alerts.iter().filter(|alert| &*alert.status == "firing").collect();
-    let Some(first) = firing.first() else { return otherwise.pairs().into() };
+    let Some(first) = firing.first() else { return data.common_labels.pairs().into() };
     if firing.len() == alerts.len() {
-        // These also cover the alerts that were omitted to shorten a message.
         return data.common_labels.pairs().into();
     }
     let is_shared = |pair: &&Pair| {
@@ -67,12 +76,6 @@ fn matchers(labels: &[Pair]) -> Vec<String> {
     let labels = labels.iter().filter(|pair| &*pair.name != FALLBACK_LABEL);
     let matchers = labels.filter_map(|pair| Matcher::new(&pair.name, Op::Equal, &pair.value).ok());
     matchers.map(|matcher| matcher.to_string()).collect()
-}
-
-fn parameter(name: &str, value: &str) -> String {
-    let mut out = format!("{name}=");
-    escape(&mut out, value, is_unreserved);
-    out
 }
 
 /// Reverses the escaping of regular expression metacharacters in `.Receiver`.
@@ -109,25 +112,10 @@ mod tests {
     }
 
     #[test]
-    fn the_link_of_a_notification_selects_its_firing_alerts() {
-        for (alerts, filters) in [
-            (&[FIRING, OTHER, RESOLVED][..], "filter=a%3D%221%22&filter=b%3D%222%22"),
-            (&[FIRING], "filter=a%3D%221%22"),
-            (&[RESOLVED], "filter=g%3D%221%22"),
-        ] {
-            let expected = format!("http://h/am/acknowledge?{filters}&receiver=db.x%20%5C");
-            assert_eq!(render("{{ .AcknowledgeURL }}", alerts), expected);
-        }
-    }
-
-    #[test]
-    fn the_link_of_an_alert_has_its_labels_as_matchers() {
-        let alert = r#"{"labels": {"a": "\"&)\n", "b c": "盘", "undelivered": "x"}}"#;
+    fn the_link_of_an_alert_encodes_its_fingerprint() {
         let text = r#"{{ define "one" }}{{ .AcknowledgeURL }}{{ end -}}
             {{ range .Alerts }}{{ template "one" . }}{{ end }}"#;
-        let expected = "http://h/am/acknowledge?filter=a%3D%22%5C%22%26%29%5Cn%22\
-                        &filter=%22b%20c%22%3D%22%E7%9B%98%22";
-        assert_eq!(render(text, &[alert]), expected);
+        assert_eq!(render(text, &[r#"{"fingerprint": "7b"}"#]), "http://h/am/a/z1000000");
     }
 
     #[test]

@@ -4,6 +4,7 @@ use alloc::{format, string::String, sync::Arc};
 use core::fmt;
 
 use super::{
+    Changes,
     ast::{self, Templates, Tree},
     defaults,
     env::Env,
@@ -30,6 +31,7 @@ pub struct Set {
     pub(super) templates: Arc<Templates>,
     prepared: Arc<Prepared>,
     local: LocalZone,
+    changes: Option<Arc<Changes>>,
 }
 
 /// The template strings that were [compiled in advance](Set::prepare), by their source.
@@ -68,6 +70,13 @@ impl Set {
     #[must_use]
     pub fn in_zone(self, local: &LocalZone) -> Self {
         Self { local: local.clone(), ..self }
+    }
+
+    /// Returns the same templates, for rendering one message.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_changes(&self, changes: Changes) -> Self {
+        Self { changes: Some(Arc::new(changes)), ..self.clone() }
     }
 
     /// Checks that a string is a valid template with only Go's built-in functions, which is how
@@ -151,7 +160,7 @@ impl Set {
         env: &Env<'_>,
     ) -> Result<String, ExecError> {
         let Some(Program { root, templates }) = program else { return Ok(String::new()) };
-        exec::run(templates, root, data, env, &self.local)
+        exec::run(templates, root, data, env, &self.local, self.changes.as_deref())
     }
 
     /// Parses a template string. Returns `None` if it has nothing to run.

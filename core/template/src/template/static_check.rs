@@ -9,7 +9,7 @@ use alloc::{collections::BTreeSet, format, vec::Vec};
 use super::{
     ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Templates, Tree},
     error::{ExecError, ExecErrorKind},
-    exec, html, links, method, parse,
+    exec, html, method, parse,
     set::{Set, check_length},
     value::{Text, Value},
 };
@@ -241,11 +241,11 @@ impl<'a> Walk<'a> {
         if let Some((_, field)) = fields.into_iter().find(|(known, _)| *known == name) {
             return Some(field);
         }
+        if let Some(field) = exec::computed_field(value, name, value, None) {
+            return Some(field);
+        }
         match value {
             Value::Kv(_) => Some(Value::text("")),
-            Value::Data(_) | Value::Alert(_) if links::FIELDS.contains(&name) => {
-                Some(Value::text(""))
-            }
             Value::Nil | Value::Map(..) => None,
             _ => {
                 let type_name = value.type_name();

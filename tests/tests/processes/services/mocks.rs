@@ -71,7 +71,7 @@ impl State {
             return respond(200, json!({"errcode": 310000, "errmsg": "sign not match"}));
         }
         let message = parse(request, 20_000);
-        assert_keys(&message, &["at", "markdown", "msgtype"]);
+        assert_keys(&message, &["at", "markdown", "msgUuid", "msgtype"]);
         assert!(message["msgtype"] == "markdown" && message["at"]["isAtAll"] == false);
         assert_ne!(text(&message["markdown"]["title"]), "");
         self.accept("dingtalk", &[text(&message["markdown"]["text"])]);

@@ -132,9 +132,9 @@ fn synapse_stores_each_notification_once() {
         wait_until(&host, || messages().len() > 1);
         let [firing, resolved] = &messages()[..] else { panic!("{:#?}", messages()) };
         let text = |content: &Value, key: &str| content[key].as_str().expect("a string").to_owned();
-        assert!(text(firing, "body").starts_with("[FIRING:1] DiskFull\n"), "{firing}");
+        assert!(text(firing, "body").starts_with("[FIRING:1] DiskFull db00\n"), "{firing}");
         assert!(text(firing, "formatted_body").contains("&lt;img src=x&gt;"), "{firing}");
-        assert!(text(resolved, "body").starts_with("[RESOLVED] DiskFull\n"), "{resolved}");
+        assert!(text(resolved, "body").starts_with("[RESOLVED] DiskFull db00\n"), "{resolved}");
 
         host.post(&large_group());
         wait_until(&host, || messages().iter().any(|it| text(it, "body").contains("FIRING:25")));
@@ -182,12 +182,12 @@ fn ntfy_accepts_the_largest_messages() {
         host.post(&resolved(large_group()));
         wait_until(&host, || messages("default").len() > 1);
         let [firing, resolved] = &messages("default")[..] else { panic!("more than two messages") };
-        assert_eq!(firing["title"], "[FIRING:25] DiskFull");
+        assert_eq!(firing["title"], "[FIRING:25] CRITICAL DiskFull db00");
         assert_eq!([&firing["priority"], &resolved["priority"]], [5, 2]);
         assert!(firing["message"].as_str().is_some_and(|it| it.contains("磁盘")), "{firing}");
         assert_eq!(firing["actions"][0]["action"], "view");
         let link = firing["actions"][0]["url"].as_str().expect("a link");
-        assert!(link.contains("/acknowledge?filter=alertname%3D%22DiskFull%22&"), "{link}");
+        assert!(link.contains("/a/") && link.ends_with("-25"), "{link}");
         assert!(resolved["actions"].is_null(), "{resolved}");
         assert_eq!(messages("long")[0]["message"].as_str().map(str::len), Some(4095));
     }

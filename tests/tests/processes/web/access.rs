@@ -27,6 +27,7 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET", "/metrics", "metrics"),
     ("POST", "/-/reload", "reload"),
     ("GET", "/", "read"),
+    ("GET HEAD", "/a/{id}", "read"),
     ("GET HEAD", "/acknowledge", "read"),
     ("POST", "/acknowledge", "acknowledge"),
     ("GET HEAD", "/alerts/{fingerprint}", "read"),

@@ -221,6 +221,8 @@ fn a_refused_recipient_does_not_block_the_others() {
     let (commands, result) = plain(&script);
     assert_eq!(result.expect("both have it").headers, []);
     assert_eq!(commands[6..9], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
+    let old = ["250 x\r\n", "250 x\r\n", "552 too many\r\n"];
+    assert_eq!(plain(&[&hello[..], &old, &rest[..2], &again, &rest].concat()).0, commands);
     // A failure of the second transaction does not undo the first.
     let script = [&hello[..], &once, &rest[..2], &["451 no\r\n"]].concat();
     let response = plain(&script).1.expect("the first has it");

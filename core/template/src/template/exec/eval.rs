@@ -9,7 +9,7 @@ use super::{
         clock::Zone,
         func::{Call, Function, Param, lookup},
         html::escape::{self, Escaped},
-        links, method, print,
+        method, print,
         quote::quote,
         value::{Field, Text, Val, Value},
     },
@@ -179,8 +179,8 @@ impl<'a> Exec<'a> {
         let found = match value {
             Value::Map(map, _) => Val::dynamic(map.get(name).cloned().unwrap_or_default()),
             Value::Kv(kv) => Value::Str(kv.value_of(name).cloned().unwrap_or_default()).into(),
-            _ => match links::field(value, name, self.data) {
-                Some(link) => link.into(),
+            _ => match super::computed_field(value, name, self.data, self.changes) {
+                Some(field) => field.into(),
                 None => {
                     let type_name = receiver.type_name();
                     return self.error(format!("can't evaluate field {name} in type {type_name}"));

@@ -1,0 +1,108 @@
+//! The fields that say what a notification changes for its recipient, such as `.NewAlerts`.
+//!
+//! Like the links, they are computed on demand and are not printed with the data.
+
+use alloc::{string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::value::{Alert, Data, Text, Value};
+use crate::{label::Severity, time::duration::format_prometheus};
+
+/// The facts about one message that are not in its [`Data`]. By default, every alert is new.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Changes {
+    /// The fingerprints of the alerts whose status the recipient knows, ascending.
+    pub unchanged: Vec<u64>,
+    /// The fingerprints of the acknowledged alerts with the authors, ascending.
+    pub acknowledged: Vec<(u64, Text)>,
+    /// Whether resolutions are the only reason for the message.
+    pub is_recovery: bool,
+    /// The escalation step, from 1; otherwise 0.
+    pub step: u32,
+    /// How long the alerts of the step have been unacknowledged.
+    pub unacknowledged_for: Duration,
+    /// The code with which a reply acknowledges.
+    pub reply_code: Option<Text>,
+    /// The fingerprints of the alerts that are omitted to shorten the message, ascending. A `range`
+    /// prints nothing for them, but still visits them, so that every count stays true.
+    pub omitted: Vec<u64>,
+}
+
+impl Changes {
+    /// Returns a field of a notification or of an alert.
+    pub(super) fn field(&self, value: &Value, name: &str) -> Option<Value> {
+        Some(match (value, name) {
+            (Value::Data(_), "EscalationStep") => Value::int(self.step.into()),
+            (Value::Data(_), "UnacknowledgedFor") => Value::text(self.waited()),
+            (Value::Data(_), "ReplyCode") => {
+                Value::Str(self.reply_code.clone().unwrap_or_default())
+            }
+            (Value::Data(data), "NewAlerts") => self.alerts(data, |it| self.is_new(it)),
+            (Value::Data(data), "UnchangedAlerts") => self.alerts(data, |it| !self.is_new(it)),
+            (Value::Data(data), "LeadingAlerts") => self.leading(data),
+            (Value::Data(data), "IsRecovery") => {
+                Value::Bool(self.is_recovery || &*data.status == "resolved")
+            }
+            (Value::Data(_), "AcknowledgedBy") => {
+                let mut authors: Vec<&str> = self.acknowledged.iter().map(|it| &*it.1).collect();
+                authors.sort_unstable();
+                authors.dedup();
+                Value::text(authors.join(", "))
+            }
+            (Value::Alert(alert), "AcknowledgedBy") => {
+                Value::Str(self.author(alert).cloned().unwrap_or_default())
+            }
+            (Value::Alert(alert), "IsNew") => Value::Bool(self.is_new(alert)),
+            _ => return None,
+        })
+    }
+
+    pub(super) fn omits(&self, value: &Value) -> bool {
+        matches!(value, Value::Alert(alert) if has(&self.omitted, alert))
+    }
+
+    fn is_new(&self, alert: &Alert) -> bool {
+        !has(&self.unchanged, alert)
+    }
+
+    /// Returns the alerts that are the reason for the message.
+    fn leading(&self, data: &Data) -> Value {
+        let status = if self.is_recovery { "resolved" } else { &*data.status };
+        let all = data.alerts.as_deref().unwrap_or_default();
+        let has_new = all.iter().any(|it| &*it.status == status && self.is_new(it));
+        self.alerts(data, |it| &*it.status == status && self.is_new(it) == has_new)
+    }
+
+    fn author(&self, alert: &Alert) -> Option<&Text> {
+        let index = self.acknowledged.binary_search_by_key(&fingerprint(alert), |it| it.0).ok()?;
+        Some(&self.acknowledged[index].1)
+    }
+
+    fn alerts(&self, data: &Data, is_wanted: impl Fn(&Alert) -> bool) -> Value {
+        let all = data.alerts.as_deref().unwrap_or_default().iter();
+        let mut alerts: Vec<Arc<Alert>> = all.filter(|it| is_wanted(it)).cloned().collect();
+        alerts.sort_by_cached_key(|it| {
+            let severity = Severity::parse(it.labels.value_of("severity").map_or("", |it| it));
+            (&*it.status != "firing", self.author(it).is_some(), severity)
+        });
+        Value::Alerts(Some(alerts.into()), true)
+    }
+
+    fn waited(&self) -> String {
+        match self.unacknowledged_for.as_secs() {
+            _ if self.step == 0 => String::new(),
+            seconds @ ..60 => format_prometheus(Duration::from_secs(seconds)),
+            seconds => format_prometheus(Duration::from_secs(seconds / 60 * 60)),
+        }
+    }
+}
+
+/// Returns an alert's fingerprint; 0 in sample data that has none.
+pub(super) fn fingerprint(alert: &Alert) -> u64 {
+    u64::from_str_radix(&alert.fingerprint, 16).unwrap_or_default()
+}
+
+fn has(fingerprints: &[u64], alert: &Alert) -> bool {
+    !fingerprints.is_empty() && fingerprints.binary_search(&fingerprint(alert)).is_ok()
+}

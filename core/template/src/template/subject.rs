@@ -1,0 +1,124 @@
+//! `.Subject`, `.Headline` and `.Summary`: an alert in one line.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{
+    links::FALLBACK_LABEL,
+    value::{Alert, Data, Kv, Value},
+};
+
+/// The labels that name the affected object, the most specific first.
+const OBJECTS: [&str; 14] = [
+    "persistentvolumeclaim",
+    "horizontalpodautoscaler",
+    "deployment",
+    "statefulset",
+    "daemonset",
+    "job_name",
+    "cronjob",
+    "pod",
+    "node",
+    "host",
+    "hostname",
+    "instance",
+    "service",
+    "job",
+];
+/// The labels that say where the object is.
+const PLACES: [&str; 4] = ["namespace", "cluster", "env", "environment"];
+/// The labels that describe monitoring or routing, not the problem.
+const IGNORED: [&str; 11] = [
+    "endpoint",
+    "fstype",
+    "id",
+    "image",
+    "metrics_path",
+    "monitor",
+    "owner",
+    "prometheus",
+    "prometheus_replica",
+    "team",
+    "uid",
+];
+
+/// The maximum number of further label values in a subject, and the length up to which they are
+/// added. The others are omitted, to leave room for the summary in an SMS.
+const DETAILS_MAX: usize = 3;
+const DETAILED_BYTES_MAX: usize = 110;
+/// The maximum length of a label value, which suffices for a pod. A longer one is truncated.
+const VALUE_CHARS_MAX: usize = 80;
+/// The maximum length of a summary, so that a list stays readable. A longer one is truncated.
+const SUMMARY_CHARS_MAX: usize = 300;
+
+/// Returns a field of an alert. `root` is the data of the whole rendering.
+pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
+    let Value::Alert(alert) = value else { return None };
+    let data = if let Value::Data(data) = root { Some(&**data) } else { None };
+    Some(Value::text(match name {
+        "Subject" => subject(&alert.labels, data),
+        "Headline" => format!("{} {}", state(alert), subject(&alert.labels, data)),
+        "Summary" => {
+            let mut names = ["summary", "description", "message"].into_iter();
+            let text = names.find_map(|it| present(&alert.annotations, it));
+            one_line(text.unwrap_or_default(), SUMMARY_CHARS_MAX)
+        }
+        _ => return None,
+    }))
+}
+
+fn state(alert: &Alert) -> String {
+    let severity = present(&alert.labels, "severity");
+    let severity = severity.filter(|it| &*alert.status == "firing" && *it != "none");
+    one_line(severity.unwrap_or(&alert.status), VALUE_CHARS_MAX).to_uppercase()
+}
+
+fn subject(labels: &Kv, data: Option<&Data>) -> String {
+    // Kubernetes service discovery adds the exporter's own pod to metrics that have none.
+    let is_exporter =
+        present(labels, "pod").zip(present(labels, "job")).is_some_and(|(pod, job)| {
+            pod.contains(job) && (job.ends_with("exporter") || job == "kube-state-metrics")
+        });
+    let value = |name: &str| {
+        let is_foreign = is_exporter && matches!(name, "pod" | "container");
+        present(labels, name).filter(|_| !is_foreign).map(|it| one_line(it, VALUE_CHARS_MAX))
+    };
+    let mut words = Vec::from([value("alertname").unwrap_or_else(|| "Alert".into())]);
+    words.extend(OBJECTS.into_iter().find_map(value));
+
+    let is_grouped = |name: &str| data.is_some_and(|it| it.group_labels.value_of(name).is_some());
+    let is_common = |name: &str| data.is_none_or(|it| it.common_labels.value_of(name).is_some());
+    let mut details: Vec<&str> = labels.pairs().iter().map(|it| &*it.name).collect();
+    details.retain(|it| {
+        !["alertname", "severity", FALLBACK_LABEL].contains(it)
+            && !PLACES.contains(it)
+            && (is_grouped(it) || !OBJECTS.contains(it) && !IGNORED.contains(it))
+    });
+    details.sort_by_key(|it| (is_common(it), !is_grouped(it)));
+    let words_max = words.len() + DETAILS_MAX;
+    for detail in details.into_iter().filter_map(value) {
+        let bytes = words.iter().map(String::len).sum::<usize>() + detail.len();
+        if words.len() < words_max && bytes <= DETAILED_BYTES_MAX && !words.contains(&detail) {
+            words.push(detail);
+        }
+    }
+
+    let mut places: Vec<String> = PLACES.into_iter().filter_map(value).collect();
+    places.dedup();
+    places.extend(value(FALLBACK_LABEL));
+    words.extend((!places.is_empty()).then(|| format!("({})", places.join(", "))));
+    words.join(" ")
+}
+
+fn present<'a>(set: &'a Kv, name: &str) -> Option<&'a str> {
+    set.value_of(name).map(|it| it.trim()).filter(|it| !it.is_empty())
+}
+
+/// Joins lines, and truncates with dots: an ellipsis would double the segments of an SMS.
+fn one_line(text: &str, chars_max: usize) -> String {
+    let words = text.split(|c: char| c.is_whitespace() || c.is_control());
+    let line = words.filter(|it| !it.is_empty()).take(chars_max).collect::<Vec<_>>().join(" ");
+    if line.chars().nth(chars_max).is_none() {
+        return line;
+    }
+    line.chars().take(chars_max - 3).chain("...".chars()).collect()
+}
