@@ -77,7 +77,7 @@ pub(crate) fn parse_matcher_sets<'a>(
     texts.map(set).collect()
 }
 
-/// Renders the page for the alerts that `link`, `filter`, `receiver` and `alert` of the query select.
+/// Renders the page for the alerts that `link`, `filter`, `receiver` and `alert` select.
 pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let all = |name| query.iter().filter(move |(key, _)| key == name).map(|(_, it)| &**it);
     let link = match all("link").next_back().map(ShortLink::parse) {

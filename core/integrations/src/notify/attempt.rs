@@ -18,7 +18,7 @@ use super::{
 pub use crate::client::SessionInput;
 use crate::{
     client::{
-        Exchange, HttpResponse, HttpSession, Outcome, Request,
+        Cause, Exchange, HttpResponse, HttpSession, Outcome, Request,
         files::Files,
         http::Auth,
         outcome::fail,
@@ -427,7 +427,12 @@ impl Attempt {
     fn turn(&mut self, job: &Job) -> Step {
         let mut diagnostics = Diagnostics { rejected: self.rejected.clone(), ..Default::default() };
         let mut turn = job.integration.kind.turn(&self.context(job, &diagnostics));
-        if let Ok(NextAction::Done(Outcome::Fail { .. }, _)) = turn
+        // Some integrations, such as Telegram, retry client errors.
+        if let Ok(NextAction::Done(outcome, _)) = &turn
+            && matches!(
+                outcome,
+                Outcome::Fail { .. } | Outcome::Retry { cause: Cause::ClientError, .. }
+            )
             && let Some(again) = self.without_rejected(job)
         {
             (turn, diagnostics) = (Ok(again.0), again.1);

@@ -25,8 +25,12 @@ const PARTS: &[(&str, &str, &str)] = &[
     ("telegram", "message_thread_id", "topic_closed"),
 ];
 
-/// Returns the parts to omit after a response that is a permanent failure.
+/// Returns the parts to omit after a response that rejects a message.
 pub(super) fn blamed_parts(integration: &str, response: &HttpResponse) -> Vec<&'static str> {
+    // These services report errors in JSON. A proxy's page may quote the whole request.
+    if serde_json::from_slice::<serde_json::Value>(&response.body).is_err() {
+        return Vec::new();
+    }
     let body = String::from_utf8_lossy(&response.body).to_lowercase();
     let is_about_content = matches!(response.status, 200 | 400 | 422) || body.contains("mention");
     let own = PARTS.iter().filter(|it| is_about_content && it.0 == integration);
