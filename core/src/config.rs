@@ -37,6 +37,7 @@ pub(crate) mod web;
 
 use alloc::{
     borrow::ToOwned as _,
+    collections::BTreeMap,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -59,7 +60,7 @@ pub use self::{
 };
 #[doc(hidden)]
 pub use self::{documents::split_documents, rollback::Rollback};
-pub(crate) use self::{expand::Expansion, load::load_with};
+pub(crate) use self::{expand::Expansion, load::load_with, raw::limit::Limit};
 pub use crate::schema::Warning;
 use crate::{
     access,
@@ -117,6 +118,8 @@ pub struct Config {
     path_locations: Arc<secret_files::PathLocations>,
     /// The values that were taken from the environment.
     pub(crate) expanded: Redactor,
+    /// The `limit` of the receivers that have one.
+    pub(crate) limits: BTreeMap<String, Limit>,
 }
 
 impl Config {
@@ -210,6 +213,11 @@ impl Config {
     /// Returns the receiver with this name.
     pub fn receiver(&self, name: &str) -> Option<&Receiver> {
         self.receivers.iter().find(|receiver| *receiver.name == *name)
+    }
+
+    #[inline]
+    pub(crate) fn limit(&self, receiver: &str) -> Option<Limit> {
+        self.limits.get(receiver).copied()
     }
 
     /// Returns whether the integration of a log key exists and has `send_resolved`.

@@ -125,6 +125,7 @@ impl DecisionKind {
             Self::Told { reason, .. } => (*reason).into(),
             Self::Skipped { reason, .. } => alloc::format!("{reason}"),
             Self::Retried { error, .. } | Self::Failed { error, .. } => error.clone(),
+            Self::Delivered { attempts: 0, .. } => "without a request of its own".into(),
             Self::Delivered { attempts: 1, .. } => "on the first attempt".into(),
             Self::Delivered { attempts, .. } => alloc::format!("after {attempts} attempts"),
         }

@@ -10,6 +10,7 @@ mod backoff;
 mod effect;
 mod plan;
 pub(crate) mod queue;
+mod shared;
 pub(crate) mod state;
 #[cfg(test)]
 mod tests;
@@ -465,6 +466,7 @@ impl Deliveries {
                 _ if is_late => self.expire(now, id),
                 State::Waiting | State::Backoff => self.decide_now(id),
                 State::Parked(_) => self.accounts.wake(id),
+                State::Attached => {}
                 State::Queued | State::Working | State::Reading(..) | State::Sending(..) => {
                     if let Some(deadline) = delivery.deadline() {
                         self.timers.set(id, deadline);
@@ -714,6 +716,7 @@ impl Deliveries {
                 self.emit(Effect::Cancel(*send));
                 delivery.is_unconfirmed = true;
             }
+            State::Attached => delivery.is_unconfirmed = true,
             State::Reading(_, read) => {
                 self.by_read.remove(read);
             }

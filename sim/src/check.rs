@@ -12,6 +12,7 @@ mod findings;
 mod group_status;
 mod group_wait;
 mod heartbeats;
+mod limit;
 mod memory;
 mod muting;
 mod operation;
@@ -20,7 +21,7 @@ mod resolution;
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run, schedule::Schedule};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 11] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 12] = [
     comparison::check,
     delivery::check,
     duplicates::check,
@@ -29,6 +30,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 11] = [
     group_status::check,
     group_wait::check,
     heartbeats::check,
+    limit::check,
     memory::check,
     muting::check,
     resolution::check,

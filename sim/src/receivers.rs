@@ -2,6 +2,7 @@
 
 mod attempts;
 mod behaviour;
+mod chat;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -11,7 +12,7 @@ use campana_core::{
 };
 
 use self::attempts::AttemptLog;
-pub use self::behaviour::Behaviour;
+pub use self::{behaviour::Behaviour, chat::chat_settings};
 use crate::{
     host::HostId,
     mail::submit,
@@ -105,6 +106,9 @@ impl Receivers {
     }
 
     pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
+        let converted = chat::as_webhook(exchange);
+        let exchange = converted.as_ref().unwrap_or(exchange);
+        let body = if converted.is_some() { "ok" } else { confirmation(exchange) };
         let name = host_name(exchange.url.expose());
         let scripted = self.attempt_log.scripted(at, from, exchange);
         let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
@@ -114,10 +118,7 @@ impl Receivers {
             Behaviour::Hangs => (0, Reaction::Nothing),
             Behaviour::Responds { status, headers, after } => (
                 status,
-                Reaction::After(
-                    after,
-                    Ok(HttpResponse { status, headers, body: confirmation(exchange).into() }),
-                ),
+                Reaction::After(after, Ok(HttpResponse { status, headers, body: body.into() })),
             ),
         };
         let path = path_of(exchange.url.expose()).to_owned();

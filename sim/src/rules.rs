@@ -59,3 +59,6 @@ pub const FALLBACK_TIMEOUT: f64 = 300.0;
 
 /// Rule 3: how long after a pause all notifications are released.
 pub const RELEASE_TIME: f64 = 10.0;
+
+/// Rule 11: the minimum time between two summaries.
+pub const SUMMARY_INTERVAL: f64 = 60.0;

@@ -74,7 +74,20 @@ fn seeds_that_have_found_bugs_pass() {
     let schedules = (mixed.map(|it| (Profile::Mixed, it)).into_iter())
         .chain([791, 987, 1278, 2486, 2734, 3135, 5353].map(|it| (Profile::Delivery, it)))
         .chain([(Profile::Flushes, 8934), (Profile::OnCall, 41)]);
-    assert!(passing_cases(DELIVERED, schedules.map(|(profile, seed)| generate(profile, seed))) > 0);
+    // These seeds found their bugs without a limit.
+    let schedules = schedules.map(|(profile, seed)| {
+        let mut schedule = generate(profile, seed);
+        schedule.settings.limit = None;
+        schedule
+    });
+    assert!(passing_cases(DELIVERED, schedules) > 0);
+}
+
+#[test]
+fn random_runs_keep_their_limits() {
+    let schedules = (1..=100).map(|seed| generate(Profile::Delivery, seed));
+    let limited = schedules.filter(|it| it.settings.limit.is_some());
+    assert!(passing_cases("limit: one summary a minute", limited) > 0);
 }
 
 #[test]

@@ -7,7 +7,12 @@
 use alloc::{format, string::String, vec::Vec};
 
 use super::raw::{
-    File, inhibit::InhibitRule, interval::Interval, receiver::Receiver, route::Route,
+    File,
+    inhibit::InhibitRule,
+    interval::Interval,
+    receiver::Receiver,
+    receiver_options::{OptionsByName, ReceiverOptions},
+    route::Route,
 };
 use crate::{
     interval::{Spec, TimeRange},
@@ -18,7 +23,7 @@ use crate::{
 };
 
 /// Formats a configuration as YAML.
-pub(super) fn dump(file: &File) -> String {
+pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     let mut fields = Fields::default();
     fields.put("global", file.global.print());
     if let Some(root) = &file.route {
@@ -30,7 +35,10 @@ pub(super) fn dump(file: &File) -> String {
         }
     };
     list("inhibit_rules", file.inhibit_rules.iter().map(inhibit_rule).collect());
-    list("receivers", file.receivers.iter().map(receiver).collect());
+    list(
+        "receivers",
+        file.receivers.iter().map(|it| receiver(it, options.get(&it.name))).collect(),
+    );
     list("templates", file.templates.iter().map(|glob| Out::text(glob)).collect());
     list("mute_time_intervals", file.mute_time_intervals.iter().map(interval).collect());
     list("time_intervals", file.time_intervals.iter().map(interval).collect());
@@ -93,7 +101,7 @@ fn inhibit_rule(rule: &InhibitRule) -> Out {
     fields.done()
 }
 
-pub(super) fn receiver(raw: &Receiver) -> Out {
+pub(super) fn receiver(raw: &Receiver, options: Option<&ReceiverOptions>) -> Out {
     let mut fields = Fields::default();
     fields.put("name", Out::text(&raw.name));
     text_map(&mut fields, "labels", &raw.labels);
@@ -115,6 +123,7 @@ pub(super) fn receiver(raw: &Receiver) -> Out {
     if raw.resolve_muted {
         fields.put("resolve_muted", Out::boolean(true));
     }
+    options.inspect(|it| it.print(&mut fields));
     fields.done()
 }
 

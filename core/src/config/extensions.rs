@@ -211,11 +211,13 @@ impl File {
     pub(super) fn resolve(
         &mut self,
         main: &mut raw::File,
+        options: &mut raw::receiver_options::OptionsByName,
         problems: &mut Vec<Problem>,
     ) -> Extensions {
         let mut settings = core::mem::take(&mut self.settings);
         self.new_receivers = self.receivers.iter().filter_map(|it| it.as_new()).collect();
-        let printed = receivers::merge(core::mem::take(&mut self.receivers), main, problems);
+        let printed =
+            receivers::merge(core::mem::take(&mut self.receivers), main, options, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
         let escalations::Names { sources, steps } = &self.receiver_names;
         for (name, location) in sources.iter().chain(steps) {

@@ -14,7 +14,7 @@ use core::time::Duration;
 
 pub(super) use self::settings::SettingsLinter;
 use super::{
-    Config,
+    Config, Limit,
     extensions::{self, Texts},
     location::find,
     source::decode,
@@ -84,6 +84,7 @@ pub(super) fn resolved(config: &Config) -> Vec<Finding> {
         linter.warn_undelivered(&format!("receivers[{i}]"), text);
     }
     linter.services(config);
+    linter.phones(config);
     linter.found
 }
 
@@ -150,6 +151,27 @@ impl Linter<'_> {
                     }
                     _ => {}
                 }
+            }
+        }
+    }
+
+    /// Suggests a limit for the receivers that call or text.
+    fn phones(&mut self, config: &Config) {
+        for (i, receiver) in config.receivers.iter().enumerate().filter(|it| it.1.used) {
+            let mut all = receiver.integrations.iter();
+            if config.limit(&receiver.name).is_none()
+                && all.clone().all(|it| Limit::supports(&it.kind))
+                && all.any(|it| {
+                    it.name == "twilio"
+                        || matches!(&it.kind, Kind::Sns(sns) if !sns.phone_number.is_empty())
+                })
+            {
+                let text = format!(
+                    "receiver {:?} calls or texts once per group, even in an alert storm; add \
+                     limit: {{notifications: 5, per: 15m}} to summarize the excess",
+                    receiver.name
+                );
+                self.warn(&format!("receivers[{i}]"), text);
             }
         }
     }

@@ -4,7 +4,9 @@
 pub(super) mod fields;
 pub mod inhibit;
 pub mod interval;
+pub(super) mod limit;
 pub mod receiver;
+pub(super) mod receiver_options;
 pub mod recorder;
 pub mod route;
 pub mod tracing;
@@ -15,6 +17,7 @@ use self::{
     inhibit::InhibitRule,
     interval::Interval,
     receiver::Receiver,
+    receiver_options::OptionsByName,
     recorder::EventRecorder,
     route::{Route, RouteKeys},
     tracing::Tracing,
@@ -80,7 +83,14 @@ keys! {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
-    let mut file = File::default();
+    read_with_options(root, context).map(|it| it.0)
+}
+
+pub(super) fn read_with_options(
+    root: &Cursor<'_>,
+    context: &Context<'_>,
+) -> Result<(File, OptionsByName), Abort> {
+    let (mut file, mut options) = (File::default(), OptionsByName::new());
     root.fields(FileKeys::NAMES, |key, at| {
         match key {
             "global" => {
@@ -100,7 +110,9 @@ pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
             }
             "receivers" => {
                 at.items(|_, item| {
-                    file.receivers.push(receiver::read(&item, context)?);
+                    let (receiver, own) = receiver::read_with_options(&item, context)?;
+                    options.insert(receiver.name.clone(), own);
+                    file.receivers.push(receiver);
                     Ok(())
                 })?;
             }
@@ -116,5 +128,5 @@ pub fn read(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
         }
         Ok(())
     })?;
-    Ok(file)
+    Ok((file, options))
 }

@@ -40,6 +40,7 @@ pub const FALLBACK_AFTER: Duration = Duration::from_secs(300);
 /// All validation errors that involve several sections.
 pub(super) fn resolve(
     file: &mut File,
+    mut options: super::raw::receiver_options::OptionsByName,
     extensions_file: &mut extensions::File,
     rules: &LoadOptions,
     warnings: Vec<Warning>,
@@ -49,8 +50,8 @@ pub(super) fn resolve(
         checks.problems.push(file.global_spot.problem(field, text));
     }
     checks.inherit(file);
-    let original = Arc::from(dump::dump(file));
-    let extensions = extensions_file.resolve(file, &mut checks.problems);
+    let original = Arc::from(dump::dump(file, &options));
+    let extensions = extensions_file.resolve(file, &mut options, &mut checks.problems);
     let file = &*file;
     let names = checks.receiver_names(file);
     let intervals = checks.intervals(file);
@@ -62,6 +63,9 @@ pub(super) fn resolve(
     checks.root(root);
     checks.route(root, &names, &intervals);
     checks.fallbacks(file, &names);
+    for receiver in &file.receivers {
+        options.get(&receiver.name).inspect(|it| it.check(receiver, &mut checks.problems));
+    }
     if !checks.problems.is_empty() {
         checks.problems.sort_by_key(|problem| (problem.line, problem.column));
         return Err(checks.problems);
@@ -99,6 +103,10 @@ pub(super) fn resolve(
         local: crate::time::zone::LocalZone::default(),
         tree,
         extensions,
+        limits: options
+            .iter()
+            .filter_map(|(name, it)| Some((name.clone(), it.limit.as_ref()?.0)))
+            .collect(),
     })
 }
 

@@ -163,9 +163,9 @@ impl Target {
             Symbol::Field(name) => {
                 let since = match &*name {
                     "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
-                    | "Headline" | "IsNew" | "IsRecovery" | "LeadingAlerts" | "NewAlerts"
-                    | "ReplyCode" | "Subject" | "Summary" | "UnacknowledgedFor"
-                    | "UnchangedAlerts" => None,
+                    | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
+                    | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
+                    | "UnacknowledgedFor" | "UnchangedAlerts" => None,
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };

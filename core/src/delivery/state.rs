@@ -22,6 +22,8 @@ pub const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
 /// The event that a delivery waits for.
 #[derive(Debug)]
 pub(super) enum State {
+    /// For the result of another delivery, which sends this notification.
+    Attached,
     /// For the next attempt.
     Backoff,
     /// For another delivery's request to the same account; has the step that is held back.

@@ -1,4 +1,7 @@
-//! The group keys of the digests that fallback receivers get.
+//! The group keys of the digests that fallback receivers get, and of summaries.
+
+/// The group key of the summaries of notifications above a limit. No route has such a key.
+pub(super) const SUMMARY_KEY: &str = "{}/limit:{}";
 
 /// The prefix of the group keys of digests. No route has such a key.
 pub(super) const PREFIX: &str = "{}/on_failure:";

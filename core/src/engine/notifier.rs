@@ -8,6 +8,7 @@ mod decision;
 mod draft;
 pub(crate) mod fallback;
 pub(crate) mod lease;
+mod limit;
 mod news;
 mod on_call;
 mod pacing;
@@ -30,8 +31,13 @@ use alloc::{
 use core::time::Duration;
 
 use self::{
-    fallback::Fallbacks, lease::Leases, receiver_tests::ReceiverTests, recipients::Audience,
-    throttle::Throttles, withheld::Withheld,
+    fallback::Fallbacks,
+    lease::Leases,
+    limit::{Admission, Limits},
+    receiver_tests::ReceiverTests,
+    recipients::Audience,
+    throttle::Throttles,
+    withheld::Withheld,
 };
 pub(super) use self::{
     lease::{LEASES, LeaseMessage},
@@ -111,6 +117,7 @@ pub(super) struct Notifier {
     pacing: pacing::Pacing,
     leases: Leases,
     fallbacks: Fallbacks,
+    limits: Limits,
     tests: ReceiverTests,
     reports: VecDeque<Report>,
     /// A decision that takes effect after its reports, whose observers still need the delivery.
@@ -152,6 +159,7 @@ struct Open {
     is_step: bool,
     /// Why none of its firing alerts causes a repeat, if that is so.
     no_repeat: Option<Note>,
+    admission: Admission,
 }
 
 impl Open {
@@ -175,6 +183,7 @@ impl Notifier {
             pacing: pacing::Pacing::default(),
             leases: Leases::new(settings.cluster.peer_timeout, settings.cluster.gossip_interval),
             fallbacks: Fallbacks::default(),
+            limits: Limits::default(),
             tests: ReceiverTests::new(external_url.clone()),
             reports: VecDeque::new(),
             decided: None,
@@ -294,6 +303,10 @@ impl Notifier {
             resolution_follows: false,
             is_step: false,
             no_repeat: None,
+            admission: failed
+                .map(|it| it.admission)
+                .filter(|it| *it == Admission::Alone)
+                .unwrap_or_default(),
         };
         self.open.insert(key, open);
         true
@@ -347,6 +360,12 @@ impl Notifier {
                 self.deliveries.decided(now, id, basis, decision, stored);
             }
             match self.deliveries.poll_progress() {
+                Some(Progress::Effect(Effect::Decide(id))) if self.limits.is_summary(id) => {
+                    self.decide_summary(cx, id)
+                }
+                Some(Progress::Retrying(id, failure)) if self.limits.is_summary(id) => {
+                    self.on_summary_failure(cx, id, &failure)
+                }
                 Some(Progress::Effect(Effect::Decide(id))) if self.is_own(id) => {
                     self.decide(cx, id)
                 }
@@ -479,6 +498,8 @@ impl Notifier {
             if let Some(open) = open.filter(|open| open.wait != Some(Wait::OwnLease)) {
                 open.failed_at = None;
                 self.deliveries.decide_now(id);
+            } else if self.limits.is_summary(id) {
+                self.deliveries.decide_now(id);
             }
         }
     }
@@ -515,7 +536,14 @@ impl Notifier {
                 .integrations
                 .iter()
                 .find(|it| (it.name, it.index) == (old.name, old.index));
-            if new != Some(&old) {
+            if self.limits.is_summary(id) {
+                // Its members continue under the new configuration.
+                let is_obsolete =
+                    config.limit(&key.receiver).is_none() && self.deliveries.attempts(id) == 0;
+                if is_obsolete || new != Some(&old) {
+                    self.deliveries.restart(now, id, None);
+                }
+            } else if new != Some(&old) {
                 self.leases.forget(&key);
                 self.audiences.remove(&id);
                 self.throttles.remove(now, id);
@@ -567,7 +595,6 @@ impl Notifier {
 
     fn finish(&mut self, cx: &mut Context<'_>, finished: &Finished) {
         let (now, plan) = (cx.state.now, &finished.plan);
-        let Some(open) = self.open.remove(&plan.log_key) else { return };
         let has_response =
             matches!(finished.end, End::Delivered(_) | End::Failed { is_final: true, .. });
         if has_response && finished.attempts > 0 && !self.throttles.is_empty() {
@@ -575,6 +602,9 @@ impl Notifier {
             self.throttles.on_response(now.instant, finished.id, &target);
         }
         self.throttles.remove(now.instant, finished.id);
+        let Some(open) = self.open.remove(&plan.log_key) else {
+            return self.finish_summary(cx, finished);
+        };
         // A permanent refusal waits for the next tick. Otherwise two integrations that refuse would
         // keep flushing the group for each other.
         let is_refused = matches!(finished.end, End::Failed { is_final: true, .. });
@@ -582,7 +612,7 @@ impl Notifier {
         if let End::Delivered(reason) = finished.end {
             let store = finished.store.clone();
             self.record_delivery(cx, &open, (plan, reason), store);
-            if open.is_step && finished.attempts > 0 {
+            if open.is_step && (finished.attempts > 0 || open.admission == Admission::Summarized) {
                 self.reports.push_back(Report::Escalated(plan.log_key.clone()));
             }
             if open.resolution_follows || self.audiences.contains_key(&open.id) {

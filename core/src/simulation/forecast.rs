@@ -275,7 +275,9 @@ impl<'a> Subject<'a> {
             dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
             ..simulation_settings(&Settings::default())
         };
-        let config = with_logging_integrations((*view.config).clone());
+        let mut config = with_logging_integrations((*view.config).clone());
+        // A limit depends on the other groups, which the fork lacks.
+        config.limits.clear();
         let mut node = Engine::fork(&part, Arc::new(settings), Arc::new(config));
         node.adopt_pending(view);
         node

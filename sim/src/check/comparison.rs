@@ -86,7 +86,8 @@ fn phase_can_differ(path: &Path<'_>, prediction: &Prediction, expected: &Attempt
         let is_long = facts.finished(it) - facts.decided(it).from > facts.settings.group_interval;
         // A step is a flush of its own.
         let is_step = !facts.role(it.webhook).is_routed();
-        it.group == expected.group && (is_long || is_step || !it.response.is_success())
+        it.group == expected.group
+            && (is_long || is_step || it.is_summary || !it.response.is_success())
             || matches!(it.response, Response::Status { code: 429, .. })
     };
     facts.schedule.members > 1 || facts.cluster.skew > 0.0

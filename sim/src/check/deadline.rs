@@ -194,6 +194,10 @@ impl<'a> Path<'a> {
                     ),
                 ));
             }
+            if it.is_summary && it.member == member {
+                let until = facts.finished(it) + rules::SUMMARY_INTERVAL;
+                waits.push((Allowance::Summary, Span::new(it.at, until)));
+            }
             in_flight.retain(|until| *until > it.at);
             in_flight.push(facts.finished(it));
             if in_flight.len() >= rules::SLOTS {

@@ -43,6 +43,8 @@ pub enum Allowance {
     Retry,
     /// The webhook responded with status 429.
     RateLimit,
+    /// The notification was above the receiver's limit, and waited for the next summary.
+    Summary,
     /// The member stopped running, or had not settled yet.
     Restart,
     /// The warm-up held the alert.

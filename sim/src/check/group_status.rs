@@ -26,12 +26,24 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             }
             _ => false,
         };
-        found.require(facts, "group status: status and reason fit the alerts", (it, alert), fits);
+        // The status and reason of a summary are not those of a group.
+        if !it.is_summary {
+            found.require(
+                facts,
+                "group status: status and reason fit the alerts",
+                (it, alert),
+                fits,
+            );
+        }
         if it.is_regrouped || facts.role(it.webhook).replaces().is_some() {
             continue;
         }
         let path = Path::new(facts, it.webhook, alert, it.member);
-        if it.firing.is_empty() { resolved(&path, it, found) } else { reason(&path, it, found) }
+        if it.firing.is_empty() {
+            resolved(&path, it, found)
+        } else if !it.is_summary {
+            reason(&path, it, found)
+        }
     }
     paths(facts, Role::is_routed).iter().for_each(|path| next_incident(path, found));
 }

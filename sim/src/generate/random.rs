@@ -24,6 +24,7 @@ pub(super) struct Odds {
     pub(super) on_call: f64,
     fallback: f64,
     reloads: f64,
+    limit: f64,
     /// For each alert, that a script sends it.
     pub(super) script: f64,
     pub(super) storm: f64,
@@ -41,6 +42,7 @@ pub(super) const MIXED: Odds = Odds {
     on_call: 0.5,
     fallback: 0.25,
     reloads: 0.3,
+    limit: 0.15,
     script: 0.3,
     storm: 0.02,
     fault: |kind| match kind {
@@ -59,6 +61,7 @@ pub(super) const SWARM: Odds = Odds {
     on_call: 0.0,
     fallback: 0.0,
     reloads: 0.0,
+    limit: 0.0,
     script: 0.0,
     fault: |_| 0.5,
     ..MIXED
@@ -123,7 +126,14 @@ pub(super) fn generate(odds: &Odds, seed: u64, bounds: &Bounds) -> Schedule {
     // The last alerts need up to five minutes to expire.
     it.schedule.end = super::end(&it.schedule, it.active + 300.0);
     it.posts(rules);
+    it.schedule.settings.limit = limit(seed, odds);
     it.schedule
+}
+
+/// Draws from a stream of its own, so that the rest of a schedule does not depend on it.
+fn limit(seed: u64, odds: &Odds) -> Option<(usize, f64)> {
+    let mut rng = SimRng::new(seed, odds.stream + 100);
+    rng.happens(odds.limit).then(|| (*rng.pick(&[1, 1, 2, 5]), *rng.pick(&[30.0, 120.0, 900.0])))
 }
 
 impl Generator<'_> {

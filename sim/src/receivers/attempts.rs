@@ -1,7 +1,11 @@
 //! Connects the simulated receivers with a [`Schedule`]: its webhooks respond to the requests, and
 //! the requests become its attempts.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use campana_core::{client::Exchange, time::Instant};
 
@@ -10,7 +14,7 @@ use crate::{
     clock::START,
     host::HostId,
     notification,
-    schedule::{Alert, Attempt, Responder, Response, Schedule},
+    schedule::{Alert, Attempt, Layout, Responder, Response, Schedule},
 };
 
 /// An HTTP request and the response to it.
@@ -118,9 +122,28 @@ impl AttemptLog {
                     reason: notification::text(&body["notification_reason"]),
                     status: notification::text(&body["status"]),
                     is_regrouped: body["groupLabels"]["instance"].is_string(),
+                    is_summary: body["isSummary"] == true,
                 })
             },
         );
-        attempts.collect()
+        attempts.flat_map(|it| split(schedule, it)).collect()
     }
+}
+
+/// Splits a summary into one attempt per group.
+fn split(schedule: &Schedule, attempt: Attempt) -> Vec<Attempt> {
+    if !attempt.is_summary {
+        return vec![attempt];
+    }
+    let groups: BTreeSet<usize> = attempt.alerts().map(|it| schedule.alerts[it].group).collect();
+    let is_regrouped =
+        schedule.reloads.iter().any(|(at, it)| *at <= attempt.at && it.layout == Layout::Regrouped);
+    let part = |group| {
+        let mut part = Attempt { group, is_regrouped, ..attempt.clone() };
+        for alerts in [&mut part.firing, &mut part.resolved] {
+            alerts.retain(|it| schedule.alerts[*it].group == group);
+        }
+        part
+    };
+    groups.into_iter().map(part).collect()
 }

@@ -20,6 +20,8 @@ pub struct Settings {
     pub steps: [f64; 2],
     /// `on_failure.after`, if a fallback receiver has webhooks.
     pub fallback_after: f64,
+    /// `notifications` and `per` of the receivers that are [limited](Schedule::limit).
+    pub limit: Option<(usize, f64)>,
     /// The timeout of the heartbeat, if there is one.
     pub heartbeat_timeout: Option<f64>,
     /// Whether clustering is on, which it can be without peers.
@@ -146,6 +148,15 @@ impl Schedule {
         text
     }
 
+    /// Returns the `limit` of a receiver. One whose faults affect single groups has none, because a
+    /// summary gets one response for all groups.
+    pub fn limit(&self, role: Role) -> Option<(usize, f64)> {
+        let mut faults = self.webhooks_of(role).flat_map(|it| &self.webhooks[it].faults);
+        self.settings
+            .limit
+            .filter(|_| role.replaces().is_none() && faults.all(|it| it.groups.is_none()))
+    }
+
     fn has_role(&self, role: Role) -> bool {
         self.webhooks_of(role).next().is_some()
     }
@@ -157,11 +168,22 @@ impl Schedule {
             let (receiver, after) = (name(fallback.role, layout), self.settings.fallback_after);
             text += &format!("  on_failure: {{receiver: {receiver}, after: {after}s}}\n");
         }
-        text += "  webhook_configs:\n";
+        let limit = self.limit(role);
+        text += &match limit {
+            Some((count, per)) => {
+                format!("  limit: {{notifications: {count}, per: {per}s}}\n  slack_configs:\n")
+            }
+            None => "  webhook_configs:\n".to_owned(),
+        };
         for index in self.webhooks_of(role) {
             let is_wrong = index == 0 && layout == Layout::WrongAddress;
             let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) };
             let send_resolved = self.webhooks[index].send_resolved;
+            if limit.is_some() {
+                let token = if layout == Layout::NewToken { "new" } else { "old" };
+                text += &format!("  - {}\n", crate::chat_settings(&url, token, send_resolved));
+                continue;
+            }
             text += &format!("  - url: '{url}'\n    send_resolved: {send_resolved}\n");
             if layout == Layout::NewToken {
                 text += "    http_config: {authorization: {credentials: new}}\n";

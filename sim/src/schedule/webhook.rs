@@ -60,6 +60,8 @@ pub struct Attempt {
     pub status: String,
     /// Whether the group's labels include the instance.
     pub is_regrouped: bool,
+    /// Whether this is one group's part of a summary.
+    pub is_summary: bool,
 }
 
 /// A period in which a webhook responds differently.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_sim::{Behaviour, HostId, Installation, Notification};
+use campana_sim::{Behaviour, HostId, Installation, Notification, chat_settings};
 
 /// The time between two posts of an alert.
 const ROUND: Duration = Duration::from_mins(10);
@@ -127,6 +127,7 @@ impl Workload {
 
 /// Returns the configuration files of a day. Two receivers get a new name every day.
 fn config(day: u64, group_by: &str) -> [String; 2] {
+    let phone = chat_settings("http://phone/", "t", true);
     let main = format!(
         "
 route:
@@ -139,7 +140,7 @@ route:
   - {{matchers: [alertname=Lost], receiver: hangs, group_by: [alertname]}}
 receivers:
 - {{name: pager, webhook_configs: [{{url: 'http://pager/'}}]}}
-- {{name: phone{day:03}, webhook_configs: [{{url: 'http://phone/'}}]}}
+- {{name: phone{day:03}, limit: {{notifications: 1, per: 3h}}, slack_configs: [{phone}]}}
 - {{name: chat{day:03}, webhook_configs: [{{url: 'http://chat/', send_resolved: false}}]}}
 - {{name: fallback, webhook_configs: [{{url: 'http://fallback/'}}]}}
 - {{name: hangs-too, webhook_configs: [{{url: 'http://hangs/', max_alerts: 1}}]}}

@@ -8,6 +8,7 @@ mod groups;
 mod heartbeats;
 mod incident;
 mod isolation;
+mod limit;
 mod maintenance;
 mod messages;
 mod owed;

@@ -114,9 +114,48 @@ fn the_default_messages_of_an_incident_match_the_golden_file() {
         }
         now = until;
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules/messages.txt");
+    assert_golden("messages.txt", &out);
+}
+
+#[test]
+fn the_summaries_of_a_storm_match_the_golden_file() {
+    let text = config("", "  limit: {notifications: 5, per: 15m}")
+        .replace("[alertname]", "[alertname, pod]")
+        .replace(PAGER, SERVICES);
+    let mut test = Test::new(1, &text, &["--web.external-url=https://alerts.example.org"]);
+    let (mut storm, mut out) = (alerts(), String::new());
+    for n in 0..197 {
+        storm.insert(0, storm[0].clone());
+        storm[0]["labels"]["pod"] = format!("checkout-7d9f8b6c5d-{n:05}").into();
+    }
+    test.post_until(&storm, 200.0);
+    for (stage, since) in [("Storm", 1.5), ("Recovery", 301.5)] {
+        test.until(since + 100.0);
+        for service in ["sms", "call", "ntfy", "slack"] {
+            for text in test.texts(service, since) {
+                writeln!(out, "== {stage}: {service}\n{text}\n").expect("a string");
+            }
+        }
+        if stage == "Storm" {
+            let sms = test.texts("sms", since).remove(0);
+            assert!(
+                test.get(&sms[sms.rfind("/a/").expect("a link")..])
+                    .contains("Acknowledge 200 alerts")
+            );
+        }
+    }
+    assert_golden("storm.txt", &out);
+    for length in [10, 45, 400] {
+        test.post_groups(0, &"Long".repeat(100)[..length], 300, "critical");
+        test.fleet.run(70.0);
+    }
+    assert!(test.texts("sms", 0.0).iter().all(|it| it.len() <= 320));
+}
+
+fn assert_golden(name: &str, out: &str) {
+    let path = &format!("{}/tests/rules/{name}", env!("CARGO_MANIFEST_DIR"));
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(path, &out).expect("it is writable");
+        std::fs::write(path, out).expect("it is writable");
     }
     assert_eq!(out, std::fs::read_to_string(path).expect("it exists"));
 }

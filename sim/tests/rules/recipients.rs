@@ -6,17 +6,17 @@ use crate::{
     responds,
 };
 
-const NUMBERS: &str = "twilio_configs: [{api_url: 'http://sms', account_sid: a, auth_token: t, \
+pub(crate) const NUMBERS: &str = "twilio_configs: [{api_url: 'http://sms', account_sid: a, auth_token: t, \
     from: f, to: ['+15555550101', '+15555550102', '+15555550103'], message: '{{ .Status }}'}]";
 
 impl Test {
-    fn set_number(&mut self, number: u8, status: u16) {
+    pub(crate) fn set_number(&mut self, number: u8, status: u16) {
         let (text, behaviour) = (format!("555010{number}"), responds(status, None, 0.0));
         self.fleet.world.receivers_mut().set_behaviour_for_body("sms", &text, behaviour);
     }
 
     /// Returns the messages that each of the numbers has accepted.
-    fn messages(&self) -> [String; 3] {
+    pub(crate) fn messages(&self) -> [String; 3] {
         [1, 2, 3].map(|number| {
             let all =
                 self.fleet.world.receivers().received("sms").iter().filter(|it| it.status == 200);

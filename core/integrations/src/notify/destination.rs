@@ -10,7 +10,12 @@ use crate::{
     },
     hash::xxh64_seeded,
     time::Timestamp,
+    yaml::Out,
 };
+
+/// The settings that select recipients within a rate limit scope, and may be templates.
+const RECIPIENT_KEYS: &str = "agent_id channel device phone_number room_id target_arn to to_party \
+    to_tag to_user topic topic_arn";
 
 impl Job {
     /// Identifies the endpoint that a circuit breaker may treat as one: the URL or mail server, and
@@ -42,6 +47,27 @@ impl Job {
         self.integration.kind.address(&mut id);
         id.credentials(&self.integration.http);
         self.integration.kind.target(&mut id);
+        id.finish()
+    }
+
+    /// Returns a hash of the recipients, as rendered for this notification.
+    #[doc(hidden)]
+    pub fn destination(&self, now: Timestamp) -> u64 {
+        let (mut id, kind) = (Identity::new(self, now), &self.integration.kind);
+        kind.address(&mut id);
+        kind.target(&mut id);
+        if let Kind::Pushover(it) = kind {
+            id.rendered(&[it.user_key.expose()]);
+        }
+        if let Out::Map(settings) = kind.print() {
+            for (key, value) in &settings {
+                if let Out::Text(template) = value
+                    && RECIPIENT_KEYS.split(' ').any(|it| it == key.as_str())
+                {
+                    id.rendered(&[template]);
+                }
+            }
+        }
         id.finish()
     }
 }

@@ -96,6 +96,7 @@ impl News {
         changes.acknowledged.sort_unstable();
         changes.is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);
         (changes.step, changes.unacknowledged_for) = (self.step, self.unacknowledged_for);
+        changes.is_summary = self.kind == NewsKind::StormSummary;
         changes.reply_code.clone_from(&self.reply_code);
         changes
     }

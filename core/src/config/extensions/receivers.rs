@@ -6,7 +6,11 @@ use super::text::{location, mark};
 use crate::{
     config::{
         dump,
-        raw::{self, receiver::Receiver},
+        raw::{
+            self,
+            receiver::Receiver,
+            receiver_options::{OptionsByName, ReceiverOptions},
+        },
     },
     notify::integration::BUILD_ORDER,
     schema::Context,
@@ -40,6 +44,7 @@ const ALERTMANAGER_KEYS: [&str; 19] = [
 #[derive(Debug)]
 pub(super) struct Addition {
     receiver: Receiver,
+    options: ReceiverOptions,
     /// The keys that it sets, besides `name`.
     keys: Vec<(String, SourceLocation)>,
     /// The keys that the main file sets for it; `None` if that file lacks the receiver.
@@ -77,13 +82,16 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
     let mut all = Vec::new();
     at.items(|_, at| {
         let before = at.complaints();
-        let mut receiver = raw::receiver::read(&at, context)?;
+        let (mut receiver, mut options) = raw::receiver::read_with_options(&at, context)?;
         if at.complaints() > before || at.node.is_null() {
             return Ok(());
         }
         let entries = receiver.entries.iter_mut().map(|it| &mut it.spot);
         let spots = entries.chain(receiver.on_failure.as_mut().map(|it| &mut it.spot));
-        spots.chain([&mut receiver.spot]).for_each(|spot| mark(&mut spot.line));
+        spots
+            .chain(options.locations())
+            .chain([&mut receiver.spot])
+            .for_each(|spot| mark(&mut spot.line));
         // The keys were checked above, so duplicates that merge keys cause are no errors here.
         let mut keys = Vec::new();
         for (key, value) in at.node.entries() {
@@ -95,7 +103,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
                 keys.push((name.into(), spot));
             }
         }
-        all.push(Addition { receiver, keys, main_keys: None });
+        all.push(Addition { receiver, options, keys, main_keys: None });
         Ok(())
     })?;
     Ok(all)
@@ -105,10 +113,11 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Additio
 pub(super) fn merge(
     additions: Vec<Addition>,
     main: &mut raw::File,
+    all_options: &mut OptionsByName,
     problems: &mut Vec<Problem>,
 ) -> Vec<Out> {
     let (mut printed, mut names) = (Vec::new(), BTreeSet::new());
-    for Addition { mut receiver, keys, main_keys } in additions {
+    for Addition { mut receiver, options, keys, main_keys } in additions {
         let name = receiver.name.clone();
         if !names.insert(name.clone()) {
             let text = format!("receiver {name:?} is listed twice; keep one of them");
@@ -120,8 +129,9 @@ pub(super) fn merge(
                 problems.push(entry.spot.problem("", text));
             }
         }
+        all_options.entry(name.clone()).or_default().merge(options.clone());
         let Some(known) = main.receivers.iter_mut().find(|it| it.name == name) else {
-            printed.push(dump::receiver(&receiver));
+            printed.push(dump::receiver(&receiver, Some(&options)));
             main.receivers.push(receiver);
             continue;
         };
@@ -136,7 +146,7 @@ pub(super) fn merge(
             problems.push(spot.problem(key, text));
         }
         receiver.labels.clear();
-        printed.push(dump::receiver(&receiver));
+        printed.push(dump::receiver(&receiver, Some(&options)));
         known.resolve_muted |= receiver.resolve_muted;
         known.on_failure = known.on_failure.take().or(receiver.on_failure);
         known.entries.append(&mut receiver.entries);

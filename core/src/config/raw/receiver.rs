@@ -8,7 +8,11 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::fields::text_map;
+use super::{
+    fields::text_map,
+    limit::{Limit, LimitKeys},
+    receiver_options::ReceiverOptions,
+};
 use crate::{
     config::resolve::FALLBACK_AFTER,
     notify::{Kind, integration::IntegrationKeys},
@@ -68,6 +72,9 @@ keys! {
         /// Whether a delivered alert gets its resolved notification even if it is silenced,
         /// inhibited or muted by then.
         "resolve_muted": "boolean" => or(false).campana_only(),
+        /// Limit on firing notifications, above which they are summarized. Not available with
+        /// webhooks, PagerDuty, Opsgenie, Jira, VictorOps and incident.io.
+        "limit": LimitKeys => campana_only(),
     }
 }
 
@@ -76,17 +83,26 @@ keys! {
 /// # Errors
 /// A value is invalid; parsing stops at the first one.
 pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
+    read_with_options(at, context).map(|it| it.0)
+}
+
+pub(in crate::config) fn read_with_options(
+    at: &Cursor<'_>,
+    context: &Context<'_>,
+) -> Result<(Receiver, ReceiverOptions), Abort> {
+    let mut options = ReceiverOptions::default();
     let mut receiver = Receiver { spot: at.source_location(), ..Receiver::default() };
     if at.node.is_null() {
         context.warn(at, "this receiver is null, so it has no name and cannot be used");
-        return Ok(receiver);
+        return Ok((receiver, options));
     }
     let before = at.complaints();
     at.fields(ReceiverKeys::NAMES, |key, at| {
         match key {
             "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
             "labels" => receiver.labels = text_map(&at)?,
-            "on_failure" if at.node.is_null() => {}
+            "on_failure" | "limit" if at.node.is_null() => {}
+            "limit" => options.limit = Some((Limit::read(&at)?, at.source_location())),
             "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
             "resolve_muted" => receiver.resolve_muted = at.boolean().unwrap_or_default(),
             list => {
@@ -98,12 +114,12 @@ pub fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     receiver.entries.sort_by_key(|entry| entry.kind.position());
     if receiver.name.is_empty() {
         if at.complaints() > before {
-            return Ok(receiver);
+            return Ok((receiver, options));
         }
         return Err(at.fail("missing name in receiver; add name: NAME"));
     }
     label_with_name(at, &mut receiver)?;
-    Ok(receiver)
+    Ok((receiver, options))
 }
 
 keys! {

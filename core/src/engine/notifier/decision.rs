@@ -7,6 +7,7 @@ use super::{
     Abandoned, Notifier, Open, Report,
     draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
+    limit::Admission,
     news,
     pacing::Pacing,
     peer_log::PeerLog,
@@ -33,7 +34,7 @@ use crate::{
 
 /// The decision about a notification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
+pub(super) enum Verdict {
     Send(Reason),
     /// Decide again at that time; without one, when the wait is over.
     Wait(Wait, Option<Instant>),
@@ -59,8 +60,12 @@ impl Notifier {
             Decision::Skip(reason) => return Verdict::Skip(reason),
             Decision::Notify(reason) => reason,
         };
+        if open.admission == Admission::Summarized {
+            // It has had its turn, and the throttles apply to its summary.
+            return Verdict::Send(reason);
+        }
         let plan = self.deliveries.plan(open.id).expect("open deliveries have a plan");
-        if !self.throttles.is_empty() {
+        if !self.throttles.is_empty() && !self.limits.is_excess(cx, open, plan, reason) {
             let firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
             let severity = firing.map(|it| Severity::of(&it.alert.labels)).min();
             let urgency =
@@ -148,7 +153,7 @@ impl Notifier {
         });
         let entry = cx.log.get(&plan.log_key);
         let is_follow_up = matches!(audience, Some(Audience::Only(..)));
-        let dedup_result = match &draft {
+        let mut dedup_result = match &draft {
             _ if is_follow_up && plan.hashes.firing.is_empty() => {
                 Decision::Notify(Reason::AllAlertsResolved)
             }
@@ -158,7 +163,20 @@ impl Notifier {
         };
         let warms_until = draft.as_ref().and_then(|it| it.warms_until);
         self.throttles.leave_queue(id);
-        let verdict = self.verdict(cx, &open, dedup_result, warms_until.is_some());
+        let limit = cx.state.config.limit(&plan.log_key.receiver);
+        if limit.is_none() {
+            open.admission = Admission::Undecided;
+        }
+        let mut verdict = self.verdict(cx, &open, dedup_result, warms_until.is_some());
+        let (mut entry, mut summary) = (entry, None);
+        if let (Some(limit), Verdict::Send(reason)) = (limit, verdict) {
+            (verdict, summary) =
+                self.apply_limit(cx, limit, &mut open, (&plan, reason), audience.as_ref());
+            entry = cx.log.get(&plan.log_key);
+            if let Verdict::Skip(reason) = verdict {
+                dedup_result = Decision::Skip(reason);
+            }
+        }
         self.report(&mut open, entry.is_some(), dedup_result, verdict);
         let basis = Basis { wall: now.wall, entry: entry.map(|entry| entry.timestamp) };
         let mut stored = match verdict {
@@ -169,7 +187,7 @@ impl Notifier {
             let owed = draft.as_ref().map(|it| &it.owed);
             let news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
             self.deliveries.set_news(id, news);
-            if Pacing::applies_to(&plan.log_key) {
+            if Pacing::applies_to(&plan.log_key) && summary.is_none() {
                 self.pacing.on_send(cx, &self.deliveries, id);
             }
         }
@@ -180,8 +198,8 @@ impl Notifier {
             self.audiences.remove(&id);
         }
         if let Some(draft) = draft {
-            let attempt =
-                (matches!(verdict, Verdict::Send(_)) && !is_follow_up).then_some((id, &plan));
+            let attempt = (matches!(verdict, Verdict::Send(_)) && !is_follow_up)
+                .then_some((summary.unwrap_or(id), &plan));
             cx.log.set_owed(now.wall, &plan.log_key, draft.owed, attempt);
         }
         if !is_fresh || open.resolution_follows {
@@ -191,6 +209,8 @@ impl Notifier {
             *stored = open;
         }
         let decision = match verdict {
+            Verdict::Send(_) if summary.is_some() => return self.deliveries.attach(id, basis),
+            Verdict::Wait(Wait::Limit, _) => return self.deliveries.wait(id, None),
             Verdict::Send(reason) => Decision::Notify(reason),
             Verdict::Skip(reason) => Decision::Skip(reason),
             // The delivery ends, so that it does not delay other alerts. The group flushes again.
@@ -303,6 +323,7 @@ impl Notifier {
     ) {
         let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
         let had_failed = open.failed_at.is_some();
+        let was_settled = cx.log.owed(&plan.log_key).is_empty();
         let mut flush = Open { group, ..open };
         let resolving = self.deliveries.plan(open.id).map(|it| it.hashes.resolved.clone());
         let draft = self.apply_rules(cx, &mut flush, &mut plan, &resolving.unwrap_or_default());
@@ -314,7 +335,13 @@ impl Notifier {
         cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
         cx.log.set_follow_up(&plan.log_key, open.follow_up());
         (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
-        if had_failed && open.failed_at.is_none() {
+        // A resolution that waits for a summary must not delay an alert within the limit.
+        let has_first_alert =
+            was_settled && open.wait == Some(Wait::Limit) && !cx.log.owed(&plan.log_key).is_empty();
+        if has_first_alert {
+            open.admission = Admission::Undecided;
+        }
+        if has_first_alert || had_failed && open.failed_at.is_none() {
             self.deliveries.decide_now(open.id);
         }
         self.open.insert(plan.log_key, open);

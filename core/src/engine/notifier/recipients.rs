@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The recipients of one attempt.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Audience {
     AllBut(Vec<String>),
     /// A follow-up, which has these resolved alerts as firing.

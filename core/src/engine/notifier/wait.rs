@@ -16,6 +16,8 @@ pub(in crate::engine) enum Wait {
     RateLimit,
     /// The circuit breaker paces retries.
     EndpointDown,
+    /// The notification is part of the receiver's next summary.
+    Limit,
 }
 
 impl Wait {
@@ -31,11 +33,12 @@ impl Wait {
             }
             Self::RateLimit => "the service's rate limit is reached",
             Self::EndpointDown => "the endpoint is down, so retries are paced",
+            Self::Limit => "the receiver's limit was reached, so it is sent in a summary",
         }
     }
 
     /// Returns whether the receiver is the cause.
     pub(in crate::engine) const fn is_receiver(self) -> bool {
-        matches!(self, Self::RateLimit | Self::EndpointDown)
+        matches!(self, Self::RateLimit | Self::EndpointDown | Self::Limit)
     }
 }

@@ -78,7 +78,7 @@ fn is_evaluated(keys: &[&str]) -> bool {
         ["escalations", rest @ ..] => ("receiver matchers steps", rest),
         ["maintenance_windows", rest @ ..] => ("matchers during until", rest),
         ["heartbeats", "timeout" | "labels", ..]
-        | ["receivers", "on_failure" | "resolve_muted", ..]
+        | ["receivers", "on_failure" | "resolve_muted" | "limit", ..]
         | ["receivers", _, "send_resolved"] => return true,
         _ => return false,
     };

@@ -18,6 +18,8 @@ pub struct Changes {
     pub acknowledged: Vec<(u64, Text)>,
     /// Whether resolutions are the only reason for the message.
     pub is_recovery: bool,
+    /// Whether the message summarizes the notifications above a limit.
+    pub is_summary: bool,
     /// The escalation step, from 1; otherwise 0.
     pub step: u32,
     /// How long the alerts of the step have been unacknowledged.
@@ -41,6 +43,10 @@ impl Changes {
             (Value::Data(data), "NewAlerts") => self.alerts(data, |it| self.is_new(it)),
             (Value::Data(data), "UnchangedAlerts") => self.alerts(data, |it| !self.is_new(it)),
             (Value::Data(data), "LeadingAlerts") => self.leading(data),
+            (Value::Data(data), "LeadingNames") => {
+                Value::text(super::subject::names(&self.leading(data)))
+            }
+            (Value::Data(_), "IsSummary") => Value::Bool(self.is_summary),
             (Value::Data(data), "IsRecovery") => {
                 Value::Bool(self.is_recovery || &*data.status == "resolved")
             }

@@ -1,5 +1,5 @@
 //! The default templates, which integrations use unless the receiver sets its own. Users override
-//! them by name, so their names and output equal Alertmanager's, except in an escalation step.
+//! them by name, so their names and output equal Alertmanager's, except in a step or a summary.
 
 use alloc::{
     format,
@@ -12,7 +12,7 @@ use alloc::{
 const SHARED: &str = include_str!("notifications.tmpl");
 
 /// The templates of campana's own integrations: short enough for a phone, and one per format.
-const COMPACT: &str = include_str!("compact.tmpl");
+const COMPACT: &str = concat!(include_str!("compact.tmpl"), include_str!("summary.tmpl"));
 
 /// The email template. Its design derives from Mailgun's transactional templates, whose licence it
 /// carries. Repeated markup is abbreviated; see [`EMAIL_PARTS`].

@@ -66,6 +66,30 @@ pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
     }))
 }
 
+/// Lists the first names of some alerts with their counts, and counts the other alerts.
+pub(super) fn names(alerts: &Value) -> String {
+    /// Leaves room in an SMS for the counts and the link.
+    const NAMES_BYTES_MAX: usize = 100;
+    let Value::Alerts(Some(alerts), _) = alerts else { return String::new() };
+    let mut rest: Vec<&str> =
+        alerts.iter().map(|it| present(&it.labels, "alertname").unwrap_or("Alert")).collect();
+    let mut text = String::new();
+    while let Some(&first) = rest.first() {
+        let name = one_line(first, VALUE_CHARS_MAX);
+        if !text.is_empty() {
+            if text.len() + name.len() > NAMES_BYTES_MAX {
+                return format!("{text} and {} more", rest.len());
+            }
+            text += ", ";
+        }
+        text += &match rest.extract_if(.., |it| *it == first).count() {
+            1 => name,
+            count => format!("{name} ({count})"),
+        };
+    }
+    text
+}
+
 fn state(alert: &Alert) -> String {
     let severity = present(&alert.labels, "severity");
     let severity = severity.filter(|it| &*alert.status == "firing" && *it != "none");

@@ -152,8 +152,11 @@ impl World for Observer {
             };
             if let Some(flush) = self.flushes.iter_mut().rev().find(is) {
                 flush.sent.push(sent);
-            } else if let Some(last) = self.flushes.iter().rfind(|it| it.group == sent.group_key) {
+            } else if let Some(last) =
+                self.flushes.iter().rfind(|it| it.group == sent.group_key).or(self.flushes.last())
+            {
                 // An escalation notifies another receiver, or falls between two flushes.
+                // A summary has a group key of its own.
                 let (at, receiver) = (sent.at, sent.receiver.clone());
                 let (route, group, why) = (last.route, last.group.clone(), String::new());
                 self.flushes.push(Flush {

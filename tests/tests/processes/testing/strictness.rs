@@ -247,3 +247,12 @@ fn a_receiver_name_may_have_metacharacters() {
     let config = "route: {receiver: a.b}\nreceivers: [{name: a.b, log_configs: [{}]}]";
     check(config, &[(NOTIFIED.replace("receiver: a", "receiver: a.b"), "")]);
 }
+
+#[test]
+fn a_limit_in_the_extensions_file_applies() {
+    let file = "extensions: {receivers: [{name: pager, limit: {notifications: 1, per: 15m}}]}
+tests:
+- events: [{post: {alertname: A}}, {at: 5s, post: {alertname: B}}, {at: 5s, post: {alertname: C}}]
+  expect: [{at: 30s, receiver: pager, firing: A}, {at: 36s, receiver: pager, firing: [B, C]}]";
+    check(CONFIG, &[(file, "")]);
+}

@@ -1,0 +1,230 @@
+//! The delivery of a summary, which makes the attempts for the notifications above a limit.
+//!
+//! Before each attempt, its members are decided again. Those that are still due are attached to it,
+//! and end as it does. It has no log entry of its own.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+use core::{mem::take, time::Duration};
+
+use campana_integrations::nflog::DEFERRED;
+
+use super::{Admission, SUMMARIZED, Scope, content};
+use crate::{
+    delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX},
+    engine::{
+        context::Context,
+        notification_log::integration_data,
+        notifier::{
+            Notifier,
+            pacing::Pacing,
+            throttle::{Target, Urgency},
+        },
+        submission::{NO_FLUSH, hashes},
+    },
+    id::DeliveryId,
+    label::Severity,
+    nflog::{Decision, Key, Reason, SkipReason, Value},
+    time::Instant,
+};
+
+/// How long a summary waits for the other groups of a burst, which are flushed in batches.
+const GATHER_TIME: Duration = Duration::from_secs(1);
+
+/// The minimum time between two summaries to one destination.
+const SUMMARY_INTERVAL: Duration = Duration::from_secs(60);
+
+type Store = BTreeMap<String, Value>;
+
+#[derive(Debug)]
+pub(super) struct Summary {
+    scope: Scope,
+    /// The members that wait for the next attempt.
+    waiting: BTreeSet<DeliveryId>,
+    /// The members in the current or last attempt.
+    attached: Vec<(DeliveryId, Reason)>,
+    /// Whether the members are being decided for an attempt.
+    is_collecting: bool,
+}
+
+impl Notifier {
+    /// Adds a delivery to the summary of a scope. Returns the summary if its attempt begins now.
+    pub(super) fn join_summary(
+        &mut self,
+        now: Instant,
+        scope: Scope,
+        member: DeliveryId,
+        (plan, reason): (&Plan, Reason),
+    ) -> Option<DeliveryId> {
+        let id = *self.limits.by_scope.entry(scope.clone()).or_insert_with(|| {
+            let quiet_until = self.limits.quiet_until.get(&scope).copied().unwrap_or_default();
+            let due = if self.is_stopping { now } else { quiet_until.max(now + GATHER_TIME) };
+            let (deadline, log_key) = (due + plan.deadline.since(plan.due), scope.key.clone());
+            let mut own =
+                Plan { flight: NO_FLUSH, since: due, due, deadline, log_key, ..plan.clone() };
+            Arc::make_mut(&mut own.notification).group_key = scope.key.group_key.clone();
+            self.deliveries.open(now, own)
+        });
+        let summary = self.limits.summaries.entry(id).or_insert(Summary {
+            scope,
+            waiting: BTreeSet::new(),
+            attached: Vec::new(),
+            is_collecting: false,
+        });
+        if summary.is_collecting {
+            summary.attached.push((member, reason));
+        } else {
+            summary.waiting.insert(member);
+        }
+        summary.is_collecting.then_some(id)
+    }
+
+    /// Has the members of a due summary decided again. The next call sends it.
+    #[cold]
+    pub(in crate::engine::notifier) fn decide_summary(&mut self, cx: &Context<'_>, id: DeliveryId) {
+        let now = cx.state.now;
+        let plan = self.deliveries.plan(id).filter(|_| self.deliveries.is_undecided(id));
+        let Some((plan, summary)) = plan.zip(self.limits.summaries.get_mut(&id)) else { return };
+        if take(&mut summary.is_collecting) {
+            return self.send_summary(cx, id);
+        }
+        if now.instant < plan.due && !self.is_stopping {
+            return self.deliveries.wait(id, Some(plan.due));
+        }
+        let target = Target::of(&self.deliveries.job_for(plan), now.wall);
+        let urgency = Urgency { severity: Severity::Critical, since: plan.since };
+        self.throttles.leave_queue(id);
+        let paced = Pacing::applies_to(&plan.log_key)
+            .then(|| self.pacing.hold(cx, &self.deliveries, id))
+            .filter(Option::is_some);
+        match paced
+            .or_else(|| Some(self.throttles.hold(now.instant, id, &target, urgency, None)?.1))
+        {
+            Some(_) if self.is_stopping => return self.deliveries.cancel(now.instant, id),
+            Some(until) => return self.deliveries.wait(id, until),
+            None => summary.is_collecting = true,
+        }
+        take(&mut summary.attached).iter().for_each(|it| self.deliveries.detach(it.0, id));
+        take(&mut summary.waiting).into_iter().for_each(|it| self.deliveries.decide_now(it));
+        self.deliveries.decide_now(id);
+    }
+
+    fn send_summary(&mut self, cx: &Context<'_>, id: DeliveryId) {
+        let (now, summary) = (cx.state.now, &self.limits.summaries[&id]);
+        let members = summary.attached.iter().filter_map(|(id, reason)| {
+            Some((self.deliveries.plan(*id)?, self.deliveries.news(*id)?, *reason))
+        });
+        let (mut decision, mut stored) = (Decision::Skip(SkipReason::NothingFiring), Store::new());
+        if let Some((mut notification, news, reason)) = content::merge(members) {
+            let old = self.deliveries.plan(id).expect("it is undecided");
+            let new = hashes(&notification.alerts);
+            // Services deduplicate retries by the tick, so other content needs another one.
+            let is_same = old.hashes.firing == new.firing && old.hashes.resolved == new.resolved;
+            notification.tick = if is_same { old.notification.tick } else { now.wall };
+            let plan = Plan { notification: Arc::new(notification), ..old.clone() };
+            if self.deliveries.job_for(&plan).destination(now.wall) == summary.scope.destination {
+                self.deliveries.renew(id, plan.notification, new, now.wall);
+                self.deliveries.set_news(id, news);
+                summary.scope.audience.iter().for_each(|it| it.write(&mut stored));
+                if Pacing::applies_to(&plan.log_key) {
+                    self.pacing.on_send(cx, &self.deliveries, id);
+                }
+                decision = Decision::Notify(reason);
+            } else {
+                // The labels that the members share would address somebody else.
+                for plan in summary.attached.iter().filter_map(|it| self.deliveries.plan(it.0)) {
+                    if let Some(open) = self.open.get_mut(&plan.log_key) {
+                        open.admission = Admission::Alone;
+                    }
+                }
+            }
+        }
+        self.decided = Some((id, Basis { wall: now.wall, entry: None }, decision, stored));
+    }
+
+    /// Handles an attempt of a summary that will be retried.
+    #[cold]
+    pub(in crate::engine::notifier) fn on_summary_failure(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: DeliveryId,
+        failure: &Failure,
+    ) {
+        let (now, summary) = (cx.state.now, &self.limits.summaries[&id]);
+        let Some(plan) = self.deliveries.plan(id) else { return };
+        let target = Target::of(&self.deliveries.job_for(plan), now.wall);
+        self.throttles.on_failure(now.instant, id, &target, failure);
+        if let Some((_, store)) = &failure.partial {
+            // The members record the deferred recipients, who get a summary of their own.
+            let end = End::Delivered(Reason::FirstNotification);
+            return self.deliveries.conclude(now.instant, id, end, Some(store.clone()), false);
+        }
+        self.limits.quiet_until.insert(summary.scope.clone(), now.instant + RETRY_WAIT_MAX);
+        for plan in summary.attached.iter().filter_map(|it| self.deliveries.plan(it.0)) {
+            if let Some(open) = self.open.get_mut(&plan.log_key) {
+                open.failures = open.failures.wrapping_add(1);
+            }
+        }
+        if self.is_stopping {
+            self.deliveries.cancel(now.instant, id);
+        }
+    }
+
+    /// Passes the result of a summary to its members.
+    #[cold]
+    pub(in crate::engine::notifier) fn finish_summary(
+        &mut self,
+        cx: &mut Context<'_>,
+        it: &Finished,
+    ) {
+        let now = cx.state.now.instant;
+        let Some(summary) = self.limits.summaries.remove(&it.id) else { return };
+        self.limits.by_scope.remove(&summary.scope);
+        let deferred = it.store.as_ref().and_then(|it| it.get(DEFERRED));
+        for (id, reason) in summary.attached {
+            let Some(plan) = self.deliveries.plan(id) else { continue };
+            let store = member_store(cx, &plan.log_key, reason, deferred);
+            match &it.end {
+                End::Delivered(_) if deferred.is_some() => {
+                    if let Some(open) = self.open.get(&plan.log_key) {
+                        self.record_delivery(cx, open, (plan, reason), Some(store));
+                    }
+                    self.deliveries.detach(id, it.id);
+                }
+                End::Delivered(_) => {
+                    self.deliveries.conclude(now, id, End::Delivered(reason), Some(store), false);
+                }
+                End::Failed { .. } => {
+                    self.deliveries.conclude(now, id, it.end.clone(), None, it.is_unsure);
+                }
+                End::Skipped(_) => self.deliveries.detach(id, it.id),
+            }
+        }
+        let pause = match it.end {
+            End::Delivered(_) => Some(SUMMARY_INTERVAL),
+            End::Failed { .. } => Some(RETRY_WAIT_MAX),
+            End::Skipped(_) => None,
+        };
+        self.limits.quiet_until.extend(pause.map(|pause| (summary.scope, now + pause)));
+        for id in summary.waiting {
+            if self.is_stopping && matches!(it.end, End::Failed { .. }) {
+                self.deliveries.cancel(now, id);
+            } else {
+                self.deliveries.decide_now(id);
+            }
+        }
+    }
+}
+
+/// Returns the data for a member's log entry. The summary's own message ID is left out, so that no
+/// group edits that message.
+fn member_store(cx: &Context<'_>, key: &Key, reason: Reason, deferred: Option<&Value>) -> Store {
+    let mut store = integration_data(cx.log.get(key), reason);
+    store.insert(SUMMARIZED.into(), Value::Str("1".into()));
+    store.extend(deferred.map(|it| (DEFERRED.into(), it.clone())));
+    store
+}

@@ -1,0 +1,5 @@
+route: {receiver: a}
+receivers:
+  - name: a
+    limit: {notifications: 5}
+    webhook_configs: [{url: 'http://a.invalid/'}]
