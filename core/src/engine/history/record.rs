@@ -78,6 +78,8 @@ impl History {
         match observation {
             Observation::Abandoned(abandoned) => self.record_abandoned(cx, abandoned),
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
+            // A replay applies the limit itself, so this wait is not an outage.
+            Observation::Delayed(_, crate::engine::notifier::Wait::Limit) => {}
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
