@@ -79,6 +79,11 @@ impl Rules {
                  with `openssl rand -hex 32`"
             ));
         }
+        if ["${", "$(", "{{", "<"].iter().any(|it| value.starts_with(it))
+            && value.ends_with(['}', ')', '>'])
+        {
+            return Err(format!("{file} contains a placeholder; replace it with the token"));
+        }
         let digest = Digest::of(value);
         match self.tokens.iter().find(|it| it.user != token.user && it.digest == Some(digest)) {
             Some(other) => Err(format!(

@@ -95,7 +95,10 @@ impl References {
                 let addresses = value.split([',', ';', '<', '>', ' ']);
                 addresses.filter(|it| it.contains('@')).for_each(|it| self.values.add(it));
             }
-            let advice = format!("${{env:{name}}} must give {key} {}", syntax.description());
+            let mut advice = format!("${{env:{name}}} must give {key} {}", syntax.description());
+            if value.trim() != value {
+                advice += ", without the spaces or line break around it";
+            }
             self.advice.push(place.problem(advice));
             // A value is data, not a template.
             Ok(if place.key.is_template { value.replace("{{", "{{`{{`}}") } else { value.into() })

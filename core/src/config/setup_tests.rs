@@ -67,6 +67,7 @@ fn errors_name_the_line_and_the_variable_but_not_the_value() {
         ("webhook_configs: [{url: '${env:A}'}]", "hunter://2", "${env:A} must give url an http"),
         ("telegram_configs: [{bot_token: t, chat_id: '${env:A}'}]", "hunter2", "a whole number"),
         ("email_configs: [{to: a@b, from: a@b, smarthost: '${env:A}'}]", "hunter2", "host:port"),
+        ("webhook_configs: [{url: '${env:A}'}]", "http://hunter/\n", "line break"),
         ("labels: {a: '${env:A}'}", "x", "allowed only in secrets"),
         ("log_configs: [{send_resolved: '${env:A}'}]", "true", "allowed only in secrets"),
     ] {
@@ -77,6 +78,13 @@ fn errors_name_the_line_and_the_variable_but_not_the_value() {
     let keys = "email_configs: [{to: '${env:A}', from: a@b, smarthost: 'a:1'}]";
     let text = expand(keys, "hunter 2").expect("valid").missed_notifications_text("m");
     assert!(text.contains("${env:A} must give to email") && !text.contains("hunter"), "{text}");
+}
+
+#[test]
+fn an_echoed_form_is_redacted() {
+    let keys = "twilio_configs: [{account_sid: a, auth_token: t, from: f, to: '${env:A}'}]";
+    let config = expand(keys, "+15555550100").expect("valid");
+    assert_eq!(config.expanded.hide("To=%2B15555550100&From=f"), "To=<redacted>&From=f");
 }
 
 #[test]
@@ -142,6 +150,8 @@ fn typing_mistakes_in_the_main_file_are_found() {
             "!m:5:",
             "always active",
         ),
+        ("\ninhibit_rules: [{source_matchers: ['a=b<|,> c=d'], equal: [c]}]", "!m:5:", "comma"),
+        ("\ninhibit_rules: [{source_match: {a: <\"'b'\"|b>}, equal: [c]}]", "!m:5:", "quotes"),
         ("\n---\n<|# >templates: []", "!m:6:1", "second YAML document"),
     ] {
         assert_lint(lint, text, start, part);
@@ -166,6 +176,13 @@ fn every_section_of_the_extensions_is_linted() {
         ("escalations: [{receiver: db, STEPS, matchers: team=<web|db>}]", "!x:1:", "is routed to"),
         ("maintenance_windows: [{name: w, matchers: [a=b<, a!=b|>]}]", "!x:1:", "exclude"),
         ("receivers: [{name: db<, on_failure: {receiver: none}|>}]", "!x:1:", "this fallback"),
+        ("access: {grants: [{users: '<*|a>@b', may: admin}]}", "x:1:", "not a pattern"),
+        ("access: {grants: [{users: '<${A}|a>', may: admin}]}", "!x:1:", "a variable"),
+        (
+            "access: {tokens: [{user: <b|a>, token_file: f}], grants: [{users: a, may: post}]}",
+            "!x:1:",
+            "no grant names",
+        ),
         ("access: {grants: [{users: <'a, b'|[a, b]>, may: admin}]}", "x:1:", "one value"),
     ] {
         assert_lint(lint, text, start, part);

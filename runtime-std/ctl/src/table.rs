@@ -527,7 +527,7 @@ const CLUSTER_TLS: Flag = Flag::new(
     "cluster.tls-config",
     Text,
     "",
-    "The server's value of this flag, for the warnings about access rules. It is not read.",
+    "The server's value of this flag, for the warnings about access rules. The file is checked.",
 )
 .of("FILE");
 const USER_FILTER: Flag =

@@ -3,6 +3,7 @@
 use alloc::{string::String, vec::Vec};
 
 use super::Secret;
+use crate::wire::url::escape_query;
 
 /// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
 /// Responses usually state the cause first, and the message is stored per delivery and logged.
@@ -49,10 +50,11 @@ impl Redactor {
         self.0.is_empty()
     }
 
-    /// Returns `text` with every secret replaced by `<redacted>`.
+    /// Returns `text` with every secret replaced by `<redacted>`, also where it is form-encoded.
     pub fn hide(&self, text: &str) -> String {
         // Longer ones first, since one secret may be a part of another.
-        let mut secrets: Vec<&str> = self.0.iter().map(Secret::expose).collect();
+        let forms = |it: &Secret| [it.expose().into(), escape_query(it.expose())];
+        let mut secrets: Vec<String> = self.0.iter().flat_map(forms).collect();
         secrets.sort_by_key(|secret| core::cmp::Reverse(secret.len()));
         secrets.iter().fold(String::from(text), |text, secret| {
             if text.contains(secret) { text.replace(secret, "<redacted>") } else { text }

@@ -31,12 +31,15 @@ keys! {
 /// Reads the section.
 pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abort> {
     let mut rules = Rules { location: location(at), ..Rules::default() };
-    let mut groups = Vec::new();
+    let (mut groups, mut tokens) = (Vec::new(), Vec::new());
     at.fields(AccessKeys::NAMES, |key, at| match key {
         "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy)),
-        "tokens" => {
-            at.items(|_, at| read_token(&at, context).map(|it| rules.tokens.push(it))).map(drop)
-        }
+        "tokens" => at
+            .items(|_, at| {
+                tokens.push(at.source_location());
+                read_token(&at, context).map(|it| rules.tokens.push(it))
+            })
+            .map(drop),
         "anonymous" => read_permissions(&at).map(|may| rules.anonymous = may),
         _ => at.items(|_, at| read_grant(&at, &mut rules, &mut groups)).map(drop),
     })?;
@@ -58,6 +61,17 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
         let text = "no client has the permission post, so all alerts are refused; grant it to \
                     Prometheus";
         context.warn_missed_notifications(at, text);
+    }
+    for (token, at) in rules.tokens.iter().zip(&tokens) {
+        if rules.any_user.is_empty() && !rules.users.contains_key(&token.user) {
+            let text = format!(
+                "no grant names the user {}; correct the name, or add a grant",
+                quote(&token.user)
+            );
+            let warning = Warning(at.problem("user", text));
+            context.untold.borrow_mut().push(warning.clone());
+            context.warnings.borrow_mut().push(warning);
+        }
     }
     Ok(rules)
 }
@@ -244,8 +258,8 @@ fn check_group(
 ) -> Result<(), Abort> {
     let problem = |text| at.problem("", format!("the group {} {text}", quote(name)));
     if !fits_a_header(name, separator) || name.trim_ascii() != name {
-        let text = "cannot be read from a header; remove `?` and outer spaces, and set \
-                    proxy.groups_separator to a character that it does not contain";
+        let text = "cannot be read from a header; write several groups as [a, b], remove `?` and \
+                    outer spaces, or set proxy.groups_separator to a character that it lacks";
         return Err(Abort(problem(text).into()));
     }
     let warning = if name == ANY_USER {

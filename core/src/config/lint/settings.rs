@@ -28,14 +28,17 @@ impl SettingsLinter<'_> {
             (Value::List(items), "list of matcher") => self.matchers(place, items),
             (Value::List(items), _) => return dash::find(self.schema, place, items),
             (Value::Map(_), _) => reach::check(self.config, place, node),
-            (Value::Scalar(it), "matcher") => self.quoted_matcher(&it.text),
+            (Value::Scalar(it), "matcher") => {
+                self.quoted_matcher(&it.text).or_else(|| self.missing_comma(&it.text))
+            }
             (Value::Scalar(it), _) if place.key.name == "receiver" => {
                 self.receiver(place, &it.text)
             }
             (Value::Scalar(it), _) => self
                 .variable(place, &it.text)
                 .or_else(|| quoted_value(place, &it.text))
-                .or_else(|| joined_list(place, &it.text)),
+                .or_else(|| joined_list(place, &it.text))
+                .or_else(|| user_pattern(place, &it.text)),
         };
         found.map(|(severity, text)| (severity, place.problem(text))).into_iter().collect()
     }
@@ -75,6 +78,19 @@ impl SettingsLinter<'_> {
         })
     }
 
+    fn missing_comma(&self, text: &str) -> Option<(Severity, String)> {
+        let is_matcher = |word: &str| {
+            word.starts_with(char::is_alphabetic) && (word.contains('=') || word.contains("!~"))
+        };
+        let has_second = |text: &str| text.split(' ').skip(1).any(is_matcher);
+        // Inside double quotes, it is a value.
+        if text.contains('"') || !has_second(text) {
+            return None;
+        }
+        let joined = self.parse(text).into_iter().find(|it| has_second(it.value()))?;
+        Some((Severity::Strict, format!("{joined} is one matcher; put a comma between matchers")))
+    }
+
     fn receiver(&self, place: &Place<'_>, name: &str) -> Option<(Severity, String)> {
         let noun = match place.section {
             // A route may discard alerts, and an escalation only refers to a route's receiver.
@@ -95,6 +111,7 @@ impl SettingsLinter<'_> {
         let fix = match Syntax::of(place.section, place.key) {
             Some(_) => "write ${env:NAME} and pass --config.expand-env",
             None if place.type_name == "path" => "write the path itself",
+            None if place.section.starts_with("access_") => "write the value itself",
             None => return None,
         };
         let is_name = |name: &str| {
@@ -122,9 +139,17 @@ impl SettingsLinter<'_> {
 
 fn quoted_value(place: &Place<'_>, text: &str) -> Option<(Severity, String)> {
     unquoted(text)?;
+    let is_matcher = place.key.name.trim_end_matches("_re").ends_with("match");
+    let severity = if is_matcher { Severity::Strict } else { Severity::Advice };
     let is_prose = place.key.is_template || matches!(place.key.name, "comment" | "name");
     (!is_prose || Syntax::of(place.section, place.key).is_some())
-        .then(|| (Severity::Advice, "the inner quotes are part of the value; remove them".into()))
+        .then(|| (severity, "the inner quotes are part of the value; remove them".into()))
+}
+
+fn user_pattern(place: &Place<'_>, text: &str) -> Option<(Severity, String)> {
+    let is_name = place.section == "access_grant" && matches!(place.key.name, "users" | "groups");
+    (is_name && text != "*" && text.contains('*'))
+        .then(|| (Severity::Advice, format!("{text:?} is a name, not a pattern; list whole names")))
 }
 
 /// Finds several names in one element of a list.

@@ -38,6 +38,7 @@ fn check_strictly(test: &Test) -> (i32, String) {
 pub(super) fn tokens_rotate_and_bad_ones_change_nothing(name: &'static str) {
     let test = Test::new(name);
     test.write("token", &format!("{}\n", TOKENS[0]));
+    test.write("template", "${PROMETHEUS_BEARER_TOKEN}");
     let mut rules = [
         "tokens: [{user: prometheus, token_file: token}]",
         "anonymous: [reload, read]",
@@ -60,6 +61,7 @@ pub(super) fn tokens_rotate_and_bad_ones_change_nothing(name: &'static str) {
     for (tokens, error) in [
         (rules[0], "must contain one token of 20 to"),
         ("tokens: [{user: prometheus, token_file: none}]", "create the file"),
+        ("tokens: [{user: prometheus, token_file: template}]", "contains a placeholder"),
         ("tokens: [{user: a, token_file: copy}, {user: b, token_file: copy}]", "of user \"a\""),
     ] {
         rules[0] = tokens;
