@@ -126,8 +126,11 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
         .minus(&facts.cluster.reloading[member]);
     let all: Vec<_> =
         facts.attempts(webhook, alert).filter(|it| it.response.is_success()).collect();
+    // A repeat above a limit is due once per window (rule 11).
+    let window = facts.schedule.limit(facts.role(webhook)).map_or(0.0, |(_, per)| per);
+    let interval = facts.settings.repeat_interval.max(window);
     for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
-        let from = facts.finished(it) + facts.settings.repeat_interval + 2.0 * facts.cluster.skew;
+        let from = facts.finished(it) + interval + 2.0 * facts.cluster.skew;
         let next = all.get(index + 1).map_or(NEVER, |it| it.at);
         let due = Span::new(from, from + facts.tick());
         // A restored alert causes no repeat in a cluster until it is posted again (rule 6).

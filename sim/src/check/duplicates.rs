@@ -172,6 +172,13 @@ pub(super) fn uncertainty(
             (Allowance::Reload, cluster.reloading[it.member].overlaps(flight)),
             (Allowance::StateLost, !is_known && cluster.lost_at(it.member, finished) < attempt.at),
             (Allowance::Unreachable, (!is_known || is_concurrent) && !is_leased),
+            // A lease ends while its notification waits for a summary (rule 11).
+            (
+                Allowance::Summary,
+                (!is_known || is_concurrent)
+                    && (it.is_summary
+                        || [attempt, before].iter().any(|it| it.member == other && it.is_summary)),
+            ),
             (Allowance::ConcurrentRetries, (!is_known || is_concurrent) && is_retry),
             (
                 Allowance::SlowResponse,

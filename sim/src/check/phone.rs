@@ -33,11 +33,11 @@ fn replies(facts: &Facts<'_>, page: &Page, log: &PageLog, case: Case<'_>) {
     for (at, member, author) in &log.acknowledgements {
         let is_caused = at + cluster.skew >= replied && author == "+15555550101";
         case("replies: only the paged number acknowledges", *at, is_caused);
-        // By a clock that is behind, the alert fires again before it has ended.
+        let ended = latest_end(facts, first);
         let saw_end = cluster.running[*member].covers(Span::new(first.from, at + cluster.skew))
-            && first.until + 2.0 * cluster.skew < second.from;
+            && ended + 2.0 * cluster.skew < second.from;
         if sent + 2.0 * cluster.skew < first.until && saw_end {
-            case("replies: no later firing", *at, *at <= first.until + cluster.skew + PROCESSING);
+            case("replies: no later firing", *at, *at <= ended + cluster.skew + PROCESSING);
         }
     }
     let by = |until: f64| log.acknowledgements.iter().any(|it| it.0 <= until + cluster.skew);
@@ -85,13 +85,19 @@ fn receipts(facts: &Facts<'_>, page: &Page, log: &PageLog, case: Case<'_>) {
         case("receipts: a failure is retried and falls back", due, is_handled);
     }
     if is_calm(facts, Span::new(first.from, facts.schedule.end)) {
-        let end = second.until + 2.0 * FLUSH + facts.lateness() + facts.cluster.skew;
+        let end = latest_end(facts, second) + 2.0 * FLUSH + facts.lateness() + facts.cluster.skew;
         case(
             "receipts: retries end with the firing",
             end,
             log.messages.iter().all(|it| it.0 < end),
         );
     }
+}
+
+/// Returns when a firing has ended on every member. By a clock that is behind, its only resolved
+/// post ends in the future, so the later end of the post before it stays, as in Alertmanager.
+fn latest_end(facts: &Facts<'_>, firing: Span) -> f64 {
+    firing.until + if facts.cluster.skew > 0.0 { 4.0 * Page::RESEND } else { 0.0 }
 }
 
 /// Returns whether all members, their links and the polls work throughout a period.
