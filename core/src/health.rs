@@ -95,6 +95,10 @@ pub struct Health {
     failed_at: Option<Timestamp>,
     /// Whether each [`Check`] fails.
     failed_checks: [bool; 2],
+    /// The last delivery whose receipt has not failed.
+    confirmed_at: Option<Timestamp>,
+    /// The last time that the service accepted a notification.
+    accepted_at: Option<Timestamp>,
 }
 
 impl Default for Health {
@@ -111,6 +115,8 @@ impl Default for Health {
             failures: 0,
             failed_at: None,
             failed_checks: [false; 2],
+            confirmed_at: None,
+            accepted_at: None,
         }
     }
 }
@@ -253,7 +259,7 @@ impl HealthTracker {
                 (health.failures, health.failed_at) = (FAILING_ATTEMPTS, Some(since));
             }
             health.state = kept.state;
-            health.delivered_at = kept.delivered_at;
+            (health.delivered_at, health.confirmed_at) = (kept.delivered_at, kept.delivered_at);
             health.hour = kept.hour;
             for (bucket, count) in health.hours.iter_mut().zip(kept.hours) {
                 *bucket = count;
@@ -291,12 +297,21 @@ impl HealthTracker {
     ) -> Option<Change> {
         let health = Arc::make_mut(&mut self.table).get_mut(slot)?;
         settle(&mut self.waits, health, slot, group_key);
-        health.delivered_at = Some(now);
+        (health.delivered_at, health.accepted_at) = (Some(now), Some(now));
         health.paused_until = None;
         (health.failures, health.failed_at) = (0, None);
         health.delays.observe(delay.as_secs_f64());
         health.count(now);
         health.recover(now)
+    }
+
+    /// Takes back the delivery of a message that was accepted at `sent_at` and has reached nobody.
+    pub(crate) fn retract(&mut self, slot: &IntegrationKey, sent_at: Timestamp) {
+        let health = Arc::make_mut(&mut self.table).get_mut(slot);
+        // Otherwise a peer has sent it.
+        let Some(health) = health.filter(|it| it.accepted_at >= Some(sent_at)) else { return };
+        health.delivered_at = health.confirmed_at;
+        health.hours.iter_mut().filter(|it| **it > 0).take(1).for_each(|it| *it -= 1);
     }
 
     /// Records the result of a check.
@@ -308,6 +323,10 @@ impl HealthTracker {
         let health = Arc::make_mut(&mut self.table).get_mut(slot)?;
         let had_failed =
             core::mem::replace(&mut health.failed_checks[*check as usize], error.is_some());
+        if matches!((check, error), (Check::Receipts, None)) {
+            health.delivered_at = health.delivered_at.max(health.accepted_at);
+            health.confirmed_at = health.delivered_at;
+        }
         match (error, &mut health.state) {
             (None, _) if had_failed && health.failures == 0 => health.recover(now),
             (None, _) => None,

@@ -563,6 +563,11 @@ impl Observers {
                     change.map(|change| health_changed(&slot, change))
                 }
             },
+            Observation::Undelivered(it) => {
+                let (receiver, integration) = (it.key.receiver.clone(), integration_id_of(&it.key));
+                self.health.retract(&IntegrationKey { receiver, integration }, it.lost_at?);
+                None
+            }
             Observation::Checked(it) => {
                 self.health.checked(it, cx.now.wall).map(|change| health_changed(&it.0, change))
             }

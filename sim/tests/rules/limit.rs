@@ -54,6 +54,38 @@ fn later_excess_waits_a_minute_and_the_window_slides() {
 }
 
 #[test]
+fn an_alert_that_fires_again_while_its_resolution_waits_is_notified() {
+    for restarts in [false, true] {
+        let mut test = storm(1, &config("group_interval: 10s", ""));
+        test.post_at(10.0, "B/a", 10.0, 70.0);
+        test.post_at(95.0, "B/a", 95.0, DAY);
+        test.until(97.0);
+        if restarts {
+            test.kill(0);
+            test.start(0);
+        }
+        test.until(400.0);
+        let counts = Vec::from_iter(test.counts(6).iter().map(|it| (it.1, it.2)));
+        assert_eq!(counts, [(1, 0), (1, 0)], "{restarts}");
+    }
+}
+
+#[test]
+fn a_retry_after_a_failed_receipt_is_free_and_no_delivery() {
+    let sms = "twilio_configs: [{api_url: 'http://carrier/', account_sid: a, auth_token: t, \
+               from: f, to: '+15555550101', message: '{{ .IsSummary }} undelivered'}]";
+    let text = config("group_interval: 30s", &format!("  {LIMIT}")).replace(PAGER, sms);
+    let mut test = Test::new(1, &text, &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(295.0);
+    let sent = test.fleet.world.receivers().carrier.sent.iter().map(|it| it.2[0].clone());
+    assert_eq!(Vec::from_iter(sent), ["false"; 10]);
+    let health = test.get("/api/v2/receivers/health");
+    assert!(health.contains("\"deliveredInLastDay\":0"), "{health}");
+    assert!(!health.contains("\"deliveredAt\":\""), "{health}");
+}
+
+#[test]
 fn repeats_are_summarized_once_per_window() {
     let mut test = storm(1, &config("group_interval: 30s, repeat_interval: 1m", ""));
     test.until(900.0);

@@ -6,10 +6,15 @@
 mod content;
 mod summary;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::{
+    collections::{BTreeMap, VecDeque},
+    vec::Vec,
+};
 
 use self::summary::Summary;
-use super::{Notifier, Open, decision::Verdict, recipients::Audience, wait::Wait};
+use super::{
+    Notifier, Open, decision::Verdict, follow::receipts, recipients::Audience, wait::Wait,
+};
 use crate::{
     config::Limit,
     delivery::Plan,
@@ -124,7 +129,9 @@ impl Notifier {
         }
         let key = summary_key(plan);
         let entry = cx.log.get(&plan.log_key);
-        if is_resolution(reason) || matches!(audience, Some(Audience::Only(..))) {
+        let is_retry =
+            matches!(audience, Some(Audience::Only(..))) || follows_failed_receipt(cx, plan);
+        if is_resolution(reason) || is_retry {
             if !entry.is_some_and(|it| it.data.contains_key(SUMMARIZED))
                 && open.admission == Admission::Undecided
             {
@@ -152,10 +159,31 @@ impl Notifier {
         let destination = self.deliveries.job_for(plan).destination(now.wall);
         let scope = Scope { key, destination, audience };
         match self.join_summary(now.instant, scope, open.id, (plan, reason)) {
-            None => (Verdict::Wait(Wait::Limit, None), None),
+            None => {
+                end_firings(cx, plan);
+                (Verdict::Wait(Wait::Limit, None), None)
+            }
             summary => (Verdict::Send(reason), summary),
         }
     }
+}
+
+/// Marks the resolutions that wait for a summary as unconfirmed, so that an alert which fires again
+/// meanwhile is notified as it would be without a limit.
+#[cold]
+pub(super) fn end_firings(cx: &mut Context<'_>, plan: &Plan) {
+    let Some(entry) = cx.log.get(&plan.log_key).filter(|_| plan.integration.send_resolved) else {
+        return;
+    };
+    let ended = Vec::from_iter(plan.hashes.resolved.iter().copied().filter(|it| entry.fires(*it)));
+    cx.log.mark_unconfirmed(cx.state.now.wall, &plan.log_key, &ended);
+}
+
+/// Returns whether all new alerts of a notification were in a message that did not arrive.
+fn follows_failed_receipt(cx: &Context<'_>, plan: &Plan) -> bool {
+    let Some(entry) = cx.log.get(&plan.log_key) else { return false };
+    let mut new = plan.hashes.firing.iter().filter(|it| !entry.fires(**it)).peekable();
+    new.peek().is_some() && new.all(|it| receipts::has_failed(cx, &plan.log_key, *it))
 }
 
 fn summary_key(plan: &Plan) -> Key {

@@ -20,6 +20,7 @@ use crate::{
     },
     notify::{NotificationAlert, follow::Reference},
     on_call::message::{Message, MessageId, Receipt},
+    time::Timestamp,
 };
 
 /// A message that a service accepted and could not deliver.
@@ -30,6 +31,8 @@ pub(in crate::engine) struct Undelivered {
     pub(in crate::engine) error: String,
     /// Whether a peer has read the receipt, and has counted the failure.
     pub(in crate::engine) is_from_peer: bool,
+    /// The time of the message, if this receipt shows that it has reached nobody.
+    pub(in crate::engine) lost_at: Option<Timestamp>,
 }
 
 impl Notifier {
@@ -77,12 +80,18 @@ impl Notifier {
             self.reports.push_back(checked(None));
         }
         let Some(new) = new else { return };
+        let mut lost_at = new.has_reached_nobody().then_some(new.as_of);
         for (copy, _) in new.copies.iter().zip(&old.copies).filter(|(new, old)| new != old) {
             let Receipt::Failed(error) = &copy.receipt else { continue };
             self.reports.push_back(checked(Some(error.as_str().into())));
             let alerts = cx.state.copy(&Vec::from_iter(known(cx, new)));
-            let report =
-                Undelivered { key: key.clone(), alerts, error: error.clone(), is_from_peer };
+            let report = Undelivered {
+                key: key.clone(),
+                alerts,
+                error: error.clone(),
+                is_from_peer,
+                lost_at: lost_at.take(),
+            };
             self.reports.push_back(Report::Undelivered(Box::new(report)));
             for (key, hashes) in self.current_keys(cx, id, new, &key) {
                 // The peer may have tried again already.
