@@ -170,7 +170,7 @@ impl Deliveries {
     /// Sets the changes that a delivery's next attempt reports. Call it with each decision to send.
     pub(crate) fn set_news(&mut self, id: DeliveryId, news: News) {
         if let Some(delivery) = self.table.get_mut(&id) {
-            delivery.news = news;
+            delivery.news = (news != News::default()).then(|| Box::new(news));
         }
     }
 
@@ -627,11 +627,13 @@ impl Deliveries {
         delivery.job = Some(job);
         delivery.begin_attempt(now);
         let wall = delivery.plan.basis.wall + now.since(delivery.decided);
-        let news = core::mem::take(&mut delivery.news);
+        let news = delivery.news.take();
         let poll = delivery.poll.clone();
         let memory = self.memory_for(id);
         let mut attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
-        attempt.set_news(news);
+        if let Some(news) = news {
+            attempt.set_news(*news);
+        }
         if let Some(poll) = poll {
             attempt.set_poll(poll);
         }

@@ -46,7 +46,7 @@ pub(crate) fn load_with(
     };
     let texts = extensions::split(text).map_err(|it| error(origin.file, &[], [it].into()))?;
     let loader =
-        Loader { texts, origin, rules, schema: Schema::new(), references: RefCell::default() };
+        Loader { texts, origin, rules, schema: Schema::shared(), references: RefCell::default() };
     let has_references = memchr::memmem::find(text, expand::OPENING.as_bytes()).is_some();
     let read = loader.read_expanded(if has_references { expansion } else { Expansion::Off });
     let mut config = read.map_err(|mut problems| {
@@ -74,7 +74,7 @@ struct Loader<'a> {
     texts: Texts<'a>,
     origin: &'a Origin<'a>,
     rules: &'a LoadOptions,
-    schema: Schema,
+    schema: &'static Schema,
     references: RefCell<References>,
 }
 
@@ -161,7 +161,7 @@ impl Loader<'_> {
     fn inspect(&self, config: &mut Config, expansion: Expansion<'_>) {
         let (mut found, mut paths) = (lint::resolved(config), PathLocations::new());
         let linter =
-            SettingsLinter { config, schema: &self.schema, mode: self.rules.mode, expansion };
+            SettingsLinter { config, schema: self.schema, mode: self.rules.mode, expansion };
         for (section, directory, mut root) in self.documents() {
             self.schema.walk(&mut root, section, &mut |place, node| {
                 let new = linter.check(place, node).into_iter();

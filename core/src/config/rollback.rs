@@ -73,7 +73,7 @@ impl Rollback {
         // Syntax errors are reported when the configuration is completed.
         sources().for_each(|(path, text)| drop(target.defined.parse(path, &text)));
         let mut unknown_key: Option<String> = None;
-        Schema::new().walk(&mut root, MAIN, &mut |place, node| {
+        Schema::shared().walk(&mut root, MAIN, &mut |place, node| {
             let rest = unknown_key.as_ref().and_then(|it| place.path.strip_prefix(it));
             if rest.is_some_and(|it| it.starts_with(['.', '['])) {
                 return;

@@ -4,6 +4,8 @@
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::fmt::Write as _;
 
+use once_cell::race::OnceBox;
+
 use super::declarations::file_sections;
 use crate::{
     schema::DeclaredKey,
@@ -41,8 +43,10 @@ impl Place<'_> {
 type Visitor<'a> = dyn FnMut(&Place<'_>, &mut Node) + 'a;
 
 impl Schema {
-    pub(super) fn new() -> Self {
-        Self(file_sections().into_iter().map(|it| (it.name, it.keys)).collect())
+    pub(super) fn shared() -> &'static Self {
+        static SCHEMA: OnceBox<Schema> = OnceBox::new();
+        let sections = || file_sections().into_iter().map(|it| (it.name, it.keys));
+        SCHEMA.get_or_init(|| Self(sections().collect()).into())
     }
 
     pub(super) fn key(&self, section: &str, name: &str) -> Option<&DeclaredKey> {

@@ -43,6 +43,6 @@ impl Deliveries {
 
     /// Returns the changes that an attached delivery reports.
     pub(crate) fn news(&self, id: DeliveryId) -> Option<&News> {
-        self.table.get(&id).map(|it| &it.news)
+        self.table.get(&id)?.news.as_deref()
     }
 }

@@ -63,8 +63,8 @@ pub(super) struct Delivery {
     pub(super) plan: Plan,
     /// The last decision, until an attempt turns it into a job.
     pub(super) decision: Option<Decided>,
-    /// The changes that the next attempt reports.
-    pub(super) news: News,
+    /// The changes that the next attempt reports, unless they are the default.
+    pub(super) news: Option<Box<News>>,
     /// Set for a poll, with its findings so far.
     pub(super) poll: Option<Box<Poll>>,
     pub(super) intent_write: Option<IntentWrite>,
@@ -103,7 +103,7 @@ impl Delivery {
             account_wait: None,
             attempt_began: None,
             decision: None,
-            news: News::default(),
+            news: None,
             poll: None,
             intent_write: None,
             job: None,

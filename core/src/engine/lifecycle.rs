@@ -202,7 +202,9 @@ impl Engine {
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
-        Arc::make_mut(&mut config).check_rules_remain(self.state.config());
+        if self.state.config().access_rules().is_some() {
+            Arc::make_mut(&mut config).check_rules_remain(self.state.config());
+        }
         self.mark_refired(now);
         if self.reloader.is_dry_run() {
             let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));

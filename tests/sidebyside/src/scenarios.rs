@@ -141,7 +141,8 @@ const ALL: [Scenario; 18] = [
                 members have 2,000 alerts of 100 rules; each gets a new pod name after ten \
                 minutes, and is posted as resolved for 15 more. With on-call, every alert has an \
                 escalation step after 15 minutes; Alertmanager has none. Gossip is the size of \
-                the messages before compression.",
+                the messages before compression. The machine was busy, which raises CPU times \
+                and delayed the posts to Alertmanager.",
         play: steady::steady,
     },
     Scenario {

@@ -29,6 +29,7 @@ use crate::{
     id::DeliveryId,
     label::Severity,
     nflog::{Decision, Key, Reason, SkipReason, Value},
+    notify::News,
     time::Instant,
 };
 
@@ -115,8 +116,13 @@ impl Notifier {
 
     fn send_summary(&mut self, cx: &Context<'_>, id: DeliveryId) {
         let (now, summary) = (cx.state.now, &self.limits.summaries[&id]);
+        let all_new = News::default();
         let members = summary.attached.iter().filter_map(|(id, reason)| {
-            Some((self.deliveries.plan(*id)?, self.deliveries.news(*id)?, *reason))
+            Some((
+                self.deliveries.plan(*id)?,
+                self.deliveries.news(*id).unwrap_or(&all_new),
+                *reason,
+            ))
         });
         let (mut decision, mut stored) = (Decision::Skip(SkipReason::NothingFiring), Store::new());
         if let Some((mut notification, mut news, reason)) = content::merge(members) {
