@@ -65,10 +65,9 @@ pub(super) fn basic_auth_checks_passwords(name: &'static str) {
     let other = basic("ann:secret").replace("Basic", "Bearer");
     assert_eq!(ask(&program, "GET /metrics", &other).status, 401);
     let metrics = ask(&program, "GET /metrics", &basic("ann:secret")).text();
-    assert!(
-        !metrics.contains("code=\"401\""),
-        "rejected requests are not counted, as in Alertmanager"
-    );
+    // Alertmanager's own metrics do not count rejected requests.
+    let counted = Vec::from_iter(metrics.lines().filter(|it| it.contains("code=\"401\"")));
+    assert_eq!(counted, ["campana_posts_refused_total{code=\"401\"} 1"]);
     let log = program.log().join("\n");
     assert!(!log.contains("secret") && !log.contains("$2y$"), "{log}");
 }
