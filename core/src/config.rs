@@ -71,7 +71,7 @@ use crate::{
     label::{Labels, Mode},
     nflog,
     notify::Integration,
-    on_call::MaintenanceWindow,
+    on_call::{MaintenanceWindow, Overrides, Roster},
     route, template,
     time::{Timestamp, zone::LocalZone},
     yaml,
@@ -152,6 +152,11 @@ impl Config {
         route: &'a route::Route,
     ) -> impl Iterator<Item = &'a Arc<str>> {
         core::iter::once(&route.receiver).chain(self.extensions.step_receivers(&route.receiver))
+    }
+
+    /// Returns the function that says who is on call, given these overrides.
+    pub const fn roster<'a>(&'a self, overrides: &'a Overrides) -> Roster<'a> {
+        Roster { schedules: &self.extensions.schedules, intervals: &self.intervals, overrides }
     }
 
     /// Returns the maintenance windows that mute a label set at a time, in the order of the file.

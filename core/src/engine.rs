@@ -558,6 +558,8 @@ impl Engine {
         Ok(match request {
             Request::Acknowledge(draft) => self.acknowledge(now, &draft)?,
             Request::Beat { name, labels } => self.beat(now, &name, &labels)?,
+            Request::CreateOverride(draft) => self.create_override(now, &draft)?,
+            Request::EndOverride(id) => self.end_override(now, &id)?,
             Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
             Request::ExpireSilence(id) => self.expire_silence(now, &id),
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),

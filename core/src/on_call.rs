@@ -1,5 +1,5 @@
-//! Acknowledgements, escalations, heartbeats and maintenance windows: their records, and the rules
-//! that the node and its readers share.
+//! Acknowledgements, escalations, schedules, heartbeats and maintenance windows: their records, and
+//! the rules that the node and its readers share.
 
 pub(crate) mod acknowledgement;
 mod acknowledgements;
@@ -7,7 +7,11 @@ pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
 pub(crate) mod message;
+mod overrides;
 pub(crate) mod record;
+mod roster;
+pub(crate) mod rotation;
+mod schedule;
 pub(crate) mod settings;
 pub(crate) mod store;
 #[cfg(test)]
@@ -20,5 +24,8 @@ pub use self::{
     escalation::DueStep,
     heartbeat::{BeatError, Heartbeat, HeartbeatStatus, Heartbeats},
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
+    overrides::{Override, OverrideDraft, OverrideError, Overrides},
+    roster::{Roster, Shift},
+    schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
 };

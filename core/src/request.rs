@@ -9,7 +9,7 @@ use crate::{
     access::UNCHECKED,
     alert::AlertBatch,
     label::Labels,
-    on_call::{AcknowledgementDraft, AcknowledgementError, BeatError},
+    on_call::{AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft},
     silence,
     view::compared::WhatIfJob,
 };
@@ -27,6 +27,10 @@ pub enum Request {
         /// The labels that select among the label sets of `expect`.
         labels: Labels,
     },
+    /// Puts a person on call for a period.
+    CreateOverride(Box<OverrideDraft>),
+    /// Ends the override with this ID.
+    EndOverride(Arc<str>),
     /// Ends the acknowledgement with this ID.
     ExpireAcknowledgement(Arc<str>),
     /// Ends a silence.
@@ -65,6 +69,10 @@ pub enum Response {
     BeatAccepted,
     /// What a reload would change, as JSON.
     DryRun(String),
+    /// The ID of the new override.
+    OverrideCreated(Arc<str>),
+    /// The override has ended.
+    OverrideEnded,
     /// The result of each integration of the receiver.
     ReceiverTested(Vec<IntegrationTestResult>),
     /// The new configuration is active. If it prevents notifications, holds one warning per line.

@@ -41,9 +41,11 @@ impl Site {
                 Response::AlertsPosted(_)
                 | Response::AcknowledgementExpired
                 | Response::BeatAccepted
+                | Response::OverrideEnded
                 | Response::SilenceExpired,
             ) => api(Http::empty(200)),
             Ok(Response::Acknowledged(id)) => api(created("acknowledgementID", &id)),
+            Ok(Response::OverrideCreated(id)) => api(created("overrideID", &id)),
             Ok(Response::SilenceStored(id)) => api(created("silenceID", &id.0)),
             Ok(Response::SilencesImported(all)) => api(Http::json(200, import_results(&all))),
             Ok(Response::ReceiverTested(all)) => api(receiver_test::to_response(&Ok(all))),

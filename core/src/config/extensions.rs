@@ -13,6 +13,7 @@ mod name;
 #[cfg(test)]
 mod on_call_tests;
 mod receivers;
+mod schedules;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -34,7 +35,7 @@ use super::{documents::second_document, invisible, raw, source::file_problem};
 use crate::{
     access::Rules,
     label::Mode,
-    on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows},
+    on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Schedules},
     schema::{Context, Warning, keys},
     yaml::{
         self, Abort, Cursor, Log, Node, Out, Problem, Value, decode::SourceLocation, emit::Key,
@@ -58,6 +59,8 @@ pub struct Extensions {
     pub heartbeats: Heartbeats,
     /// `maintenance_windows`.
     pub maintenance_windows: MaintenanceWindows,
+    /// `people`, `schedules`, and the `on_call` keys of receivers.
+    pub schedules: Schedules,
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
@@ -103,6 +106,7 @@ pub(super) struct File {
     /// The names of receivers that the sections refer to.
     receiver_names: escalations::Names,
     interval_names: maintenance::IntervalNames,
+    schedules: schedules::Sections,
     /// The receivers that the main file lacks.
     new_receivers: Vec<(String, SourceLocation)>,
     pub(super) document: Option<Node>,
@@ -168,6 +172,10 @@ keys! {
         "acknowledgements": AcknowledgementKeys,
         /// The receivers that are notified if nobody acknowledges an alert.
         "escalations": [escalations::EscalationKeys],
+        /// The people who can be on call, with their channels.
+        "people": [schedules::PersonKeys],
+        /// Who is on call, and when.
+        "schedules": [schedules::ScheduleKeys],
         /// Signals whose absence raises the alert `HeartbeatMissing`.
         "heartbeats": [heartbeats::HeartbeatKeys],
         /// Recurring or permanent mutes.
@@ -188,6 +196,8 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
                 file.settings.escalations =
                     escalations::read(&at, context, &mut file.receiver_names)?;
             }
+            "people" => _ = at.items(|_, at| file.schedules.read_person(&at))?,
+            "schedules" => file.schedules.read_schedules(&at)?,
             "heartbeats" => file.settings.heartbeats = heartbeats::read(&at, context)?,
             "maintenance_windows" => {
                 file.settings.maintenance_windows =
@@ -220,7 +230,7 @@ impl File {
             receivers::merge(core::mem::take(&mut self.receivers), main, options, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
         let escalations::Names { sources, steps } = &self.receiver_names;
-        for (name, location) in sources.iter().chain(steps) {
+        for (name, location) in sources.iter().chain(steps).chain(&self.schedules.receivers) {
             if !names.contains(&**name) {
                 let text = alloc::format!(
                     "undefined receiver {name:?}; define it under receivers, or check the spelling"
@@ -229,6 +239,10 @@ impl File {
             }
         }
         maintenance::check_intervals(&self.interval_names, main, problems);
+        settings.schedules = self.schedules.resolve(main, options, problems);
+        let missed = self.schedules.missed(&settings.schedules, main);
+        self.warnings.extend(missed.iter().cloned().chain(self.schedules.advice(main, options)));
+        self.missed.extend(missed);
         settings.step_receivers = escalations::step_receivers(&settings.escalations);
         settings.original = self.print(printed).into();
         settings

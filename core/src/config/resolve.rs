@@ -77,6 +77,8 @@ pub(super) fn resolve(
     for name in used.clone() {
         used.extend(extensions.step_receivers(name).iter().map(|it| &**it));
     }
+    used.extend(extensions.schedules.people().flat_map(|it| it.via.values()).map(|it| &**it));
+    used.extend(extensions.schedules.iter().map(|it| &*it.fallback));
     for name in used.clone() {
         used.extend(fallback_chain(file, name).map(|it| &*it.receiver));
     }

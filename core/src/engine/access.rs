@@ -112,6 +112,8 @@ impl Auditor {
             }
             Request::PostAlerts(_)
             | Request::Beat { .. }
+            | Request::CreateOverride(_)
+            | Request::EndOverride(_)
             | Request::Reload { dry_run: true }
             | Request::WhatIf(_) => {}
         }

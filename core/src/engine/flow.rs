@@ -45,7 +45,7 @@ use crate::{
     nflog::{self, Notified},
     notify::Integration,
     on_call::{
-        AcknowledgementDraft, AcknowledgementError, BeatError,
+        AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft,
         record::{self, Record},
         store::Changed,
     },
@@ -716,6 +716,30 @@ impl Engine {
             ));
         }
         submissions
+    }
+}
+
+// Overrides.
+impl Engine {
+    pub(super) fn create_override(
+        &mut self,
+        now: Now,
+        draft: &OverrideDraft,
+    ) -> Result<Handled, RequestError> {
+        let id = self.state.next_id();
+        let schedules = &self.state.config().extensions().schedules;
+        let new = draft.accept(now.wall, schedules, self.records.overrides(), id.clone());
+        let new = new.map_err(|error| RequestError::Invalid(error.to_string()))?;
+        self.records.write_override(now.wall, new);
+        Ok(Handled::Journaled(Ok(Response::OverrideCreated(id)), "the override was created"))
+    }
+
+    pub(super) fn end_override(&mut self, now: Now, id: &str) -> Result<Handled, RequestError> {
+        let old = self.records.overrides().get(id).ok_or(RequestError::NotFound)?;
+        if let Some(ended) = old.ended(now.wall) {
+            self.records.write_override(now.wall, ended);
+        }
+        Ok(Handled::Journaled(Ok(Response::OverrideEnded), "the override was ended"))
     }
 }
 

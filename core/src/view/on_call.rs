@@ -6,7 +6,10 @@ use super::View;
 use crate::{
     alert::Entry,
     id::AlertId,
-    on_call::{Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, escalation::Schedule},
+    on_call::{
+        Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, Overrides, Roster,
+        escalation::Schedule,
+    },
     time::Timestamp,
 };
 
@@ -14,6 +17,16 @@ impl View {
     /// Returns the heartbeats with their state, sorted by name.
     pub fn heartbeats(&self) -> &[HeartbeatStatus] {
         &self.trail.outlook.heartbeats
+    }
+
+    /// Returns all known overrides, including ended ones.
+    pub const fn overrides(&self) -> &Overrides {
+        self.trail.outlook.records.overrides()
+    }
+
+    /// Returns the function that says who is on call.
+    pub fn roster(&self) -> Roster<'_> {
+        self.config.roster(self.overrides())
     }
 
     /// Returns all known acknowledgements.
