@@ -64,8 +64,8 @@ pub struct Extensions {
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
-    /// For each receiver with escalations, the other receivers of their steps.
-    step_receivers: BTreeMap<Arc<str>, Vec<Arc<str>>>,
+    /// For each receiver with escalations or an `on_call` key, the others that it can notify.
+    step_receivers: BTreeMap<Arc<str>, escalations::StepReceivers>,
     /// The marked line and the column at which each element of `receivers` begins.
     receiver_starts: Vec<(u32, u32)>,
 }
@@ -85,16 +85,34 @@ impl Extensions {
         *problem = file_problem(alloc::format!("{name}:{problem}"));
     }
 
-    /// Returns whether an escalation starts from a receiver.
+    /// Returns whether any receiver [escalates](Self::escalates).
+    #[inline]
+    pub(crate) fn has_steps(&self) -> bool {
+        !self.step_receivers.is_empty()
+    }
+
+    /// Returns whether a receiver has steps: those of an escalation, or that of its `on_call` key.
     #[inline]
     pub(crate) fn escalates(&self, receiver: &str) -> bool {
         self.step_receivers.contains_key(receiver)
     }
 
-    /// Returns the other receivers that the escalations of a receiver notify.
+    /// Returns the other receivers that the steps of a receiver can notify.
     #[inline]
     pub(crate) fn step_receivers(&self, receiver: &str) -> &[Arc<str>] {
-        self.step_receivers.get(receiver).map_or(&[], Vec::as_slice)
+        self.step_receivers.get(receiver).map_or(&[], |it| &it.all)
+    }
+
+    /// Splits them into those that steps name, and the sorted ones that only `on_call` keys select.
+    #[inline]
+    pub(crate) fn split_step_receivers(&self, receiver: &str) -> (&[Arc<str>], &[Arc<str>]) {
+        self.step_receivers.get(receiver).map_or((&[], &[]), |it| it.all.split_at(it.named))
+    }
+
+    /// Returns whether the steps of `source` can notify another receiver.
+    pub(crate) fn has_step_to(&self, source: &str, receiver: &Arc<str>) -> bool {
+        let (named, selectable) = self.split_step_receivers(source);
+        named.contains(receiver) || selectable.binary_search(receiver).is_ok()
     }
 }
 
@@ -243,7 +261,8 @@ impl File {
         let missed = self.schedules.missed(&settings.schedules, main);
         self.warnings.extend(missed.iter().cloned().chain(self.schedules.advice(main, options)));
         self.missed.extend(missed);
-        settings.step_receivers = escalations::step_receivers(&settings.escalations);
+        settings.step_receivers =
+            escalations::step_receivers(&settings.escalations, &settings.schedules);
         settings.original = self.print(printed).into();
         settings
     }

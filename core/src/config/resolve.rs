@@ -84,7 +84,9 @@ pub(super) fn resolve(
     }
     let receivers =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
+    let indexed = file.receivers.iter().take_while(|_| !extensions.schedules.is_empty());
     Ok(Config {
+        receiver_indexes: indexed.map(|it| Arc::from(&*it.name)).zip(0..).collect(),
         original,
         hash: 0,
         resolve_timeout: file.global.resolve_timeout.0,

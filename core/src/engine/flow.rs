@@ -16,7 +16,7 @@ use super::{
     context::Context,
     dispatcher::{self, Dispatcher},
     exchange::FullState,
-    notification_log::{self, group_keys, is_outside},
+    notification_log::{self, is_outside},
     notifier::{self, Report},
     observation::Observation,
     on_call::{BeatSource, Selection, acknowledge, evidence},
@@ -365,6 +365,14 @@ impl Engine {
         let is_empty = flush.alerts.is_empty() || integrations.is_empty();
         let submission =
             (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
+        if is_empty
+            && !flush.alerts.is_empty()
+            && !flush.route.labels.is_empty()
+            && config.extensions().escalates(receiver)
+        {
+            // This renders the route's labels, which the steps need too.
+            dispatcher.notification(state, id, &flush, &mut events);
+        }
         let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
         let group = cx.state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
@@ -533,7 +541,10 @@ impl Engine {
         let (key, entry) = (changed.id.encode(), record.encode());
         self.on_call.on_changed(now, self.state.config(), changed, &record.content);
         self.storage.note_record(now.instant, &key, &entry);
-        if matches!(changed.id, record::Id::Message(_) | record::Id::Acknowledgement(_)) {
+        if matches!(
+            changed.id,
+            record::Id::Message(_) | record::Id::Override(_) | record::Id::Acknowledgement(_)
+        ) {
             let Parts { cx, notifier, .. } = self.parts(now);
             notifier.on_record(&cx, changed);
         }
@@ -624,8 +635,8 @@ impl Engine {
             return self.note_flushed(now, flush_result.flight.group);
         };
         let config = self.state.config();
-        self.nflog
-            .close(now.wall, group_keys(config, config.tree.route(group.route), group.key.clone()));
+        let keys = self.nflog.used_keys(config, config.tree.route(group.route), group.key.clone());
+        self.nflog.close(now.wall, keys);
     }
 }
 
@@ -865,10 +876,7 @@ impl Engine {
             // After a kill, their alerts must not count as muted at the stop.
             self.note_running(now);
         }
-        if !ended.is_empty()
-            && !self.state.config().extensions().escalations.is_empty()
-            && !is_regrouping
-        {
+        if !ended.is_empty() && self.state.config().extensions().has_steps() && !is_regrouping {
             self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
         }
         if let Some(ended) = self.dispatcher.flushing_silences(now.instant, ended) {

@@ -17,7 +17,7 @@ use once_cell::race::OnceBox;
 use super::{
     Acknowledgement, Override,
     acknowledgement::print,
-    escalation::Count,
+    escalation::{Count, GroupStart},
     heartbeat::Sign,
     message::{Message, MessageId},
 };
@@ -197,6 +197,9 @@ impl Fields {
                 since: self.time("since"),
                 end: self.end(),
                 ended_since: self.time("ended-since"),
+                group: self
+                    .time("group-since")
+                    .and_then(|since| Some(GroupStart { since, own: self.time("group-for")? })),
             }),
             Id::Message(_) => Content::Message(match self.text("message") {
                 Some(json) => Some(Arc::new(serde_json::from_str(&json).ok()?)),
@@ -238,6 +241,10 @@ impl Fields {
                 self.put_time("not-before", count.not_before);
                 self.put_time("since", count.since);
                 self.put_time("ended-since", count.ended_since);
+                if let Some(group) = count.group {
+                    self.put_time("group-since", group.since);
+                    self.put_time("group-for", group.own);
+                }
                 count.end.into_iter().for_each(|end| self.put_end(end));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),

@@ -12,6 +12,9 @@ use crate::{
 /// How far ahead a gap causes a warning.
 const GAP_HORIZON: Duration = Duration::from_secs(30 * 86_400);
 
+/// How far back the start of a duty is searched. An earlier one causes no further notification.
+const DUTY_LOOKBACK: Duration = Duration::from_secs(7 * 86_400);
+
 /// The inputs that determine who is on call.
 #[derive(Clone, Copy, Debug)]
 pub struct Roster<'a> {
@@ -137,6 +140,42 @@ impl<'a> Roster<'a> {
         let edges = self.overrides.of(&schedule.name).flat_map(|it| [it.starts_at, it.ends_at]);
         let turns = schedule.rotations.iter().filter_map(|it| it.next_boundary(self.intervals, at));
         edges.filter(|it| *it > at).chain(turns).min()
+    }
+
+    /// Returns the first time after `at` at which a receiver may [select](Self::selected) others.
+    pub(crate) fn next_selection(&self, receiver: &str, at: Timestamp) -> Option<Timestamp> {
+        let chain = self.selected(receiver, at).map(|it| &**it).chain([receiver]);
+        let schedules = chain.filter_map(|it| self.schedules.schedule_of(it));
+        schedules.filter_map(|it| self.next_boundary(it, at)).min()
+    }
+
+    /// Returns when a receiver last began to select `channel`, if that was within a period.
+    pub(crate) fn selected_since(
+        &self,
+        receiver: &str,
+        channel: &str,
+        period: Range<Timestamp>,
+    ) -> Option<Timestamp> {
+        let start = period.start.max(period.end - DUTY_LOOKBACK);
+        let last_off = successors(Some(start), |at| self.next_selection(receiver, *at))
+            .take_while(|at| *at < period.end)
+            .filter(|at| self.selected(receiver, *at).all(|it| **it != *channel))
+            .last()?;
+        self.next_selection(receiver, last_off)
+    }
+
+    /// Returns when the person on call last changed, if that was within a period or at its end.
+    pub(crate) fn last_handoff(
+        &self,
+        schedule: &'a OnCallSchedule,
+        period: Range<Timestamp>,
+    ) -> Option<Timestamp> {
+        let person = self.on_call(schedule, period.end);
+        let last_other = successors(Some(period.start), |at| self.next_boundary(schedule, *at))
+            .take_while(|at| *at < period.end)
+            .filter(|at| self.on_call(schedule, *at) != person)
+            .last()?;
+        self.next_boundary(schedule, last_other)
     }
 
     fn source(&self, schedule: &OnCallSchedule, at: Timestamp) -> Source<'a> {

@@ -104,6 +104,11 @@ impl Schedules {
         if self.targets.is_empty() { None } else { self.targets.get(receiver) }
     }
 
+    /// Returns the schedule that the `on_call` key of a receiver names.
+    pub fn schedule_of(&self, receiver: &str) -> Option<&OnCallSchedule> {
+        self.get(&self.target(receiver)?.schedule)
+    }
+
     /// Checks that a person can take a shift of a schedule.
     ///
     /// # Errors
@@ -125,8 +130,15 @@ impl Schedules {
         })
     }
 
+    /// Returns whether a notification to one receiver can go to `other`, which may be the same.
+    pub(crate) fn leads_to(&self, receiver: &str, other: &str) -> bool {
+        receiver == other
+            || self.target(receiver).is_some()
+                && self.reachable(receiver).iter().any(|it| ***it == *other)
+    }
+
     /// Returns the receivers that a receiver can notify through one or more `on_call` keys.
-    pub fn reachable<'a>(&'a self, receiver: &'a str) -> BTreeSet<&'a Arc<str>> {
+    pub(crate) fn reachable<'a>(&'a self, receiver: &'a str) -> BTreeSet<&'a Arc<str>> {
         let (mut found, mut pending) = (BTreeSet::new(), Vec::from([receiver]));
         while let Some(name) = pending.pop() {
             pending.extend(self.candidates(name).filter(|it| found.insert(*it)).map(|it| &**it));

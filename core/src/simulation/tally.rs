@@ -84,7 +84,12 @@ impl Tally {
             for alert in entry.firing.iter().filter_map(|hash| alerts.get(hash)) {
                 routes.clear();
                 config.tree.matches(&alert.labels, &mut routes);
-                if routes.iter().any(|id| config.tree.route(*id).receiver == key.receiver) {
+                if routes.iter().any(|id| {
+                    config
+                        .extensions()
+                        .schedules
+                        .leads_to(&config.tree.route(*id).receiver, &key.receiver)
+                }) {
                     let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
                     episode.receive(slot, replay_input.begins.as_micros(), false);
                 }
