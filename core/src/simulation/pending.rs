@@ -27,10 +27,8 @@ pub fn groups(view: &View) -> Vec<&Group> {
         let pages: Vec<_> = people.flat_map(|it| view.receiver_log(&group.key, it)).collect();
         let is_unsent = |alert: &Entry| {
             let hash = alert.nflog_hash;
-            let pages = pages.iter().filter(|_| view.acknowledgement(alert, now).is_none());
-            log.iter()
-                .chain(pages)
-                .any(|(_, it)| it.is_none_or(|it| it.firing.binary_search(&hash).is_err()))
+            let lacks = |firing: &[u64]| firing.binary_search(&hash).is_err();
+log.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing))) || pages.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing))) && view.acknowledgement(alert, now).is_none()
         };
         let mut alerts = group.members.iter().filter_map(|id| view.alerts.get(id.0));
         group.flight.is_some()

@@ -2,6 +2,8 @@
 
 mod resolve;
 mod rotation;
+#[cfg(test)]
+mod tests;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
