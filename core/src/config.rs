@@ -21,6 +21,7 @@ mod load;
 mod location;
 pub mod parts;
 pub mod raw;
+mod replies;
 pub(crate) mod resolve;
 mod rollback;
 #[cfg(test)]
@@ -112,6 +113,7 @@ pub struct Config {
     document: Option<Arc<yaml::Node>>,
     /// The host's time zone, for the templates that [`Config::complete`] parses.
     local: LocalZone,
+    replies: replies::ReplySettings,
     extensions: Extensions,
     /// See [`lint_warnings`].
     lints: Vec<Warning>,

@@ -9,6 +9,7 @@ mod accounts;
 mod backoff;
 mod effect;
 mod plan;
+mod polls;
 pub(crate) mod queue;
 mod shared;
 pub(crate) mod state;
@@ -32,7 +33,7 @@ use self::{
 pub(crate) use self::{
     accounts::TokenFileError,
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
-    effect::{Failure, FailureScope, Progress},
+    effect::{Failure, FailureScope, Polled, Progress, SentMessage},
     state::IntentWrite,
 };
 pub use self::{
@@ -42,7 +43,7 @@ pub use self::{
 use crate::{
     client::{
         Cause, Environment, HttpResponse, Outcome, SendError, SendErrorKind, SessionInput,
-        redactor::Redactor, secret_cache::SecretCache,
+        outcome::retry, redactor::Redactor, secret_cache::SecretCache,
     },
     id::{Counter, DeliveryId, ReadId, Requester, SendId, WorkId, WorkOwner},
     map::Map,
@@ -331,6 +332,9 @@ impl Deliveries {
         let Some(id) = self.by_work.remove(&work) else { return false };
         // A rotated refresh token is needed even if its delivery has ended.
         self.accounts.merge(&mut done.attempt);
+        if done.attempt.follows() {
+            self.follow(id, &mut done.attempt);
+        }
         let is_known = self.table.contains_key(&id);
         self.carry_out(now, ids, id, done);
         is_known
@@ -624,9 +628,13 @@ impl Deliveries {
         delivery.begin_attempt(now);
         let wall = delivery.plan.basis.wall + now.since(delivery.decided);
         let news = core::mem::take(&mut delivery.news);
+        let poll = delivery.poll.clone();
         let memory = self.memory_for(id);
         let mut attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
         attempt.set_news(news);
+        if let Some(poll) = poll {
+            attempt.set_poll(poll);
+        }
         if !self.expanded.is_empty() {
             attempt.redact(&self.expanded);
         }
@@ -644,6 +652,9 @@ impl Deliveries {
 
     fn on_outcome(&mut self, now: Instant, id: DeliveryId, outcome: Outcome) {
         let delivery = self.table.get_mut(&id).expect("the caller saw it");
+        if delivery.poll.is_some() {
+            return self.end_poll(now, id, outcome);
+        }
         let mut attempted = delivery.end_attempt(now).expect("only an attempt has an outcome");
         match outcome {
             Outcome::Delivered => {
@@ -694,6 +705,9 @@ impl Deliveries {
 
     fn finish(&mut self, now: Instant, id: DeliveryId, end: End) {
         let Some(delivery) = self.withdraw(now, id) else { return };
+        if let Some(poll) = delivery.poll {
+            return self.report_poll(id, *poll, retry("no response in time"));
+        }
         self.emit(Effect::Finished(Box::new(delivery.finished(id, end, now))));
     }
 

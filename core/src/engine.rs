@@ -627,7 +627,10 @@ impl Engine {
                     self.escalate_due(now);
                 }
                 TimerStage::Admission => {
-                    let Parts { mut cx, notifier, .. } = self.parts(now);
+                    let Parts { mut cx, notifier, ids, .. } = self.parts(now);
+                    if notifier.is_following_due(now.instant) {
+                        notifier.follow(&mut cx, ids);
+                    }
                     notifier.flush_digests(&mut cx);
                     notifier.admit(count);
                 }
@@ -1127,6 +1130,7 @@ impl Engine {
         self.drain(now, Scope::Changes);
         self.report(now, &Observation::Noted(&Detail::Stopping));
         self.notifier.stop();
+        self.notifier.stop_following(now.instant);
         for call in self.reloader.give_up() {
             self.effects.push(Output::Response(call, Err(RequestError::Stopping)));
         }

@@ -60,6 +60,16 @@ const DELAYS: [f64; 7] = [1.0, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0];
 
 const HOUR: i64 = 3600;
 
+/// A check of an integration besides its attempts. While one fails, so does the integration.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Check {
+    Receipts,
+    Polls,
+}
+
+/// The result of a check, with its error if it has failed.
+pub(crate) type Checked = (IntegrationKey, Check, Option<Arc<str>>);
+
 /// The health of one integration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Health {
@@ -83,6 +93,8 @@ pub struct Health {
     failures: u32,
     /// When the first of those failed.
     failed_at: Option<Timestamp>,
+    /// Whether each [`Check`] fails.
+    failed_checks: [bool; 2],
 }
 
 impl Default for Health {
@@ -98,6 +110,7 @@ impl Default for Health {
             hour: 0,
             failures: 0,
             failed_at: None,
+            failed_checks: [false; 2],
         }
     }
 }
@@ -112,6 +125,17 @@ impl Health {
     /// Returns the end of the pause that the service has asked for, if it is in the future.
     pub fn paused(&self, now: Timestamp) -> Option<Timestamp> {
         self.paused_until.filter(|until| *until > now)
+    }
+
+    #[inline]
+    fn recover(&mut self, now: Timestamp) -> Option<Change> {
+        if self.failed_checks != [false; 2] {
+            return None;
+        }
+        match core::mem::replace(&mut self.state, State::Works) {
+            State::Fails { since, .. } => Some(Change::Works(now.since(since))),
+            State::Untried | State::Works => None,
+        }
     }
 
     fn count(&mut self, now: Timestamp) {
@@ -272,9 +296,29 @@ impl HealthTracker {
         (health.failures, health.failed_at) = (0, None);
         health.delays.observe(delay.as_secs_f64());
         health.count(now);
-        match core::mem::replace(&mut health.state, State::Works) {
-            State::Fails { since, .. } => Some(Change::Works(now.since(since))),
-            State::Untried | State::Works => None,
+        health.recover(now)
+    }
+
+    /// Records the result of a check.
+    pub(crate) fn checked(
+        &mut self,
+        (slot, check, error): &Checked,
+        now: Timestamp,
+    ) -> Option<Change> {
+        let health = Arc::make_mut(&mut self.table).get_mut(slot)?;
+        let had_failed =
+            core::mem::replace(&mut health.failed_checks[*check as usize], error.is_some());
+        match (error, &mut health.state) {
+            (None, _) if had_failed && health.failures == 0 => health.recover(now),
+            (None, _) => None,
+            (Some(error), State::Fails { error: last, .. }) => {
+                *last = String::from(&**error);
+                None
+            }
+            (Some(error), state) => {
+                *state = State::Fails { since: now, error: String::from(&**error) };
+                Some(Change::Fails(error.clone()))
+            }
         }
     }
 

@@ -6,6 +6,7 @@ mod acknowledgements;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
+pub(crate) mod message;
 pub(crate) mod record;
 pub(crate) mod settings;
 pub(crate) mod store;

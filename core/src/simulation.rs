@@ -137,6 +137,7 @@ pub fn replace_integrations(
         }
     }
     (config.tracing, config.event_recorder) = (None, None);
+    config.disable_replies();
     config
 }
 

@@ -16,12 +16,13 @@ mod limit;
 mod memory;
 mod muting;
 mod operation;
+mod phone;
 mod resolution;
 
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run, schedule::Schedule};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 12] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 13] = [
     comparison::check,
     delivery::check,
     duplicates::check,
@@ -33,6 +34,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 12] = [
     limit::check,
     memory::check,
     muting::check,
+    phone::check,
     resolution::check,
 ];
 

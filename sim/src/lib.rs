@@ -60,7 +60,7 @@ pub use self::{
     installation::Installation,
     network::{Fault, FaultId, Link, Network, Verdict},
     notification::{Notification, Received},
-    receivers::{Behaviour, Receivers, chat_settings},
+    receivers::{Behaviour, Carrier, Receivers, chat_settings},
     rng::SimRng,
     sender::Sender,
     trace::Trace,

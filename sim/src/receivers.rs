@@ -2,6 +2,7 @@
 
 mod attempts;
 mod behaviour;
+mod carrier;
 mod chat;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -12,8 +13,9 @@ use campana_core::{
 };
 
 use self::attempts::AttemptLog;
-pub use self::{behaviour::Behaviour, chat::chat_settings};
+pub use self::{behaviour::Behaviour, carrier::Carrier, chat::chat_settings};
 use crate::{
+    clock::START,
     host::HostId,
     mail::submit,
     notification::Received,
@@ -39,6 +41,8 @@ pub struct Receivers {
     body_overrides: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
     attempt_log: AttemptLog,
+    /// The SMS service at the host name `carrier`.
+    pub carrier: Carrier,
 }
 
 impl Receivers {
@@ -79,6 +83,7 @@ impl Receivers {
 
     pub(crate) fn discard_requests(&mut self) {
         self.received.clear();
+        self.carrier = Carrier::default();
         self.attempt_log.clear();
     }
 
@@ -116,6 +121,9 @@ impl Receivers {
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
+            Behaviour::Responds { status: 200, .. } if name == "carrier" => {
+                return self.carrier.take(at.since(START).as_secs_f64(), from.0 as usize, exchange);
+            }
             Behaviour::Responds { status, headers, after } => (
                 status,
                 Reaction::After(after, Ok(HttpResponse { status, headers, body: body.into() })),

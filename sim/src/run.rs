@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::schedule::{Attempt, Event, Response, Schedule};
+use crate::schedule::{Attempt, Event, PageLog, Response, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -15,6 +15,8 @@ pub struct Run<'a> {
     pub silences: Vec<Receipt>,
     /// The result of each acknowledgement of the schedule.
     pub acknowledgements: Vec<Receipt>,
+    /// What happened to each page of the schedule.
+    pub pages: Vec<PageLog>,
     /// The log events of level error, each with its time by the member's clock, and the member.
     pub errors: Vec<(f64, usize, LoggedError)>,
     /// A difference between the members that remained after the run.
@@ -43,6 +45,8 @@ pub enum LoggedError {
     Notification,
     /// A pending alert was abandoned.
     Abandoned,
+    /// An SMS did not arrive.
+    Undelivered,
     /// A write failed.
     Disk,
     /// Any other event.
@@ -89,6 +93,7 @@ impl Run<'_> {
                     let active = schedule.partitions.iter().filter(|it| it.span.contains(at));
                     format!("partitions: {:?}", Vec::from_iter(active))
                 }
+                Event::Page(_, _, times) if times.from < at && at < times.until => continue,
                 Event::Beat(it) => format!("beat to m{}", it.member),
                 other => format!("{other:?}"),
             };

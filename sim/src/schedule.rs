@@ -7,6 +7,7 @@
 mod actions;
 mod config;
 mod faults;
+mod phone;
 mod posts;
 mod span;
 mod webhook;
@@ -15,6 +16,7 @@ pub use self::{
     actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
     config::{Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
+    phone::{PHONE_RECEIVERS, PHONE_ROUTE, Page, PageLog},
     posts::{Ending, Sender},
     span::{Span, Times},
     webhook::{Attempt, Fault, RateLimit, Responder, Response, Role, Webhook},
@@ -49,6 +51,10 @@ pub struct Schedule {
     pub acknowledgements: Vec<Acknowledgement>,
     /// The times at which the latest accepted acknowledgement is expired.
     pub withdrawals: Vec<f64>,
+    /// The alerts that are sent by SMS.
+    pub pages: Vec<Page>,
+    /// The periods in which the polls for their receipts and replies fail.
+    pub poll_faults: Vec<Span>,
     /// The beats of the heartbeat.
     pub beats: Vec<Beat>,
     /// The periods in which a member does not run, in order. Those of one member do not overlap.
@@ -74,6 +80,8 @@ pub struct Schedule {
 pub enum Event<'a> {
     /// Alerts are posted.
     Post(&'a Post),
+    /// A page is posted: the member, its index, and its `startsAt` and `endsAt`.
+    Page(usize, usize, Span),
     /// An outage begins.
     Down(&'a Outage),
     /// An outage ends.
@@ -128,6 +136,11 @@ impl Schedule {
         };
         self.posts.iter().for_each(|it| request(it.member, it.at, Event::Post(it)));
         self.beats.iter().for_each(|it| request(it.member, it.at, Event::Beat(it)));
+        for (index, page) in self.pages.iter().enumerate() {
+            for (at, times) in page.posts() {
+                (0..self.members).for_each(|it| request(it, at, Event::Page(it, index, times)));
+            }
+        }
         for (index, it) in self.silences.iter().enumerate() {
             request(it.member, it.span.from, Event::Silence(index, it));
             for &(at, values) in &it.edits {

@@ -5,7 +5,7 @@ use crate::schedule::{Role, Schedule};
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 12] = [
+const REMOVALS: [Removal; 14] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -21,6 +21,8 @@ const REMOVALS: [Removal; 12] = [
         Some(())
     },
     |it, index| remove(&mut it.outages, index),
+    |it, index| remove(&mut it.pages, index),
+    |it, index| remove(&mut it.poll_faults, index),
     |it, index| remove(&mut it.partitions, index),
     |it, index| remove(&mut it.silences, index),
     |it, index| remove(&mut it.acknowledgements, index),

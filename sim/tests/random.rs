@@ -231,3 +231,24 @@ fn the_model_and_the_checker_use_nothing_from_core() {
         }
     }
 }
+
+#[test]
+fn a_reply_is_read_after_its_sender_is_lost() {
+    use campana_sim::schedule::{Outage, OutageKind, Page};
+
+    let schedules = (1..=3).map(|seed| {
+        let mut it = Schedule { end: 900.0, ..incident(seed, 3) };
+        let firings = [Span::new(100.0, 600.0), Span::new(650.0, 800.0)];
+        // The second reply arrives during the next firing.
+        for after in [60, 600] {
+            it.pages.push(Page { firings, status: "sent", reply_after: Some(after) });
+        }
+        it.add_outage(Outage::new(0, Span::new(120.0, 640.0), OutageKind::NewDisk));
+        let pages = play(&it).expect("it can be played").pages;
+        assert_eq!(pages[0].messages[0].1, 0);
+        assert!(matches!(pages[0].acknowledgements[..], [(161.0..176.0, ..)]), "{pages:?}");
+        assert_eq!((pages[0].notices.len(), pages[1].acknowledgements.len()), (1, 0));
+        it
+    });
+    assert!(passing_cases("replies: references survive", schedules) > 0);
+}

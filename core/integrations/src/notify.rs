@@ -13,11 +13,15 @@ pub mod dry_run;
 pub mod fallback_message;
 #[doc(hidden)]
 pub mod fixture;
+#[doc(hidden)]
+pub mod follow;
 pub mod global;
 pub mod integration;
 pub mod job;
 pub mod json;
 mod news;
+#[doc(hidden)]
+pub mod notice;
 pub mod pair;
 mod rejection;
 pub mod render;

@@ -97,6 +97,7 @@ pub(super) fn resolve(
         untold: Vec::new(),
         broken_templates: 0,
         document: None,
+        replies: super::replies::ReplySettings::of(&options),
         lints: Vec::new(),
         path_locations: Arc::default(),
         expanded: Redactor::default(),

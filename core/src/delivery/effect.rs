@@ -1,14 +1,17 @@
 //! The requests and results that deliveries pass to their caller.
 
-use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc};
+use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::plan::Plan;
 use crate::{
-    client::{Cause, Exchange, SessionInput, smtp::Session},
+    client::{Cause, Exchange, Outcome, SessionInput, smtp::Session},
     id::{Counter, DeliveryId, ReadId, SendId, WorkId},
     nflog,
-    notify::{Attempt, Integration, Job, Step},
+    notify::{
+        Attempt, Integration, Job, Step,
+        follow::{Findings, Reference},
+    },
     time::Instant,
 };
 
@@ -53,6 +56,30 @@ pub(crate) enum Progress {
     Effect(Effect),
     /// An attempt failed and will be retried.
     Retrying(DeliveryId, Box<Failure>),
+    /// An attempt has sent messages that can be followed. Its outcome comes next.
+    Sent(DeliveryId, Box<SentMessage>),
+    /// A poll has ended.
+    Polled(DeliveryId, Box<Polled>),
+}
+
+/// The messages that a service has accepted in one attempt.
+#[derive(Debug)]
+pub(crate) struct SentMessage {
+    pub(crate) plan: Plan,
+    pub(crate) references: Vec<Reference>,
+    /// The reply code in the text.
+    pub(crate) code: Option<u32>,
+    /// Whether an earlier message was edited.
+    pub(crate) is_edit: bool,
+    /// Whether other recipients got the notification earlier.
+    pub(crate) is_follow_up: bool,
+}
+
+/// The result of a poll.
+#[derive(Debug)]
+pub(crate) struct Polled {
+    pub(crate) findings: Findings,
+    pub(crate) outcome: Outcome,
 }
 
 /// Details of a failed attempt, for rate limits and circuit breakers.

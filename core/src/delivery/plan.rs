@@ -50,7 +50,7 @@ pub enum DeliveryPurpose {
     Group,
     /// A notification to a fallback receiver, with alerts that another receiver did not get.
     StandIn,
-    /// A receiver test.
+    /// A delivery outside the notification log, such as a receiver test.
     Test,
 }
 

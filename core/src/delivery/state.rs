@@ -11,7 +11,7 @@ use crate::{
     client::{Cause, secret_cache::Account},
     id::{DeliveryId, ReadId, SendId},
     nflog,
-    notify::{Attempt, Job, News},
+    notify::{Attempt, Job, News, follow::Poll},
     time::Instant,
 };
 
@@ -65,6 +65,8 @@ pub(super) struct Delivery {
     pub(super) decision: Option<Decided>,
     /// The changes that the next attempt reports.
     pub(super) news: News,
+    /// Set for a poll, with its findings so far.
+    pub(super) poll: Option<Box<Poll>>,
     pub(super) intent_write: Option<IntentWrite>,
     pub(super) job: Option<Arc<Job>>,
     pub(super) state: State,
@@ -102,6 +104,7 @@ impl Delivery {
             attempt_began: None,
             decision: None,
             news: News::default(),
+            poll: None,
             intent_write: None,
             job: None,
             state: State::Waiting,
@@ -144,7 +147,7 @@ impl Delivery {
 
     /// Ends the attempt in flight, as a failure.
     pub(super) fn end_attempt(&mut self, now: Instant) -> Option<Attempted> {
-        let began = self.attempt_began.take()?;
+        let began = self.attempt_began.take().filter(|_| self.poll.is_none())?;
         Some(Attempted {
             integration: self.plan.integration.clone(),
             receiver: self.plan.notification.receiver.clone(),

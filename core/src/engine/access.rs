@@ -324,7 +324,7 @@ fn check_raw_fields(
 }
 
 /// Returns the object of an audit record: the ID, if there is one, and the matcher sets.
-fn describe(id: &str, sets: &[Matchers]) -> String {
+pub(super) fn describe(id: &str, sets: &[Matchers]) -> String {
     let sets: Vec<String> = sets.iter().map(|set| set.to_string()).collect();
     format!("{id} {}", sets.join(" or ")).trim_start().into()
 }

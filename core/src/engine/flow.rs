@@ -495,6 +495,9 @@ impl Engine {
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
             Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
+            Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
+            Report::Undelivered(it) => self.report(now, &Observation::Undelivered(&it)),
+            Report::Replied(it) => self.report(now, &Observation::Audited(&it)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Tested(id, results) => {
                 self.auditor.on_tested(id, &results);
@@ -530,6 +533,10 @@ impl Engine {
         let (key, entry) = (changed.id.encode(), record.encode());
         self.on_call.on_changed(now, self.state.config(), changed, &record.content);
         self.storage.note_record(now.instant, &key, &entry);
+        if matches!(changed.id, record::Id::Message(_) | record::Id::Acknowledgement(_)) {
+            let Parts { cx, notifier, .. } = self.parts(now);
+            notifier.on_record(&cx, changed);
+        }
         self.report(now, &Observation::RecordChanged(changed, (&key, &entry)));
         if changed.is_shared {
             self.broadcast_entry(now, &key, &entry);

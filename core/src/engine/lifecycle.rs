@@ -94,6 +94,8 @@ impl Engine {
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
         node.on_call.start(&node.state.lend(now), &mut node.records);
+        let Parts { cx, notifier, .. } = node.parts(now);
+        notifier.resume_following(&cx);
         node.drain(now, Scope::Changes);
         if node.replication.is_enabled() {
             // No notification is sent until the cluster has settled.

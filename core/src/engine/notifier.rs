@@ -7,6 +7,7 @@
 mod decision;
 mod draft;
 pub(crate) mod fallback;
+mod follow;
 pub(crate) mod lease;
 mod limit;
 mod news;
@@ -32,6 +33,7 @@ use core::time::Duration;
 
 use self::{
     fallback::Fallbacks,
+    follow::Following,
     lease::Leases,
     limit::{Admission, Limits},
     receiver_tests::ReceiverTests,
@@ -40,6 +42,7 @@ use self::{
     withheld::Withheld,
 };
 pub(super) use self::{
+    follow::receipts::Undelivered,
     lease::{LEASES, LeaseMessage},
     wait::Wait,
 };
@@ -58,6 +61,8 @@ use crate::{
         Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
         Plan, Progress, state::FLUSH_TIME_MIN,
     },
+    health::Checked,
+    history::audit::AuditRecord,
     id::{CallId, DeliveryId, GroupId, WorkId},
     map::Map,
     nflog::{
@@ -83,6 +88,10 @@ pub(super) enum Report {
     /// Nothing is pending under a key any more, although nothing was delivered.
     Settled(Key),
     Abandoned(Box<Abandoned>),
+    Undelivered(Box<Undelivered>),
+    Checked(Box<Checked>),
+    /// A reply was taken as an acknowledgement.
+    Replied(Box<AuditRecord>),
     /// A step of an escalation was delivered.
     Escalated(Key),
     /// Gossip a lease.
@@ -119,6 +128,7 @@ pub(super) struct Notifier {
     fallbacks: Fallbacks,
     limits: Limits,
     tests: ReceiverTests,
+    following: Following,
     reports: VecDeque<Report>,
     /// A decision that takes effect after its reports, whose observers still need the delivery.
     decided: Option<(DeliveryId, Basis, nflog::Decision, BTreeMap<String, nflog::Value>)>,
@@ -185,6 +195,7 @@ impl Notifier {
             fallbacks: Fallbacks::default(),
             limits: Limits::default(),
             tests: ReceiverTests::new(external_url.clone()),
+            following: Following::default(),
             reports: VecDeque::new(),
             decided: None,
             external_url,
@@ -369,15 +380,27 @@ impl Notifier {
                 Some(Progress::Effect(Effect::Decide(id))) if self.is_own(id) => {
                     self.decide(cx, id)
                 }
+                Some(Progress::Effect(Effect::Decide(id))) if self.is_notice(id) => {
+                    self.decide_notice(cx, id)
+                }
                 Some(Progress::Effect(Effect::Decide(id))) => {
                     ReceiverTests::decide(cx.state.now, id, &mut self.deliveries)
                 }
                 Some(Progress::Effect(Effect::Finished(it)))
                     if it.plan.errand == DeliveryPurpose::Test =>
                 {
+                    if self.is_notice(it.id) {
+                        self.end_notice(cx, &it);
+                        return Some(Report::Effect(Effect::Finished(it)));
+                    }
                     let (now, deliveries) = (cx.state.now, &mut self.deliveries);
                     let call = self.tests.on_finished(now, &it, self.is_stopping, deliveries);
                     call.into_iter().for_each(|call| self.report_test(call));
+                }
+                Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, *sent),
+                Some(Progress::Polled(id, polled)) => self.on_polled(cx, id, *polled),
+                Some(Progress::Retrying(id, failure)) if self.is_notice(id) => {
+                    self.on_notice_failed(id, *failure)
                 }
                 Some(Progress::Retrying(id, failure)) => self.on_failure(cx, id, *failure),
                 Some(Progress::Effect(effect)) => {
@@ -444,8 +467,12 @@ impl Notifier {
     /// Returns the next timer. A node that is stopping starts no throttled deliveries and no
     /// digests.
     pub(super) fn deadline(&self) -> Option<Deadline> {
-        let own = earliest_of([self.throttles.next_at(), self.fallbacks.next_at()])
-            .filter(|_| !self.is_stopping);
+        let own = earliest_of([
+            self.throttles.next_at(),
+            self.fallbacks.next_at(),
+            self.following.next_at(),
+        ])
+        .filter(|_| !self.is_stopping);
         let own = own.map(|at| Deadline { at, reason: Reason::Delivery });
         earliest_of([own, self.deliveries.deadline(), self.lease_deadline()])
     }
@@ -561,7 +588,7 @@ impl Notifier {
         self.open.get(&self.deliveries.plan(id)?.log_key)?.no_repeat
     }
 
-    /// Returns whether a delivery is a notification and not a receiver test.
+    /// Returns whether a delivery is a notification, and not a receiver test, poll or notice.
     fn is_own(&self, id: DeliveryId) -> bool {
         self.deliveries.plan(id).is_some_and(|plan| plan.errand != DeliveryPurpose::Test)
     }

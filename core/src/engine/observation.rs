@@ -4,7 +4,7 @@ use alloc::{collections::BTreeSet, string::String, sync::Arc};
 
 use super::{
     notification_log::NotificationLog,
-    notifier::{Abandoned, Notifier, Wait},
+    notifier::{Abandoned, Notifier, Undelivered, Wait},
     pipeline::Flush,
     state::Downtime,
     storage::Storage,
@@ -20,6 +20,7 @@ use crate::{
     delivery::{Attempted, Deliveries, Finished},
     event::{Event, SilenceChange},
     group::{FlushResult, Groups},
+    health::Checked,
     history::{audit::AuditRecord, detail::Detail},
     id::{AlertId, DeliveryId, FlushId, SendId},
     inhibit::Inhibitor,
@@ -99,6 +100,10 @@ pub(super) enum Observation<'a> {
     Settled(&'a nflog::Key),
     /// Owed alerts were abandoned.
     Abandoned(&'a Abandoned),
+    /// A receipt says that a message did not arrive.
+    Undelivered(&'a Undelivered),
+    /// The receipts or polls of an integration fail, or work.
+    Checked(&'a Checked),
     /// A notification is sent with fallback text, because templates failed.
     TemplatesFailed(&'a FallbackReport),
     /// A service returned warnings for the operator.

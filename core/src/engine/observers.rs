@@ -386,6 +386,10 @@ impl Observers {
                     alerts.len() as u64,
                 );
             }
+            Observation::Undelivered(it) if !it.is_from_peer => {
+                let name = integration_id_of(&it.key).name;
+                metrics.notifications.record_failed(name, &it.key.receiver, FailureReason::Other);
+            }
             Observation::TemplatesFailed(it) => {
                 metrics.notifications.record_replaced(it.integration.name, &it.receiver);
             }
@@ -467,6 +471,10 @@ impl Observers {
                     error: wait.as_str().into(),
                 };
                 (&plan.notification.group_key, &plan.notification.receiver, what)
+            }
+            Observation::Undelivered(it) => {
+                let (integration, error) = (integration_id_of(&it.key), it.error.clone());
+                (&it.key.group_key, &it.key.receiver, DecisionKind::Failed { integration, error })
             }
             Observation::Abandoned(it) => {
                 let what = DecisionKind::Failed {
@@ -555,6 +563,9 @@ impl Observers {
                     change.map(|change| health_changed(&slot, change))
                 }
             },
+            Observation::Checked(it) => {
+                self.health.checked(it, cx.now.wall).map(|change| health_changed(&it.0, change))
+            }
             Observation::Settled(key) => {
                 let slot = IntegrationKey {
                     receiver: key.receiver.clone(),
@@ -679,6 +690,11 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             err: it.failure()?,
             group_key: it.plan.notification.group_key.clone(),
             num_alerts: it.plan.notification.alerts.len() as u64,
+        },
+        Observation::Undelivered(it) if !it.is_from_peer => Event::NotifyFailed {
+            err: format!("{}/{}: {}", it.key.receiver, integration_id_of(&it.key), it.error),
+            group_key: it.key.group_key.clone(),
+            num_alerts: it.alerts.len() as u64,
         },
         Observation::Audited(record) => record.event(),
         Observation::Cluster(event) => (*event).clone(),

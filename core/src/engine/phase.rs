@@ -27,7 +27,7 @@ pub(super) enum TimerStage {
     Rounds,
     Flushes,
     Escalations,
-    /// Digests, and the notifications that waited for the cluster.
+    /// Polls, digests, and the notifications that waited for the cluster.
     Admission,
 }
 

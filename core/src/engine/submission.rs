@@ -4,11 +4,12 @@ use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    delivery::Hashes,
+    delivery::{Basis, DeliveryPurpose, Hashes, Plan},
     id::{FlushId, GroupId},
     nflog::hashes::list,
-    notify::{Notification, NotificationAlert},
+    notify::{Integration, Notification, NotificationAlert},
     route::Route,
+    time::Now,
 };
 
 /// The flush id of a delivery that no group waits for.
@@ -50,4 +51,29 @@ pub(super) fn hashes(alerts: &[NotificationAlert]) -> Hashes {
         list(hashes)
     };
     Hashes { firing: of(false), resolved: of(true) }
+}
+
+/// Returns the plan of a delivery that no group and no log entry depends on.
+#[expect(deprecated, reason = "a plan must set `patience`")]
+pub(super) fn side_plan(
+    now: Now,
+    notification: Notification,
+    integration: Arc<Integration>,
+    timeout: Duration,
+) -> Plan {
+    Plan {
+        flight: NO_FLUSH,
+        log_key: integration.log_key(&notification.group_key, &notification.receiver),
+        notification: Arc::new(notification),
+        integration,
+        as_of: now.wall,
+        since: now.instant,
+        due: now.instant,
+        patience: now.instant,
+        deadline: now.instant + timeout,
+        errand: DeliveryPurpose::Test,
+        repeat_interval: timeout,
+        basis: Basis { wall: now.wall, entry: None },
+        hashes: Hashes::default(),
+    }
 }

@@ -138,6 +138,11 @@ impl Acknowledgements {
     }
 
     pub(crate) fn end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
-        self.ends.get(&(acknowledgement.id.clone(), hash)).copied()
+        self.end_by_id(&acknowledgement.id, hash)
+    }
+
+    /// As [`end`](Self::end), also for an acknowledgement that a reply has yet to create.
+    pub(crate) fn end_by_id(&self, id: &Arc<str>, hash: u64) -> Option<End> {
+        self.ends.get(&(id.clone(), hash)).copied()
     }
 }

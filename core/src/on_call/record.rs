@@ -14,7 +14,13 @@ use core::time::Duration;
 
 use once_cell::race::OnceBox;
 
-use super::{Acknowledgement, acknowledgement::print, escalation::Count, heartbeat::Sign};
+use super::{
+    Acknowledgement,
+    acknowledgement::print,
+    escalation::Count,
+    heartbeat::Sign,
+    message::{Message, MessageId},
+};
 use crate::{
     alert::firing::{Cause, End, Status},
     label::{Matchers, Mode, parse},
@@ -31,6 +37,8 @@ const ACKNOWLEDGEMENT: &str = "campana/acknowledgement";
 const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
 const COUNT: &str = "campana/escalation";
 const HEARTBEAT: &str = "campana/heartbeat";
+const MESSAGE: &str = "campana/message";
+const NOTICE: &str = "campana/notice";
 
 const FORMAT: i64 = 1;
 
@@ -50,6 +58,9 @@ pub(crate) enum Id {
     Count(u64, Arc<str>),
     /// A heartbeat, with the hash of its expected labels.
     Heartbeat(Arc<str>, Option<u64>),
+    Message(MessageId),
+    /// The notice of an acknowledgement, with the hash of its destination.
+    Notice(u64, Arc<str>),
 }
 
 /// The content of a record.
@@ -59,6 +70,10 @@ pub(crate) enum Content {
     AcknowledgedFiring(End),
     Count(Count),
     Heartbeat(Sign),
+    /// `None` once the message is no longer followed.
+    Message(Option<Arc<Message>>),
+    /// The notice was delivered.
+    Notice,
     /// The record is damaged or in another format, and is only passed on.
     Unknown,
 }
@@ -88,6 +103,8 @@ impl Id {
             ACKNOWLEDGEMENT_END => Self::AcknowledgedFiring(hash()?, name()),
             COUNT => Self::Count(hash()?, name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
+            MESSAGE => Self::Message(MessageId(hash()?)),
+            NOTICE => Self::Notice(hash()?, name()),
             _ => return None,
         })
     }
@@ -98,6 +115,8 @@ impl Id {
             Self::AcknowledgedFiring(hash, id) => (ACKNOWLEDGEMENT_END, id, Some(*hash)),
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
+            Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
+            Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
         };
         static NO_HASH: OnceBox<Arc<str>> = OnceBox::new();
         let no_hash = || NO_HASH.get_or_init(|| Box::new("-".into())).clone();
@@ -174,6 +193,11 @@ impl Fields {
                 end: self.end(),
                 ended_since: self.time("ended-since"),
             }),
+            Id::Message(_) => Content::Message(match self.text("message") {
+                Some(json) => Some(Arc::new(serde_json::from_str(&json).ok()?)),
+                None => None,
+            }),
+            Id::Notice(..) => Content::Notice,
             Id::Heartbeat(..) => {
                 let beat = self.time("beat").map(Sign::Beat);
                 Content::Heartbeat(beat.or(self.time("configured").map(Sign::Configured))?)
@@ -204,6 +228,13 @@ impl Fields {
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
+            Content::Message(Some(it)) => {
+                self.put_text(
+                    "message",
+                    &serde_json::to_string(&**it).expect("plain data encodes"),
+                );
+            }
+            Content::Message(None) | Content::Notice => {}
             Content::Unknown => return,
         }
         self.0.insert("format".into(), Value::Int(FORMAT));

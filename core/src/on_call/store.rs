@@ -6,6 +6,7 @@ use core::{cell::RefCell, ops::Range, time::Duration};
 use super::{
     Acknowledgement, Acknowledgements,
     escalation::Count,
+    message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
 };
 use crate::{
@@ -15,6 +16,9 @@ use crate::{
     time::Timestamp,
 };
 
+/// How long the record of a message lasts, even with a shorter `--data.retention`.
+const MESSAGE_LIFE_MIN: Duration = Duration::from_secs(2 * 3600);
+
 /// All on-call records, and the changes to journal and gossip. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug)]
 pub(crate) struct OnCallStore {
@@ -23,6 +27,7 @@ pub(crate) struct OnCallStore {
     records: Sorted<Id, Record>,
     /// An index of the records of acknowledgements.
     acknowledgements: Acknowledgements,
+    messages: Messages,
     changes: VecDeque<Changed>,
 }
 
@@ -37,6 +42,12 @@ impl OnCallSnapshot {
 
     pub(crate) fn len(&self) -> usize {
         self.0.len()
+    }
+
+    /// As [`encode`](Self::encode), without the messages, which have phone numbers.
+    pub(crate) fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {
+        let kept = self.0.iter().filter(|it| !matches!(it.0, Id::Message(_) | Id::Notice(..)));
+        kept.map(|(id, record)| (id.encode(), record.encode()))
     }
 
     /// Returns all records as entries of the notification log.
@@ -60,6 +71,7 @@ impl Default for OnCallStore {
             retention: ON_CALL_RETENTION,
             records: Sorted::default(),
             acknowledgements: Acknowledgements::default(),
+            messages: Messages::default(),
             changes: VecDeque::new(),
         }
     }
@@ -116,6 +128,16 @@ impl OnCallStore {
         self.counts(hash).find(|it| **it.0 == *receiver).map(|it| it.1)
     }
 
+    pub(crate) const fn messages(&self) -> &Messages {
+        &self.messages
+    }
+
+    /// Returns whether a message has this reply code, even one that is no longer followed.
+    pub(crate) fn has_reply_code(&self, code: u32) -> bool {
+        let next = self.records.iter_from(&Id::Message(MessageId::new(code, 0))).next();
+        matches!(next, Some((Id::Message(it), _)) if it.code() == code)
+    }
+
     /// Returns whether a heartbeat of this name has a record.
     pub(crate) fn has_heartbeat(&self, name: &str) -> bool {
         let next = self.records.iter_from(&Id::Heartbeat(name.into(), None)).next();
@@ -148,6 +170,14 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
     }
 
+    /// Writes a message, or its end. All versions expire together, so no peer brings one back.
+    pub(crate) fn write_message(&mut self, now: Timestamp, id: MessageId, new: Option<Message>) {
+        let (id, life) =
+            (Id::Message(id), self.retention.clamp(MESSAGE_LIFE_MIN, ON_CALL_RETENTION));
+        let expires_at = self.get(&id).map_or(now + life, |it| it.expires_at);
+        self.write(now, id, expires_at, Content::Message(new.map(Arc::new)));
+    }
+
     pub(crate) fn write_count(
         &mut self,
         now: Timestamp,
@@ -178,12 +208,13 @@ impl OnCallStore {
     fn replace(&mut self, id: Id, record: Record, is_shared: bool) {
         let old = self.get(&id).map(|it| it.content.clone());
         self.acknowledgements.insert(&id, &record.content);
+        self.messages.insert(&id, &record.content);
         self.records.put(id.clone(), record, |_, _| true);
         self.changes.push_back(Changed { id, is_shared, old });
     }
 
-    /// Applies evidence to the acknowledgements of an alert, except those given at a time that the
-    /// evidence `misses`.
+    /// Applies evidence to the acknowledgements and messages of an alert, except those from a time
+    /// that the evidence `misses`.
     pub(crate) fn update_acknowledgements(
         &mut self,
         now: Timestamp,
@@ -192,13 +223,33 @@ impl OnCallStore {
         misses: &Range<Timestamp>,
     ) {
         let all = self.acknowledgements.naming(hash);
-        let all = all.filter(|it| now < it.ends_at && !misses.contains(&it.starts_at));
+        // A reply is about the firing of its message, which may have ended before it was read.
+        let began = |it: &Acknowledgement| {
+            let message = self.messages.naming(hash).find(|(id, _)| id.acknowledgement() == it.id);
+            message.map_or(it.starts_at, |(_, message)| message.as_of)
+        };
+        let all = all.filter(|it| now < it.ends_at && !misses.contains(&began(it)));
         let changed = all.filter_map(|it| {
-            let end = evidence.apply(self.acknowledgements.end(it, hash), it.starts_at, now)?;
+            let end = evidence.apply(self.acknowledgements.end(it, hash), began(it), now)?;
             let expires_at = self.get(&Id::Acknowledgement(it.id.clone()))?.expires_at;
             Some((Id::AcknowledgedFiring(hash, it.id.clone()), expires_at, end))
         });
-        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
+        let mut changed: Vec<_> = changed.collect();
+        if !self.messages.is_empty() {
+            let all = self.messages.naming(hash).filter(|it| !misses.contains(&it.1.as_of));
+            changed.extend(all.filter_map(|(message, it)| {
+                let id = Some(message.acknowledgement())
+                    .filter(|id| self.acknowledgements.get(id).is_none())?;
+                let end =
+                    evidence.apply(self.acknowledgements.end_by_id(&id, hash), it.as_of, now)?;
+                Some((
+                    Id::AcknowledgedFiring(hash, id),
+                    self.get(&Id::Message(message))?.expires_at,
+                    end,
+                ))
+            }));
+        }
+        for (id, expires_at, end) in changed {
             self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
         }
     }
@@ -241,6 +292,11 @@ impl OnCallStore {
                 (Content::Count(merged), corrects)
             }
             (Content::Count(_), _) => return false,
+            (Content::Message(own), Content::Message(other)) => {
+                let merged = own.as_ref().zip(other.as_ref()).map(|(a, b)| Arc::new(a.merge(b)));
+                let corrects = merged != *other;
+                (Content::Message(merged), corrects)
+            }
             (Content::AcknowledgedFiring(own), Content::AcknowledgedFiring(other)) => {
                 let merged = core::cmp::max_by_key(*own, *other, |it| it.rank());
                 (Content::AcknowledgedFiring(merged), merged != *other)
@@ -274,11 +330,12 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let index = RefCell::new(&mut self.acknowledgements);
+        let index = RefCell::new((&mut self.acknowledgements, &mut self.messages));
         self.records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
-                index.borrow_mut().remove(id);
+                index.borrow_mut().0.remove(id);
+                index.borrow_mut().1.insert(id, &Content::Message(None));
             }
             stays
         })
@@ -288,6 +345,9 @@ impl OnCallStore {
         self.acknowledgements = Acknowledgements::default();
         for (id, record) in self.records.iter().take_while(|it| !matches!(it.0, Id::Count(..))) {
             self.acknowledgements.insert(id, &record.content);
+        }
+        for (id, record) in self.records.iter_from(&Id::Message(MessageId(0))) {
+            self.messages.insert(id, &record.content);
         }
     }
 }

@@ -106,6 +106,14 @@ impl Client {
         Ok(Self { agent, address, headers, deadline, ahead: Mutex::new(None) })
     }
 
+    /// Allows this much time from now, unless the user has set `--timeout`.
+    pub(crate) fn with_default_timeout(mut self, session: &Session, timeout: Duration) -> Self {
+        if session.given("timeout").is_none() {
+            self.deadline = Instant::now() + timeout;
+        }
+        self
+    }
+
     /// Sends a GET request for an API path, such as `/alerts?active=true`.
     pub(crate) fn get(&self, path: &str) -> Result<Response, Failure> {
         self.send("GET", path, None)

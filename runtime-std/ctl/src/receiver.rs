@@ -147,7 +147,8 @@ impl Tester {
             if session.optional(configuration::EXTENSIONS_FILE).is_some() {
                 return Err("--config.extensions-file needs --config.file".to_owned());
             }
-            return connect(session).map(Self::Server);
+            return connect(session)
+                .map(|it| Self::Server(it.with_default_timeout(session, TEST_TIMEOUT)));
         }
         let settings = configuration::settings(session, &[configuration::EXPAND_ENV])?;
         let config = configuration::load_with(session, settings)?;
@@ -181,9 +182,9 @@ impl Tester {
             while let Some(name) = names.get(next.fetch_add(1, Ordering::Relaxed)) {
                 let result = match self {
                     // A client has one deadline for all its requests.
-                    Self::Server(_) => {
-                        Client::new(session).and_then(|it| test_on_server(&it, name, labels))
-                    }
+                    Self::Server(_) => Client::new(session)
+                        .map(|it| it.with_default_timeout(session, TEST_TIMEOUT))
+                        .and_then(|it| test_on_server(&it, name, labels)),
                     Self::Local(_) => self.test(name, labels),
                 };
                 results.push((
@@ -275,6 +276,9 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         n => Err(format!("{n} integrations failed to deliver")),
     }
 }
+
+/// The default timeout of a test, in which the server may wait for a call to be answered.
+const TEST_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(120);
 
 fn test_on_server(
     client: &Client,

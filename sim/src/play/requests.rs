@@ -105,6 +105,15 @@ impl<'a> Requests<'a> {
         };
         match event {
             Event::Post(it) => post(it.member, "alerts", alerts(fleet, schedule, it)),
+            Event::Page(member, index, times) => {
+                let labels = Value::from_iter(schedule.pages[index].labels(index));
+                let [start, end] = [times.from, times.until].map(|at| fleet.stamp(START, at));
+                post(
+                    member,
+                    "alerts",
+                    json!([{"labels": labels, "startsAt": start, "endsAt": end}]),
+                )
+            }
             Event::Beat(it) if it.is_alert => {
                 post(it.member, "alerts", json!([{"labels": {"alertname": "Watchdog"}}]))
             }
@@ -160,7 +169,7 @@ impl<'a> Requests<'a> {
                 own.for_each(|it| it.is_expiry_confirmed = true);
             }
             (_, 200) => {}
-            (Event::Post(_), _) if !has_taken_alerts(response) => return false,
+            (Event::Post(_) | Event::Page(..), _) if !has_taken_alerts(response) => return false,
             (_, 503) => return schedule.disk_delay > 0.5 || !schedule.full_disks.is_empty(),
             // By the member's clock, the silence has already ended.
             (Event::Silence(index, _) | Event::EditSilence(index, _), 400) => {

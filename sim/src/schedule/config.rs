@@ -1,6 +1,6 @@
 //! The flags and the configuration files of a schedule.
 
-use super::{Role, Schedule, Selector, Span};
+use super::{PHONE_RECEIVERS, PHONE_ROUTE, Role, Schedule, Selector, Span};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
 const BEGINS_AT: f64 = 33_400.0;
@@ -107,6 +107,9 @@ impl Schedule {
             if layout == Layout::Moved { "!~" } else { "!=" },
             config.quiet.map_or("", |_| "quiet"),
         );
+        if !self.pages.is_empty() {
+            text = text.replace("  routes:\n", &format!("  routes:\n{PHONE_ROUTE}"));
+        }
         if config.inhibits {
             text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
                      target_matchers: [alertname=Group1], equal: [instance]}\n";
@@ -115,6 +118,7 @@ impl Schedule {
         text.extend(config.quiet.map(|span| time_interval("quiet", span)));
         text.extend(config.window.map(|(_, span)| time_interval("work", span)));
         text += "receivers:\n- name: nobody\n";
+        text.extend(self.pages.first().map(|_| PHONE_RECEIVERS));
         for role in Role::ALL.into_iter().filter(|it| self.has_role(*it)) {
             text += &self.receiver(role, layout, &url);
         }

@@ -3,7 +3,10 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_sim::{Behaviour, HostId, Installation, Notification, chat_settings};
+use campana_sim::{
+    Behaviour, HostId, Installation, Notification, chat_settings,
+    schedule::{PHONE_RECEIVERS, Page, Span},
+};
 
 /// The time between two posts of an alert.
 const ROUND: Duration = Duration::from_mins(10);
@@ -89,6 +92,7 @@ impl Workload {
             });
             // Undeliverable alerts take the most CPU time, so only some waves have one.
             let alerts = &alerts[..ALERTS.len() - usize::from(wave % (6 * WAVE_EVERY) > 0)];
+            let alerts = &[alerts, page(wave).as_slice()].concat();
             let starts_at = self.began_at + ROUND * wave as u32;
             if round < wave + FIRES_FOR {
                 self.servers.post(alerts, starts_at, valid_until);
@@ -121,8 +125,20 @@ impl Workload {
                 }
             }
         }
-        Ok(count)
+        let texts = &self.servers.world.receivers().carrier.sent;
+        if !texts.iter().any(|it| it.2[1] == "acknowledged") {
+            return Err("no reply has acknowledged a page".into());
+        }
+        Ok(count + texts.len() as u64)
     }
+}
+
+/// Returns the alert of a wave that is sent by SMS. Every fourth wave has one.
+fn page(wave: u64) -> Option<Labels> {
+    let fates = [("delivered", Some(60)), ("undelivered", None), ("sent", Some(600))];
+    let (status, reply_after) = fates[(wave / (4 * WAVE_EVERY)) as usize % fates.len()];
+    let page = Page { firings: [Span::ALWAYS; 2], status, reply_after };
+    wave.is_multiple_of(4 * WAVE_EVERY).then(|| Labels::from_pairs(page.labels(wave as usize)))
 }
 
 /// Returns the configuration files of a day. Two receivers get a new name every day.
@@ -137,9 +153,10 @@ route:
   routes:
   - {{matchers: [alertname=Chat], receiver: chat{day:03}}}
   - {{matchers: [alertname=Refused], receiver: refuses, group_by: [alertname]}}
+  - {{matchers: [alertname=Phone], receiver: sms, group_by: [page]}}
   - {{matchers: [alertname=Lost], receiver: hangs, group_by: [alertname]}}
 receivers:
-- {{name: pager, webhook_configs: [{{url: 'http://pager/'}}]}}
+{PHONE_RECEIVERS}- {{name: pager, webhook_configs: [{{url: 'http://pager/'}}]}}
 - {{name: phone{day:03}, limit: {{notifications: 1, per: 3h}}, slack_configs: [{phone}]}}
 - {{name: chat{day:03}, webhook_configs: [{{url: 'http://chat/', send_resolved: false}}]}}
 - {{name: fallback, webhook_configs: [{{url: 'http://fallback/'}}]}}

@@ -2,6 +2,7 @@
 
 mod mocks;
 mod real;
+mod replies;
 
 use std::{
     collections::BTreeMap,

@@ -11,6 +11,7 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use super::{
     Integration, Job, Kind, News,
     email::LoginState,
+    follow::{Findings, Poll, Reference},
     rejection,
     render::{Diagnostics, Role, TemplateFailure},
     service::{AttemptContext, NO_RESPONSE, NextAction, SavedState},
@@ -58,6 +59,10 @@ pub struct Attempt {
     news: News,
     /// The optional parts that are omitted because the service rejected them.
     rejected: Vec<&'static str>,
+    /// Set if the attempt polls, and sends no notification.
+    poll: Option<Box<Poll>>,
+    /// The messages that the service has accepted.
+    references: Vec<Reference>,
     /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<FallbackReport>,
     /// Whether template failures have already been recorded in this attempt.
@@ -124,6 +129,8 @@ impl Attempt {
             keep: SavedState::default(),
             news: News::default(),
             rejected: Vec::new(),
+            poll: None,
+            references: Vec::new(),
             replaced: None,
             has_reported_fallback: false,
             warnings: None,
@@ -235,6 +242,31 @@ impl Attempt {
         self.responses.is_empty()
             && !matches!(http.auth, Auth::OAuth2(_))
             && matches!(fed, SessionInput::Sent(Ok(response)) if kind.is_final(response))
+    }
+
+    /// Makes the attempt a poll. Call it before the first step.
+    #[doc(hidden)]
+    pub fn set_poll(&mut self, poll: Box<Poll>) {
+        self.poll = Some(poll);
+    }
+
+    /// Returns the poll with its findings so far.
+    #[doc(hidden)]
+    pub fn poll(&self) -> Option<&Poll> {
+        self.poll.as_deref()
+    }
+
+    /// Returns whether the attempt is a poll, or has sent messages that can be followed.
+    #[doc(hidden)]
+    #[inline]
+    pub const fn follows(&self) -> bool {
+        self.poll.is_some() || !self.references.is_empty()
+    }
+
+    /// Takes the messages that a finished attempt has sent.
+    #[doc(hidden)]
+    pub fn take_references(&mut self) -> Vec<Reference> {
+        core::mem::take(&mut self.references)
     }
 
     /// Returns the state to save after the attempt.
@@ -424,7 +456,25 @@ impl Attempt {
         Some((next, diagnostics))
     }
 
+    #[cold]
+    fn continue_poll(&mut self, job: &Job, mut poll: Box<Poll>) -> Step {
+        let (diagnostics, mut findings) = (Diagnostics::default(), Findings::default());
+        let (context, follower) =
+            (self.context(job, &diagnostics), job.integration.kind.follower());
+        let next = follower.map_or(Ok(None), |it| it.poll(&context, &poll, &mut findings));
+        poll.findings = findings;
+        self.poll = Some(poll);
+        match next {
+            Ok(Some(request)) => self.session.send(&job.sender(), Box::new(request)).into(),
+            Ok(None) => Step::Done(Outcome::Delivered),
+            Err(outcome) => Step::Done(outcome),
+        }
+    }
+
     fn turn(&mut self, job: &Job) -> Step {
+        if let Some(poll) = self.poll.take() {
+            return self.continue_poll(job, poll);
+        }
         let mut diagnostics = Diagnostics { rejected: self.rejected.clone(), ..Default::default() };
         let mut turn = job.integration.kind.turn(&self.context(job, &diagnostics));
         // Some integrations, such as Telegram, retry client errors.
@@ -443,6 +493,10 @@ impl Attempt {
             Err(outcome) => return Step::Done(outcome),
             Ok(NextAction::Done(outcome, keep)) => {
                 self.keep = keep;
+                if let Some(follower) = job.integration.kind.follower() {
+                    self.references =
+                        follower.references(&self.context(job, &Diagnostics::default()));
+                }
                 return Step::Done(outcome);
             }
             Ok(NextAction::Print(event)) => return Step::Print(event),

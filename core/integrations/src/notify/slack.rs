@@ -393,7 +393,7 @@ impl Service for SlackConfig {
 
 /// Parses a response. Slack echoes the message, so the body may have been truncated at the response
 /// size limit. The relevant fields precede the message, and failing here would post it repeatedly.
-fn parse(body: &str) -> Option<Json> {
+pub(super) fn parse(body: &str) -> Option<Json> {
     let read = |text: &str| serde_json::from_str::<Json>(text).ok();
     let json = read(body).or_else(|| {
         let (head, _) = body.split_once(r#","message":{"#)?;
@@ -432,7 +432,7 @@ const GONE: [&str; 5] = [
 ];
 
 /// Slack's error codes for a rate limit.
-const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
+pub(super) const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
 
 /// Slack's error codes for a transient server failure.
 const TRANSIENT: [&str; 4] =

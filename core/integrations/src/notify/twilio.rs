@@ -141,21 +141,36 @@ impl TwilioConfig {
         let message = render.message_within("message", &self.message, &form, &fits);
         render.finish()?;
 
-        let [account, to, from, content] =
-            [&*self.account_sid, number, &self.from, &content(&message)].map(escape_query);
-        let path = format!("/2010-04-01/Accounts/{account}/{resource}.json");
-        let url = Url::new(self.api_url.0.trim_end_matches('/')).extended(&path, &[]);
-        let token = context.inline_or_file(&self.auth_token, &self.auth_token_file);
-        let user = if self.api_key_sid.is_empty() { &self.account_sid } else { &self.api_key_sid };
-        let credentials = STANDARD.encode(format!("{user}:{token}"));
+        let [to, from, content] = [number, &self.from, &content(&message)].map(escape_query);
         let request = Request {
             content_type: "application/x-www-form-urlencoded",
             body: format!("To={to}&From={from}&{key}={content}").into(),
             reads_answer: true,
             timeout: Some(PHONE_REQUEST_TIMEOUT),
-            ..Request::new("POST", url)
+            ..Request::new("POST", self.url(resource))
         };
-        Ok(request.header("Authorization", format!("Basic {credentials}")).secret(token))
+        Ok(self.authorize(context, request))
+    }
+
+    /// Returns the URL of a resource of the account.
+    pub(super) fn url(&self, resource: &str) -> String {
+        let path =
+            format!("/2010-04-01/Accounts/{}/{resource}.json", escape_query(&self.account_sid));
+        Url::new(self.api_url.0.trim_end_matches('/')).extended(&path, &[])
+    }
+
+    pub(super) fn authorize(&self, context: &AttemptContext<'_>, request: Request) -> Request {
+        let token = context.inline_or_file(&self.auth_token, &self.auth_token_file);
+        let user = if self.api_key_sid.is_empty() { &self.account_sid } else { &self.api_key_sid };
+        let credentials = STANDARD.encode(format!("{user}:{token}"));
+        request.header("Authorization", format!("Basic {credentials}")).secret(token)
+    }
+
+    /// Returns the numbers of an attempt, in the order of its requests.
+    pub(super) fn numbers(&self, context: &AttemptContext<'_>) -> Vec<&str> {
+        let (deferred, skipped) = (context.deferred(), context.skipped());
+        let numbers = self.to.iter().map(String::as_str).filter(|it| !skipped.contains(it));
+        numbers.filter(|it| deferred.is_empty() || deferred.contains(it)).collect()
     }
 
     /// Returns the instructions of a call that says `text` twice.
@@ -195,10 +210,7 @@ impl Service for TwilioConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        let (deferred, skipped) = (context.deferred(), context.skipped());
-        let numbers = self.to.iter().map(String::as_str).filter(|it| !skipped.contains(it));
-        let numbers: Vec<_> =
-            numbers.filter(|it| deferred.is_empty() || deferred.contains(it)).collect();
+        let (deferred, numbers) = (context.deferred(), self.numbers(context));
         match numbers.get(context.answers.len()) {
             Some(number) => Ok(self.request(context, number)?.into()),
             None => Ok(conclude(context, &numbers, !deferred.is_empty() || numbers.is_empty())),

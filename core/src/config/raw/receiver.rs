@@ -75,6 +75,11 @@ keys! {
         /// Limit on firing notifications, above which they are summarized. Not available with
         /// webhooks, PagerDuty, Opsgenie, Jira, VictorOps and incident.io.
         "limit": LimitKeys => campana_only(),
+        /// Whether an SMS with the code, Pushover's Acknowledge, or a check mark reaction in Slack
+        /// or Matrix acknowledges the alerts of a message.
+        "acknowledge_by_reply": "boolean" => or(false).campana_only(),
+        /// Whether the receiver gets a quiet message that names who has acknowledged its alerts.
+        "notify_acknowledged": "boolean" => or(false).campana_only(),
     }
 }
 
@@ -104,6 +109,12 @@ pub(in crate::config) fn read_with_options(
             "on_failure" | "limit" if at.node.is_null() => {}
             "limit" => options.limit = Some((Limit::read(&at)?, at.source_location())),
             "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
+            "acknowledge_by_reply" => {
+                options.replies = at.boolean().filter(|it| *it).map(|_| at.source_location())
+            }
+            "notify_acknowledged" => {
+                options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
+            }
             "resolve_muted" => receiver.resolve_muted = at.boolean().unwrap_or_default(),
             list => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;

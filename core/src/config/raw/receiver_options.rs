@@ -3,7 +3,10 @@
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use super::{limit::Limit, receiver::Receiver};
-use crate::yaml::{Problem, decode::SourceLocation, emit::Fields};
+use crate::{
+    notify::notice,
+    yaml::{Out, Problem, decode::SourceLocation, emit::Fields},
+};
 
 /// The options of the receivers, by name.
 pub(in crate::config) type OptionsByName = BTreeMap<String, ReceiverOptions>;
@@ -11,26 +14,54 @@ pub(in crate::config) type OptionsByName = BTreeMap<String, ReceiverOptions>;
 #[derive(Clone, Debug, Default)]
 pub(in crate::config) struct ReceiverOptions {
     pub(in crate::config) limit: Option<(Limit, SourceLocation)>,
+    /// Where `acknowledge_by_reply` and `notify_acknowledged` are set to true.
+    pub(in crate::config) replies: Option<SourceLocation>,
+    pub(in crate::config) notices: Option<SourceLocation>,
 }
 
 impl ReceiverOptions {
     /// Adds the keys that the extensions file sets.
     pub(in crate::config) fn merge(&mut self, other: Self) {
         self.limit = self.limit.take().or(other.limit);
+        self.replies = self.replies.take().or(other.replies);
+        self.notices = self.notices.take().or(other.notices);
     }
 
     pub(in crate::config) fn locations(&mut self) -> impl Iterator<Item = &mut SourceLocation> {
-        self.limit.iter_mut().map(|it| &mut it.1)
+        self.limit.iter_mut().map(|it| &mut it.1).chain(&mut self.replies).chain(&mut self.notices)
     }
 
     /// Checks the keys against the integrations of both files.
     pub(in crate::config) fn check(&self, receiver: &Receiver, problems: &mut Vec<Problem>) {
         problems.extend(self.limit.as_ref().and_then(|it| Limit::conflict(receiver, &it.1)));
+        let kinds = || receiver.entries.iter().map(|it| &it.kind);
+        if let Some(at) = &self.replies
+            && !kinds().filter_map(|it| it.follower()).any(|it| it.abilities().replies)
+        {
+            let text = "this receiver cannot get replies; remove acknowledge_by_reply, or add \
+                Twilio SMS from a phone number, Pushover with priority 2, Slack with a bot token, \
+                or Matrix";
+            problems.push(at.problem("", text));
+        }
+        if let Some(at) = &self.notices
+            && kinds().all(|it| notice::settings(it).is_none())
+        {
+            let text = "this receiver cannot send a quiet message; remove notify_acknowledged, or \
+                add a chat, email, SMS, push or webhook integration";
+            problems.push(at.problem("", text));
+        }
     }
 
     pub(in crate::config) fn print(&self, fields: &mut Fields) {
         if let Some((limit, _)) = &self.limit {
             fields.put("limit", limit.print());
+        }
+        for (key, at) in
+            [("acknowledge_by_reply", &self.replies), ("notify_acknowledged", &self.notices)]
+        {
+            if at.is_some() {
+                fields.put(key, Out::boolean(true));
+            }
         }
     }
 }

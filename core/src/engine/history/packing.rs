@@ -326,7 +326,8 @@ impl InitialState {
         let keys = log.entries().all().map(|(key, _)| key);
         let keys: BTreeSet<_> = keys.chain(log.all_pending().map(|(key, _)| key)).collect();
         let record = |key: &nflog::Key| (key.clone(), log.record(key));
-        let nflog: Vec<_> = self.records.encode().chain(keys.into_iter().map(record)).collect();
+        let nflog: Vec<_> =
+            self.records.encode_for_history().chain(keys.into_iter().map(record)).collect();
         // A reload brings a resolved alert back if a receiver may consider it firing.
         let open = detail::open_alerts(&nflog);
         let alerts = alerts.iter().filter(|(_, it)| {

@@ -1,6 +1,11 @@
 //! The methods through which the node records events in history.
 
-use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
+use alloc::{
+    collections::BTreeSet,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use super::{
@@ -18,7 +23,6 @@ use crate::{
     delivery::{Attempted, DeliveryPurpose, End, Finished},
     engine::{
         naming::{integration_id_of, integration_name},
-        notifier::Abandoned,
         observation::{Observation, ObserverContext},
     },
     event::Event,
@@ -76,7 +80,10 @@ impl History {
         observation: &Observation<'_>,
     ) {
         match observation {
-            Observation::Abandoned(abandoned) => self.record_abandoned(cx, abandoned),
+            Observation::Abandoned(it) => self.record_failure(cx, &it.key, &it.alerts, it.error()),
+            Observation::Undelivered(it) => {
+                self.record_failure(cx, &it.key, &it.alerts, it.error.clone())
+            }
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
@@ -305,18 +312,23 @@ impl History {
         self.note(cx.now, NoteKind::Notification(report.into()));
     }
 
-    /// Records abandoned alerts as a failed notification.
-    fn record_abandoned(&mut self, cx: &ObserverContext<'_>, abandoned: &Abandoned) {
+    /// Records abandoned or undelivered alerts as a failed notification.
+    fn record_failure(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        key: &nflog::Key,
+        alerts: &[NotificationAlert],
+        error: String,
+    ) {
         let report = Report {
-            receiver: abandoned.key.receiver.clone(),
-            integration: integration_id_of(&abandoned.key).to_string(),
-            group_key: abandoned.key.group_key.clone(),
+            receiver: key.receiver.clone(),
+            integration: integration_id_of(key).to_string(),
+            group_key: key.group_key.clone(),
             reason: "",
-            error: abandoned.error(),
+            error,
             attempts: 0,
             took: Duration::ZERO,
-            alerts: abandoned
-                .alerts
+            alerts: alerts
                 .iter()
                 .map(|it| NotificationAlert { resolved: false, ..it.clone() })
                 .collect(),
@@ -366,7 +378,7 @@ impl History {
         let (hash, id) = match &changed.id {
             Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
-            Id::Count(..) | Id::Heartbeat(..) => return,
+            Id::Count(..) | Id::Heartbeat(..) | Id::Message(_) | Id::Notice(..) => return,
         };
         // A replay finds by itself that an acknowledged alert has resolved here.
         if !changed.is_shared {

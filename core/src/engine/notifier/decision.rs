@@ -185,7 +185,10 @@ impl Notifier {
         };
         if matches!(verdict, Verdict::Send(_)) {
             let owed = draft.as_ref().map(|it| &it.owed);
-            let news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
+            let mut news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
+            if cx.state.config.takes_replies(&plan.log_key.receiver) {
+                news.reply_code = self.reply_code(cx, &plan);
+            }
             self.deliveries.set_news(id, news);
             if Pacing::applies_to(&plan.log_key) && summary.is_none() {
                 self.pacing.on_send(cx, &self.deliveries, id);

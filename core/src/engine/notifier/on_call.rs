@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::{Notifier, Report};
+use super::{Notifier, Report, follow::receipts};
 use crate::{
     alert,
     decision_log::Note,
@@ -94,6 +94,9 @@ impl Notifier {
                         && stored().is_some_and(|it| !it.restored.is_unconfirmed)
                 };
                 is_postponed || due_at.is_none() && !stays()
+            } else if is_acknowledged && receipts::has_failed(cx, key, hash) {
+                // A phone that did not answer is not called again.
+                true
             } else {
                 let failed = self.replaced_receiver(key).filter(|_| is_acknowledged);
                 failed.is_some_and(|it| stored().is_some_and(|alert| !lacks_first(cx, alert, it)))

@@ -7,14 +7,18 @@ use core::time::Duration;
 use crate::{
     alert::Alert,
     config::Config,
-    delivery::{Basis, Deliveries, DeliveryPurpose, End, Finished, Hashes, Plan},
-    engine::{naming::integration_name, submission::NO_FLUSH},
+    delivery::{Basis, Deliveries, End, Finished, Plan, SentMessage},
+    engine::{naming::integration_name, submission::side_plan},
     id::{CallId, DeliveryId},
     label::Labels,
     nflog,
-    notify::{Attempt, Integration, Notification, NotificationAlert, render::TemplateFailure},
+    notify::{
+        Attempt, Integration, Notification, NotificationAlert,
+        follow::{Reference, Status},
+        render::TemplateFailure,
+    },
     request::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
-    time::{Now, Stamp, Timestamp},
+    time::{Instant, Now, Stamp, Timestamp},
 };
 
 /// Maximum concurrent receiver tests, which share the slots of real notifications. A further test
@@ -25,12 +29,27 @@ pub const RECEIVER_TESTS_MAX: usize = 16;
 /// result.
 pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long a test waits for a receipt, and for a phone that rings, which Twilio ends after a
+/// minute. The test then passes with a remark.
+const RECEIPT_WAIT: Duration = Duration::from_secs(15);
+const RINGING_WAIT: Duration = Duration::from_secs(80);
+
 /// The running receiver tests, by the call that waits for each.
 #[derive(Debug)]
 pub(super) struct ReceiverTests {
     external_url: Arc<str>,
     running: BTreeMap<CallId, RunningTest>,
     deliveries: BTreeMap<DeliveryId, TestDelivery>,
+    receipts: Vec<AwaitedReceipt>,
+}
+
+#[derive(Debug)]
+struct AwaitedReceipt {
+    delivery: TestDelivery,
+    plan: Plan,
+    reference: Reference,
+    since: Instant,
+    has_rung: bool,
 }
 
 /// The role of one delivery in a receiver test.
@@ -50,13 +69,18 @@ struct RunningTest {
     integrations: Vec<Arc<Integration>>,
     /// The outcomes of the firing and the resolved notification, per integration.
     outcomes: Vec<[Option<TestNotificationResult>; 2]>,
-    /// The number of unfinished deliveries.
+    /// The number of unfinished deliveries and awaited receipts.
     left: usize,
 }
 
 impl ReceiverTests {
     pub(super) const fn new(external_url: Arc<str>) -> Self {
-        Self { external_url, running: BTreeMap::new(), deliveries: BTreeMap::new() }
+        Self {
+            external_url,
+            running: BTreeMap::new(),
+            deliveries: BTreeMap::new(),
+            receipts: Vec::new(),
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -104,6 +128,66 @@ impl ReceiverTests {
         outcome.attempts = finished.attempts.max(1);
         outcome.error = error.or(outcome.error.take());
         Some((delivery.call, sends_resolved.then_some(delivery.index)))
+    }
+
+    /// Makes a test wait for the receipts of the messages of one of its deliveries.
+    pub(super) fn await_receipts(&mut self, since: Instant, id: DeliveryId, sent: SentMessage) {
+        let Some(&delivery) = self.deliveries.get(&id) else { return };
+        let Some(test) = self.running.get_mut(&delivery.call) else { return };
+        for reference in sent.references {
+            test.left += 1;
+            let plan = sent.plan.clone();
+            self.receipts.push(AwaitedReceipt {
+                delivery,
+                plan,
+                reference,
+                since,
+                has_rung: false,
+            });
+        }
+    }
+
+    pub(super) fn awaited_receipts(&self) -> impl Iterator<Item = (&Plan, &Reference)> {
+        self.receipts.iter().map(|it| (&it.plan, &it.reference))
+    }
+
+    /// Takes the status of a message. Returns the calls of the tests that may have ended.
+    pub(super) fn on_receipt(&mut self, reference: &Reference, status: &Status) -> Vec<CallId> {
+        self.end_receipts(status, |it| {
+            it.has_rung |= it.reference == *reference && *status == Status::Ringing;
+            it.reference == *reference && matches!(status, Status::Delivered | Status::Failed(_))
+        })
+    }
+
+    /// Stops waiting for the receipts that are overdue `at` a time, or for all.
+    pub(super) fn expire_receipts(&mut self, at: Option<Instant>) -> Vec<CallId> {
+        self.end_receipts(&Status::Unknown, |it| {
+            at.is_none_or(|at| {
+                at >= it.since + if it.has_rung { RINGING_WAIT } else { RECEIPT_WAIT }
+            })
+        })
+    }
+
+    fn end_receipts(
+        &mut self,
+        status: &Status,
+        ends: impl FnMut(&mut AwaitedReceipt) -> bool,
+    ) -> Vec<CallId> {
+        let ended = self.receipts.extract_if(.., ends).filter_map(|it| {
+            let test = self.running.get_mut(&it.delivery.call)?;
+            test.left -= 1;
+            let outcome = test.outcome_mut(it.delivery).get_or_insert_default();
+            match status {
+                Status::Failed(error) => {
+                    let earlier = outcome.error.take().map(|it| it + "; ");
+                    outcome.error = Some(earlier.unwrap_or_default() + error);
+                }
+                Status::Unknown => outcome.answer = Some("accepted, but no receipt yet".into()),
+                _ => {}
+            }
+            Some(it.delivery.call)
+        });
+        ended.collect()
     }
 
     /// Removes a finished test and returns its results.
@@ -182,23 +266,7 @@ impl ReceiverTests {
             notification.alerts = [alert].into();
             notification.flush = 2;
         }
-        let log_key = integration.log_key(&notification.group_key, &notification.receiver);
-        #[expect(deprecated, reason = "a plan must set `patience`")]
-        let plan = Plan {
-            flight: NO_FLUSH,
-            notification: Arc::new(notification),
-            integration,
-            as_of: now.wall,
-            since: now.instant,
-            due: now.instant,
-            patience: now.instant,
-            deadline: now.instant + RECEIVER_TEST_TIMEOUT,
-            errand: DeliveryPurpose::Test,
-            repeat_interval: RECEIVER_TEST_TIMEOUT,
-            basis: Basis { wall: now.wall, entry: None },
-            log_key,
-            hashes: Hashes::default(),
-        };
+        let plan = side_plan(now, notification, integration, RECEIVER_TEST_TIMEOUT);
         test.left += 1;
         let id = deliveries.open(now.instant, plan);
         self.deliveries.insert(id, TestDelivery { call, index, is_resolved });

@@ -4,6 +4,8 @@ use alloc::sync::Arc;
 use core::time::Duration;
 
 use crate::{
+    alert,
+    config::Config,
     engine::state::State,
     on_call::{
         Acknowledgement, AcknowledgementDraft, AcknowledgementError, OnCallStore,
@@ -20,14 +22,24 @@ pub(in crate::engine) fn create(
     state: &mut State,
     records: &mut OnCallStore,
 ) -> Result<Acknowledgement, AcknowledgementError> {
+    let id = state.next_id();
+    store(now, (id, draft), state.alerts().iter().map(|(_, it)| it), state.config(), records)
+}
+
+/// Acknowledges those of `alerts` that match and fire now, under a given ID.
+pub(in crate::engine) fn store<'a>(
+    now: Timestamp,
+    (id, draft): (Arc<str>, &AcknowledgementDraft),
+    alerts: impl Iterator<Item = &'a alert::Entry>,
+    config: &Config,
+    records: &mut OnCallStore,
+) -> Result<Acknowledgement, AcknowledgementError> {
     let all = records.acknowledgements();
     if all.iter().filter(|it| all.is_active(it, now)).count() >= ACKNOWLEDGEMENTS_MAX {
         return Err(AcknowledgementError::TooMany);
     }
-    let id = state.next_id();
-    let (settings, alerts) = (&state.config().extensions().acknowledgements, state.alerts().iter());
-    let new = draft.accept(now, settings, alerts.map(|(_, it)| it), id)?;
-    let steps = state.config().extensions().escalations.iter().flat_map(|it| &it.steps);
+    let new = draft.accept(now, &config.extensions().acknowledgements, alerts, id)?;
+    let steps = config.extensions().escalations.iter().flat_map(|it| &it.steps);
     records.write_acknowledgement(now, &new, steps.map(|it| it.after).max().unwrap_or_default());
     Ok(new)
 }

@@ -19,7 +19,9 @@ use campana_tests::{
 use serde_json::{Value, json};
 
 use super::{
-    config, health, is_every_integration, large_group, resolved, small_group, start, wait_until,
+    config, health, is_every_integration, large_group,
+    replies::{acknowledgements, with_replies},
+    resolved, small_group, start, wait_until,
 };
 
 const SERVERS: [&str; 2] = ["campana", "campana-std"];
@@ -190,5 +192,46 @@ fn ntfy_accepts_the_largest_messages() {
         assert!(link.contains("/a/") && link.ends_with("-25"), "{link}");
         assert!(resolved["actions"].is_null(), "{resolved}");
         assert_eq!(messages("long")[0]["message"].as_str().map(str::len), Some(4095));
+    }
+}
+
+#[test]
+#[ignore = "needs Synapse"]
+fn a_reaction_in_synapse_acknowledges() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let synapse = start_synapse(&tool("synapse_homeserver"), directory.path());
+    let [bot, person] = ["bot", "dev"].map(|name| {
+        let account =
+            json!({"username": name, "password": "test", "auth": {"type": "m.login.dummy"}});
+        let account = call(&synapse, "POST", "/_matrix/client/v3/register", &account);
+        account["access_token"].as_str().expect("a token").to_owned()
+    });
+    let api = |token: &str, method, path: &str, body| {
+        let path = format!("/_matrix/client/v3/{path}?dir=b&access_token={token}");
+        call(&synapse, method, &path, &body)
+    };
+    for name in SERVERS {
+        let room = api(&bot, "POST", "createRoom", json!({"preset": "public_chat"}));
+        let room = room["room_id"].as_str().expect("an ID");
+        api(&person, "POST", &format!("rooms/{room}/join"), json!({}));
+        let last = || {
+            api(&person, "GET", &format!("rooms/{room}/messages"), Value::Null)["chunk"][0].take()
+        };
+        let matrix = json!([{
+            "api_url": synapse.url(), "access_token": bot, "room_id": room, "mention_all": true,
+        }]);
+        let host = start(&built_program(name), &with_replies("matrix_configs", matrix));
+        host.post(&small_group());
+        wait_until(&host, || last()["type"] == "m.room.message");
+        let page = last()["event_id"].take();
+        for (token, key) in [(&bot, "👀"), (&person, "✅\u{fe0f}")] {
+            let relation = json!({"rel_type": "m.annotation", "event_id": page, "key": key});
+            let path = format!("rooms/{room}/send/m.reaction/{name}");
+            api(token, "PUT", &path, json!({"m.relates_to": relation}));
+        }
+        wait_until(&host, || last()["type"] == "m.room.message");
+        assert_eq!(last()["content"]["body"], "@dev:localhost acknowledged DiskFull db00.");
+        assert_eq!(last()["content"]["m.mentions"], json!({}));
+        assert_eq!(acknowledgements(&host)[0]["createdBy"], "@dev:localhost");
     }
 }

@@ -119,7 +119,7 @@ impl Notifier {
             Some((self.deliveries.plan(*id)?, self.deliveries.news(*id)?, *reason))
         });
         let (mut decision, mut stored) = (Decision::Skip(SkipReason::NothingFiring), Store::new());
-        if let Some((mut notification, news, reason)) = content::merge(members) {
+        if let Some((mut notification, mut news, reason)) = content::merge(members) {
             let old = self.deliveries.plan(id).expect("it is undecided");
             let new = hashes(&notification.alerts);
             // Services deduplicate retries by the tick, so other content needs another one.
@@ -127,9 +127,10 @@ impl Notifier {
             notification.tick = if is_same { old.notification.tick } else { now.wall };
             let plan = Plan { notification: Arc::new(notification), ..old.clone() };
             if self.deliveries.job_for(&plan).destination(now.wall) == summary.scope.destination {
+                summary.scope.audience.iter().for_each(|it| it.write(&mut stored));
+                news.reply_code = self.reply_code(cx, &plan);
                 self.deliveries.renew(id, plan.notification, new, now.wall);
                 self.deliveries.set_news(id, news);
-                summary.scope.audience.iter().for_each(|it| it.write(&mut stored));
                 if Pacing::applies_to(&plan.log_key) {
                     self.pacing.on_send(cx, &self.deliveries, id);
                 }

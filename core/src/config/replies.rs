@@ -1,0 +1,43 @@
+//! `acknowledge_by_reply` and `notify_acknowledged` of receivers.
+
+use alloc::{collections::BTreeSet, string::String};
+
+use super::{Config, raw::receiver_options::OptionsByName};
+
+/// The names of the receivers that set each key.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReplySettings {
+    replies: BTreeSet<String>,
+    notices: BTreeSet<String>,
+}
+
+impl ReplySettings {
+    pub(super) fn of(options: &OptionsByName) -> Self {
+        let mut all = Self::default();
+        for (name, it) in options {
+            all.replies.extend(it.replies.as_ref().map(|_| name.clone()));
+            all.notices.extend(it.notices.as_ref().map(|_| name.clone()));
+        }
+        all
+    }
+}
+
+impl Config {
+    #[inline]
+    pub(crate) fn takes_replies(&self, receiver: &str) -> bool {
+        self.replies.replies.contains(receiver)
+    }
+
+    pub(crate) fn wants_notices(&self, receiver: &str) -> bool {
+        self.replies.notices.contains(receiver)
+    }
+
+    pub(crate) fn has_notices(&self) -> bool {
+        !self.replies.notices.is_empty()
+    }
+
+    /// Turns both keys off, for a simulation that would count a notice as a notification.
+    pub(crate) fn disable_replies(&mut self) {
+        self.replies = ReplySettings::default();
+    }
+}
