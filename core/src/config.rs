@@ -112,7 +112,7 @@ pub struct Config {
     /// The YAML document, for the source locations of warnings from [`Config::complete`].
     document: Option<Arc<yaml::Node>>,
     /// The host's time zone, for the templates that [`Config::complete`] parses.
-    local: LocalZone,
+    pub(crate) local: LocalZone,
     replies: replies::ReplySettings,
     extensions: Extensions,
     /// See [`lint_warnings`].

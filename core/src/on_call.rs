@@ -3,6 +3,7 @@
 
 pub(crate) mod acknowledgement;
 mod acknowledgements;
+mod calendar;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
@@ -13,9 +14,12 @@ mod roster;
 pub(crate) mod rotation;
 mod schedule;
 pub(crate) mod settings;
+mod shift_changes;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
+pub(crate) mod timeline;
+pub(crate) mod typed_time;
 
 pub(crate) use self::store::{OnCallSnapshot, OnCallStore};
 pub use self::{
@@ -28,4 +32,5 @@ pub use self::{
     roster::{Roster, Shift},
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
+    typed_time::parse_shift_time,
 };

@@ -35,6 +35,10 @@ pub enum Request {
     ExpireAcknowledgement(Arc<str>),
     /// Ends a silence.
     ExpireSilence(silence::Id),
+    /// The job of a heartbeat has failed, which raises its alert. Holds the fields of a beat.
+    JobFailed(Arc<str>, Labels),
+    /// The job of a heartbeat has started, which changes nothing. Holds the fields of a beat.
+    JobStarted(Arc<str>, Labels),
     /// Creates, renews or resolves alerts.
     PostAlerts(AlertBatch),
     /// Creates or updates a silence.
@@ -75,7 +79,8 @@ pub enum Response {
     OverrideEnded,
     /// The result of each integration of the receiver.
     ReceiverTested(Vec<IntegrationTestResult>),
-    /// The new configuration is active. If it prevents notifications, holds one warning per line.
+    /// The new configuration is active. If it prevents notifications or shifts change hands, holds
+    /// one warning per line.
     Reloaded(Option<String>),
     /// The silence has ended.
     SilenceExpired,

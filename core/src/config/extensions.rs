@@ -238,6 +238,7 @@ impl File {
                 problems.push(location.problem("", text));
             }
         }
+        settings.maintenance_windows.prolong_for(&settings.heartbeats);
         maintenance::check_intervals(&self.interval_names, main, problems);
         settings.schedules = self.schedules.resolve(main, options, problems);
         let missed = self.schedules.missed(&settings.schedules, main);

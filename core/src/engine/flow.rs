@@ -730,6 +730,7 @@ impl Engine {
         let schedules = &self.state.config().extensions().schedules;
         let new = draft.accept(now.wall, schedules, self.records.overrides(), id.clone());
         let new = new.map_err(|error| RequestError::Invalid(error.to_string()))?;
+        self.auditor.on_override_changed(access::OVERRIDE, &new);
         self.records.write_override(now.wall, new);
         Ok(Handled::Journaled(Ok(Response::OverrideCreated(id)), "the override was created"))
     }
@@ -737,6 +738,7 @@ impl Engine {
     pub(super) fn end_override(&mut self, now: Now, id: &str) -> Result<Handled, RequestError> {
         let old = self.records.overrides().get(id).ok_or(RequestError::NotFound)?;
         if let Some(ended) = old.ended(now.wall) {
+            self.auditor.on_override_changed(access::END_OVERRIDE, &ended);
             self.records.write_override(now.wall, ended);
         }
         Ok(Handled::Journaled(Ok(Response::OverrideEnded), "the override was ended"))
@@ -745,19 +747,28 @@ impl Engine {
 
 // Heartbeats.
 impl Engine {
+    pub(super) fn select_heartbeats(
+        &self,
+        name: &str,
+        labels: &Labels,
+    ) -> Result<Vec<usize>, RequestError> {
+        let selected = self.state.config().extensions().heartbeats.select(name, labels);
+        selected.map_err(|error| match error {
+            BeatError::Unknown => RequestError::UnknownHeartbeat,
+            error => RequestError::Invalid(error.to_string()),
+        })
+    }
+
     pub(super) fn beat(
         &mut self,
         now: Now,
         name: &str,
         labels: &Labels,
+        source: BeatSource,
     ) -> Result<Handled, RequestError> {
-        let selected = self.state.config().extensions().heartbeats.select(name, labels);
-        let beats = selected.map_err(|error| match error {
-            BeatError::Unknown => RequestError::UnknownHeartbeat,
-            error => RequestError::Invalid(error.to_string()),
-        })?;
+        let beats = self.select_heartbeats(name, labels)?;
         let (state, records) = (self.state.lend(now), &mut self.records);
-        let posts = self.on_call.on_beats(&state, records, &beats, BeatSource::Request);
+        let posts = self.on_call.on_beats(&state, records, &beats, source);
         self.publish_heartbeats(now, &posts);
         Ok(Handled::Journaled(Ok(Response::BeatAccepted), "the beat was accepted"))
     }

@@ -272,6 +272,8 @@ impl Engine {
         self.observers.configure(now, self.state.config(), &self.settings, &mut self.effects);
         self.report(now, &Observation::Switched);
         self.auditor.on_configured(self.reloader.callers(), old, self.state.config());
+        let rosters = [old, &**self.state.config()].map(|it| it.roster(self.records.overrides()));
+        self.reloader.compare_shifts(now.wall, rosters, &mut self.effects);
     }
 
     /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns

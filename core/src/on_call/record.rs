@@ -213,8 +213,10 @@ impl Fields {
                 created_at: self.time("created")?,
             })),
             Id::Heartbeat(..) => {
-                let beat = self.time("beat").map(Sign::Beat);
-                Content::Heartbeat(beat.or(self.time("configured").map(Sign::Configured))?)
+                let beat = self.time("beat");
+                let failure = self.time("failed").map(|at| Sign::Failed(at, beat));
+                let last = failure.or(beat.map(Sign::Beat));
+                Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
             }
         })
     }
@@ -241,6 +243,10 @@ impl Fields {
                 count.end.into_iter().for_each(|end| self.put_end(end));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
+            Content::Heartbeat(Sign::Failed(at, beat)) => {
+                self.put_time("failed", *at);
+                self.put_time("beat", *beat);
+            }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
             Content::Message(Some(it)) => {
                 self.put_text(

@@ -48,7 +48,7 @@ pub fn compare(
     since: Timestamp,
 ) -> Comparison {
     let [before, after] = [before, after].map(|history| {
-        let mut tally = Tally::new(since, Timestamp::MAX);
+        let mut tally = Tally::new(since, Timestamp::MAX, new.local.clone());
         tally.add(history);
         tally
     });

@@ -75,7 +75,14 @@ pub(super) fn read(
                  combine some"
             )));
         }
-        all.push(MaintenanceWindow { name, matchers, during, until, comment });
+        all.push(MaintenanceWindow {
+            name,
+            matchers,
+            during,
+            until,
+            comment,
+            grace: core::time::Duration::ZERO,
+        });
         Ok(())
     })?;
     Ok(MaintenanceWindows::new(all))

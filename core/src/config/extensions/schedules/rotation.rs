@@ -8,9 +8,12 @@ use crate::{
         text::location,
     },
     interval::Location,
-    on_call::rotation::{Rotation, first_instant},
+    on_call::{
+        rotation::{Rotation, first_instant},
+        typed_time::parse_local,
+    },
     schema::keys,
-    time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339},
+    time::duration::parse_prometheus,
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
 
@@ -108,10 +111,7 @@ fn read_every(at: &Cursor<'_>) -> Result<i64, Abort> {
 /// Reads a date with an optional time of day, as seconds since 1970 on the same clock.
 fn read_local_time(at: &Cursor<'_>) -> Result<i64, Abort> {
     let text = at.text().unwrap_or_default();
-    let parse = |rest| parse_rfc3339(&format!("{}{rest}Z", text.replacen(' ', "T", 1))).ok();
-    let time = ["", ":00", "T00:00:00"].into_iter().find_map(parse).map(|it| it.at);
-    let time = time.filter(|it| (Timestamp::EPOCH..Timestamp::MAX).contains(it));
-    time.map(|it| it.parts().0).ok_or_else(|| {
+    parse_local(text).ok_or_else(|| {
         at.fail(format!(
             "{text:?} is not a valid local time; write for example 2027-01-04T09:00, without an \
              offset, because the schedule's location applies"
