@@ -28,7 +28,9 @@ pub fn groups(view: &View) -> Vec<&Group> {
         let is_unsent = |alert: &Entry| {
             let hash = alert.nflog_hash;
             let lacks = |firing: &[u64]| firing.binary_search(&hash).is_err();
-log.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing))) || pages.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing))) && view.acknowledgement(alert, now).is_none()
+            log.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing)))
+                || pages.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing)))
+                    && view.acknowledgement(alert, now).is_none()
         };
         let mut alerts = group.members.iter().filter_map(|id| view.alerts.get(id.0));
         group.flight.is_some()
