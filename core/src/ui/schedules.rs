@@ -76,6 +76,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
 
 fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
     let (roster, name) = (cx.view.roster(), &*schedule.name);
+    let (on_call, next) = (roster.on_call(schedule, cx.now), roster.next(schedule, cx.now));
     let shifts = roster.timeline(schedule, cx.now);
     html! {
         section.card.flat.schedule aria-label=(name) {
@@ -86,8 +87,8 @@ fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
                 }
             }
             dl.sums {
-                div { dt { "On call now" } dd { (who(schedule, roster.on_call(schedule, cx.now))) } }
-                div { dt { "Next (backup)" } dd { (who(schedule, roster.next(schedule, cx.now))) } }
+                div { dt { "On call now" } dd { (who(schedule, on_call)) } }
+                div { dt { "Next (backup)" } dd { (who(schedule, next)) } }
             }
             (chart(cx, schedule, &shifts))
             ol.shifts { @for shift in shifts.iter().take(limit) { (row(cx, schedule, shift)) } }

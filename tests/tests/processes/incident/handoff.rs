@@ -37,7 +37,9 @@ fn extensions(handoff_after: Duration) -> String {
     let rotation = json!({"from": from[..19], "every": "1d", "people": ["ann", "bob", "cem"]});
     let file = json!({
         "people": people,
-        "schedules": [{"name": "db", "location": "UTC", "fallback": "all", "rotations": [rotation]}],
+        "schedules": [
+            {"name": "db", "location": "UTC", "fallback": "all", "rotations": [rotation]},
+        ],
         "receivers": [
             {"name": "duty", "on_call": {"schedule": "db", "via": "push"}},
             {"name": "backup", "on_call": {"schedule": "db", "via": "sms", "next": true}},

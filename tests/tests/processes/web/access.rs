@@ -190,7 +190,8 @@ pub(super) fn overrides_are_audited_under_the_name_of_the_user(name: &'static st
 receivers: [{name: push, log_configs: [{}]}]
 people: [{name: bob, via: {push: push}}]
 schedules:
-- {name: db, location: UTC, fallback: push, rotations: [{from: 2020-01-01, every: 1w, people: [bob]}]}";
+- {name: db, location: UTC, fallback: push,
+  rotations: [{from: 2020-01-01, every: 1w, people: [bob]}]}";
     let (program, ann) = (start(&test, &[PROXY, rest], "", &[]), user("ann"));
     assert_eq!(status(&program, "POST /on-call", &format!("{ann}Origin: http://other\r\n")), 403);
     let body = r#"{"schedule": "db", "person": "bob", "duration": "1h", "createdBy": "forged"}"#;
