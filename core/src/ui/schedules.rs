@@ -121,7 +121,7 @@ fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Markup
         div.weeks aria-hidden="true" {
             small {
                 span { "Now" }
-                @for week in 1..4 { span { "+" (week * 7) " days" } }
+                @for week in 1..4 { span { "+" (week * 7) "d" } }
             }
             @for person in people {
                 span { (who(schedule, person)) }

@@ -155,10 +155,10 @@ extensions:
 tests:
 - {name: resumes, events: [{at: 32m59s, beat: job}], expect: [], until: 40m}
 - name: stays away
-  events: [{at: 1m, post: {alertname: Other, team: db}}]
+  events: [{at: 0s, beat: job}, {at: 1m, post: {alertname: Other, team: db}}]
   expect:
-  - {at: 30m30s, receiver: chat, firing: Other}
-  - {at: 33m30s, receiver: chat, firing: HeartbeatMissing}
+  - {at: 30m, receiver: chat, firing: Other}
+  - {at: 33m, receiver: chat, firing: HeartbeatMissing}
   until: 40m
 ";
     fs::write(directory.path().join("test.yml"), file).expect("it is writable");
