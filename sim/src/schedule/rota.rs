@@ -3,7 +3,7 @@
 use campana_core::time::rfc3339::utc_millis;
 
 use super::Span;
-use crate::{Clock, clock::START, scenario::shifted};
+use crate::{Clock, clock::START, scenario::time::shifted};
 
 /// The route for alerts with the name `Duty`.
 pub(super) const ROUTE: &str = "  - {receiver: duty, matchers: [alertname=Duty], \
