@@ -39,7 +39,7 @@ pub enum Step {
         /// The override's name in the scenario; the server assigns its id.
         name: String,
         /// The body of the request.
-        body: serde_json::Value,
+        body: Value,
     },
     /// The override with this name ends.
     EndOverride(String),
