@@ -92,6 +92,7 @@ Starts At                    Ends At                      Person
 Mon 2027-03-22 08:59 +01:00  Mon 2027-03-22 09:00 +01:00  all (fallback)
 Mon 2027-03-22 09:00 +01:00  Mon 2027-04-05 09:00 +02:00  ann
 Mon 2027-04-05 09:00 +02:00  Mon 2027-04-19 09:00 +02:00  bob
+Mon 2027-04-19 09:00 +02:00  Mon 2027-05-03 09:00 +02:00  ann
 ";
     assert_eq!(shown.success(), expected);
 }
