@@ -165,8 +165,7 @@ impl Target {
                     "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
                     | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
                     | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
-                    | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
-                    | "UnchangedAlerts" => None,
+                    | "UnacknowledgedFor" | "UnchangedAlerts" => None,
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };

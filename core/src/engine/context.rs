@@ -32,7 +32,8 @@ impl Context<'_> {
     }
 
     pub(super) fn schedule(&self) -> Schedule<'_> {
-        self.state.config.step_schedule(self.records, self.state.now.wall)
+        let escalations = &self.state.config.extensions().escalations;
+        Schedule { escalations, records: self.records, now: self.state.now.wall }
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.
@@ -47,10 +48,8 @@ impl Context<'_> {
     pub(super) fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {
             let config = self.state.config;
-            let source = &config.tree.route(group.route).receiver;
             group.key == key.group_key
-                && (*source == key.receiver
-                    || config.extensions().has_step_to(source, &key.receiver))
+                && config.receivers_of(config.tree.route(group.route)).any(|it| *it == key.receiver)
         })
     }
 }

@@ -16,7 +16,6 @@ mod recipients;
 mod restart;
 mod restored;
 mod retention;
-mod schedules;
 
 use std::time::Duration;
 
