@@ -32,6 +32,7 @@ pub(crate) mod json;
 mod maintenance;
 mod mount;
 mod origin;
+mod override_form;
 mod page;
 mod params;
 mod query;
@@ -42,6 +43,7 @@ mod respond;
 mod response;
 mod result;
 pub(crate) mod route;
+mod schedules;
 mod served;
 mod site;
 mod stream;
@@ -79,6 +81,7 @@ use self::{
     params::Params,
     query::QueryKind,
     route::{Endpoint, Operation, Target, route},
+    schedules::ScheduleQuery,
 };
 pub use crate::request::{
     IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult, WhatIfRequest,
@@ -240,6 +243,10 @@ impl Site {
                 Ok(request) => Routed { action: Next::Request(None, request), events: Vec::new() },
                 Err(response) => respond(response.handler(target.handler)),
             },
+            Endpoint::OverrideForm => match override_form::read(body) {
+                Ok(request) => Routed { action: Next::Request(None, request), events: Vec::new() },
+                Err(response) => respond(response.handler(target.handler)),
+            },
             Endpoint::Description => {
                 let response = page::description(self, head).handler(target.handler);
                 respond(self.add_api_headers(response, head))
@@ -326,6 +333,7 @@ impl Site {
                         | Endpoint::AskWhatIf
                         | Endpoint::V2(Operation::Beat | Operation::TestReceiver)
                         | Endpoint::AcknowledgeForm
+                        | Endpoint::OverrideForm
                 ) && self.origins.is_foreign(head) =>
             {
                 let text = format!("{CROSS_ORIGIN}; allow another site with --web.cors.origin\n");
@@ -410,7 +418,23 @@ impl Site {
             Operation::Status => QueryKind::Status,
             Operation::WhoAmI => QueryKind::WhoAmI,
             Operation::Health => QueryKind::Health,
-            Operation::Beat => return Ok(Next::Request(None, heartbeats::beat(head, &target.id))),
+            Operation::Beat => return Ok(Next::Request(None, heartbeats::beat(head, &target.id)?)),
+            Operation::Schedules => QueryKind::Schedules(ScheduleQuery::timelines(&params)?),
+            Operation::Calendar => QueryKind::Schedules(ScheduleQuery::Calendar {
+                schedule: target.id.to_string(),
+                person: params.all("person").last().map(String::from),
+            }),
+            Operation::Overrides => QueryKind::Schedules(ScheduleQuery::Overrides {
+                with_expired: params.strict_flag("expired", false)?,
+            }),
+            Operation::PostOverride => {
+                let draft = decode::schedule_override(body).map_err(refuse)?;
+                return Ok(Next::Request(None, request::Request::CreateOverride(Box::new(draft))));
+            }
+            Operation::EndOverride => {
+                let id = uuid("id", &target.id)?.into();
+                return Ok(Next::Request(None, request::Request::EndOverride(id)));
+            }
             Operation::Heartbeats => QueryKind::Heartbeats,
             Operation::MaintenanceWindows => QueryKind::MaintenanceWindows,
             Operation::History(resource) if !self.storage.is_empty() => {

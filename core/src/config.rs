@@ -71,7 +71,7 @@ use crate::{
     label::{Labels, Mode},
     nflog,
     notify::Integration,
-    on_call::MaintenanceWindow,
+    on_call::{MaintenanceWindow, OnCallStore, Overrides, Roster, escalation::Schedule},
     route, template,
     time::{Timestamp, zone::LocalZone},
     yaml,
@@ -112,7 +112,7 @@ pub struct Config {
     /// The YAML document, for the source locations of warnings from [`Config::complete`].
     document: Option<Arc<yaml::Node>>,
     /// The host's time zone, for the templates that [`Config::complete`] parses.
-    local: LocalZone,
+    pub(crate) local: LocalZone,
     replies: replies::ReplySettings,
     extensions: Extensions,
     /// See [`lint_warnings`].
@@ -120,6 +120,8 @@ pub struct Config {
     path_locations: Arc<secret_files::PathLocations>,
     /// The values that were taken from the environment.
     pub(crate) expanded: Redactor,
+    /// The index of each receiver, if there are schedules: their people have many.
+    receiver_indexes: BTreeMap<Arc<str>, usize>,
     /// The `limit` of the receivers that have one.
     pub(crate) limits: BTreeMap<String, Limit>,
 }
@@ -152,6 +154,22 @@ impl Config {
         route: &'a route::Route,
     ) -> impl Iterator<Item = &'a Arc<str>> {
         core::iter::once(&route.receiver).chain(self.extensions.step_receivers(&route.receiver))
+    }
+
+    /// Returns the function that says when steps are due.
+    #[inline]
+    pub(crate) fn step_schedule<'a>(
+        &'a self,
+        records: &'a OnCallStore,
+        now: Timestamp,
+    ) -> Schedule<'a> {
+        let Extensions { escalations, schedules, .. } = &self.extensions;
+        Schedule { escalations, schedules, intervals: &self.intervals, records, now }
+    }
+
+    /// Returns the function that says who is on call, given these overrides.
+    pub const fn roster<'a>(&'a self, overrides: &'a Overrides) -> Roster<'a> {
+        Roster { schedules: &self.extensions.schedules, intervals: &self.intervals, overrides }
     }
 
     /// Returns the maintenance windows that mute a label set at a time, in the order of the file.
@@ -214,7 +232,24 @@ impl Config {
 
     /// Returns the receiver with this name.
     pub fn receiver(&self, name: &str) -> Option<&Receiver> {
+        if !self.receiver_indexes.is_empty()
+            && let Some(found) = self.indexed_receiver(name)
+        {
+            return Some(found);
+        }
         self.receivers.iter().find(|receiver| *receiver.name == *name)
+    }
+
+    /// The list is public, so the index may be out of date.
+    #[cold]
+    fn indexed_receiver(&self, name: &str) -> Option<&Receiver> {
+        self.receivers.get(*self.receiver_indexes.get(name)?).filter(|it| *it.name == *name)
+    }
+
+    /// Returns whether a receiver has neither integrations nor an `on_call` key.
+    pub fn discards(&self, receiver: &str) -> bool {
+        self.receiver(receiver).is_none_or(|it| it.integrations.is_empty())
+            && self.extensions.schedules.target(receiver).is_none()
     }
 
     #[inline]

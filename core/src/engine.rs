@@ -57,7 +57,7 @@ use self::{
     notifier::Notifier,
     observation::{Observation, ObserverContext},
     observers::Observers,
-    on_call::OnCall,
+    on_call::{BeatSource, OnCall},
     parts::Parts,
     phase::{Phase, Scope, TimerStage},
     recorder::EVENT_DRAIN,
@@ -557,7 +557,18 @@ impl Engine {
     ) -> Result<Handled, RequestError> {
         Ok(match request {
             Request::Acknowledge(draft) => self.acknowledge(now, &draft)?,
-            Request::Beat { name, labels } => self.beat(now, &name, &labels)?,
+            Request::Beat { name, labels } => {
+                self.beat(now, &name, &labels, BeatSource::Request)?
+            }
+            Request::JobFailed(name, labels) => {
+                self.beat(now, &name, &labels, BeatSource::Failure)?
+            }
+            Request::JobStarted(name, labels) => {
+                self.select_heartbeats(&name, &labels)?;
+                Handled::Done(Response::BeatAccepted)
+            }
+            Request::CreateOverride(draft) => self.create_override(now, &draft)?,
+            Request::EndOverride(id) => self.end_override(now, &id)?,
             Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
             Request::ExpireSilence(id) => self.expire_silence(now, &id),
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),

@@ -1,17 +1,25 @@
-//! Acknowledgements, escalations, heartbeats and maintenance windows: their records, and the rules
-//! that the node and its readers share.
+//! Acknowledgements, escalations, schedules, heartbeats and maintenance windows: their records, and
+//! the rules that the node and its readers share.
 
 pub(crate) mod acknowledgement;
 mod acknowledgements;
+mod calendar;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
 pub(crate) mod message;
+mod overrides;
 pub(crate) mod record;
+mod roster;
+pub(crate) mod rotation;
+mod schedule;
 pub(crate) mod settings;
+mod shift_changes;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
+pub(crate) mod timeline;
+pub(crate) mod typed_time;
 
 pub(crate) use self::store::{OnCallSnapshot, OnCallStore};
 pub use self::{
@@ -20,5 +28,9 @@ pub use self::{
     escalation::DueStep,
     heartbeat::{BeatError, Heartbeat, HeartbeatStatus, Heartbeats},
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
+    overrides::{Override, OverrideDraft, OverrideError, Overrides},
+    roster::{Roster, Shift},
+    schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
+    typed_time::parse_shift_time,
 };

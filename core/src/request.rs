@@ -9,7 +9,7 @@ use crate::{
     access::UNCHECKED,
     alert::AlertBatch,
     label::Labels,
-    on_call::{AcknowledgementDraft, AcknowledgementError, BeatError},
+    on_call::{AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft},
     silence,
     view::compared::WhatIfJob,
 };
@@ -27,10 +27,18 @@ pub enum Request {
         /// The labels that select among the label sets of `expect`.
         labels: Labels,
     },
+    /// Puts a person on call for a period.
+    CreateOverride(Box<OverrideDraft>),
+    /// Ends the override with this ID.
+    EndOverride(Arc<str>),
     /// Ends the acknowledgement with this ID.
     ExpireAcknowledgement(Arc<str>),
     /// Ends a silence.
     ExpireSilence(silence::Id),
+    /// The job of a heartbeat has failed, which raises its alert. Holds the fields of a beat.
+    JobFailed(Arc<str>, Labels),
+    /// The job of a heartbeat has started, which changes nothing. Holds the fields of a beat.
+    JobStarted(Arc<str>, Labels),
     /// Creates, renews or resolves alerts.
     PostAlerts(AlertBatch),
     /// Creates or updates a silence.
@@ -65,9 +73,14 @@ pub enum Response {
     BeatAccepted,
     /// What a reload would change, as JSON.
     DryRun(String),
+    /// The ID of the new override.
+    OverrideCreated(Arc<str>),
+    /// The override has ended.
+    OverrideEnded,
     /// The result of each integration of the receiver.
     ReceiverTested(Vec<IntegrationTestResult>),
-    /// The new configuration is active. If it prevents notifications, holds one warning per line.
+    /// The new configuration is active. If it prevents notifications or shifts change hands, holds
+    /// one warning per line.
     Reloaded(Option<String>),
     /// The silence has ended.
     SilenceExpired,

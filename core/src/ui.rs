@@ -25,6 +25,7 @@ pub(crate) mod paging;
 mod problems;
 mod rendered;
 mod row_silence;
+mod schedules;
 mod seen;
 mod settings;
 pub(crate) mod silences;
@@ -43,6 +44,7 @@ pub(crate) use self::acknowledge::{
 };
 pub(crate) use self::conditions::write_set;
 use self::context::Context;
+pub(crate) use self::schedules::{PATH as ON_CALL_PATH, schedule_link};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
     rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
@@ -66,8 +68,8 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// A requested page.
 #[derive(Clone, Debug)]
 pub enum Page {
-    /// The alert list, with one row per problem (a set of related alerts), or the page that
-    /// acknowledges some alerts.
+    /// The alert list, with one row per problem (a set of related alerts), the page that
+    /// acknowledges some alerts, or the On-call page.
     Alerts(AlertsChoice),
     /// The silences.
     Silences(SilencesChoice),
@@ -178,6 +180,11 @@ impl Page {
             acknowledge::PATH => {
                 Self::Alerts(AlertsChoice::read(&last, all("filter")).to_acknowledge(pairs))
             }
+            schedules::PATH => {
+                let mut choice = AlertsChoice::read(&last, Vec::new());
+                choice.on_call = Some(schedules::Choice::read(&last));
+                Self::Alerts(choice)
+            }
             "/silences" => Self::Silences(SilencesChoice::read(&last, all("filter"))),
             "/silences/new" => Self::Form(Prefill::read(pairs)),
             "/silences/preview" => Self::Preview(Prefill::read(pairs)),
@@ -268,6 +275,7 @@ impl Page {
             refused_post,
         };
         match self {
+            Self::Alerts(AlertsChoice { on_call: Some(choice), .. }) => schedules::page(cx, choice),
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),
             Self::Silence(id) => {

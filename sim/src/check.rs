@@ -18,11 +18,12 @@ mod muting;
 mod operation;
 mod phone;
 mod resolution;
+mod rota;
 
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run, schedule::Schedule};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 13] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 14] = [
     comparison::check,
     delivery::check,
     duplicates::check,
@@ -36,6 +37,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 13] = [
     muting::check,
     phone::check,
     resolution::check,
+    rota::check,
 ];
 
 /// Returns the violations of a run in order of time, with the counts of checks and allowances.

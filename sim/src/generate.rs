@@ -6,6 +6,7 @@ mod flushes;
 mod grid;
 mod phone;
 mod random;
+mod rota;
 pub mod workload;
 
 use campana_core::cli;
@@ -70,9 +71,10 @@ pub fn generate(profile: Profile, seed: u64) -> Schedule {
 /// Generates the schedule of a seed within bounds.
 pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule {
     match profile {
-        Profile::Mixed => {
-            phone::add(random::generate(&random::MIXED, seed, bounds), bounds.duration)
-        }
+        Profile::Mixed => rota::add(
+            phone::add(random::generate(&random::MIXED, seed, bounds), bounds.duration),
+            bounds,
+        ),
         Profile::Swarm => random::generate(&random::SWARM, seed, bounds),
         Profile::Delivery => random::generate(&random::DELIVERY, seed, bounds),
         Profile::OnCall => random::generate(&random::ON_CALL, seed, bounds),

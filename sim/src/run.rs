@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::schedule::{Attempt, Event, PageLog, Response, Schedule};
+use crate::schedule::{Attempt, Event, PageLog, Response, RotaMessage, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -17,6 +17,8 @@ pub struct Run<'a> {
     pub acknowledgements: Vec<Receipt>,
     /// What happened to each page of the schedule.
     pub pages: Vec<PageLog>,
+    /// The requests to the receivers of the rota, in order.
+    pub rota: Vec<RotaMessage>,
     /// The log events of level error, each with its time by the member's clock, and the member.
     pub errors: Vec<(f64, usize, LoggedError)>,
     /// A difference between the members that remained after the run.
@@ -93,12 +95,17 @@ impl Run<'_> {
                     let active = schedule.partitions.iter().filter(|it| it.span.contains(at));
                     format!("partitions: {:?}", Vec::from_iter(active))
                 }
-                Event::Page(_, _, times) if times.from < at && at < times.until => continue,
+                Event::Page(_, _, times) | Event::RotaPost(_, _, times)
+                    if times.from < at && at < times.until =>
+                {
+                    continue;
+                }
                 Event::Beat(it) => format!("beat to m{}", it.member),
                 other => format!("{other:?}"),
             };
             lines.push((at, text));
         }
+        lines.extend(self.rota.iter().map(|it| (it.at, format!("  {it:?}"))));
         let mut last = BTreeMap::new();
         for it in &self.attempts {
             let text = self.describe(it);

@@ -9,6 +9,7 @@ mod config;
 mod faults;
 mod phone;
 mod posts;
+mod rota;
 mod span;
 mod webhook;
 
@@ -18,6 +19,7 @@ pub use self::{
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
     phone::{PHONE_RECEIVERS, PHONE_ROUTE, Page, PageLog},
     posts::{Ending, Sender},
+    rota::{Rota, RotaMessage},
     span::{Span, Times},
     webhook::{Attempt, Fault, RateLimit, Responder, Response, Role, Webhook},
 };
@@ -55,6 +57,8 @@ pub struct Schedule {
     pub pages: Vec<Page>,
     /// The periods in which the polls for their receipts and replies fail.
     pub poll_faults: Vec<Span>,
+    /// An on-call schedule with alerts of its own.
+    pub rota: Option<Rota>,
     /// The beats of the heartbeat.
     pub beats: Vec<Beat>,
     /// The periods in which a member does not run, in order. Those of one member do not overlap.
@@ -82,6 +86,14 @@ pub enum Event<'a> {
     Post(&'a Post),
     /// A page is posted: the member, its index, and its `startsAt` and `endsAt`.
     Page(usize, usize, Span),
+    /// As [`Page`](Self::Page), for an alert of the rota.
+    RotaPost(usize, usize, Span),
+    /// The rota's override is requested: the member, the person and the period.
+    Override(usize, usize, Span),
+    /// The rota's alerts are acknowledged: the member and the period.
+    RotaAcknowledge(usize, Span),
+    /// The channels of a person begin to work, or to fail.
+    Reachable(usize, bool),
     /// An outage begins.
     Down(&'a Outage),
     /// An outage ends.
@@ -131,14 +143,32 @@ impl Schedule {
         }
         events.extend(self.clock_steps.iter().map(|it| (it.0, Event::ClockStep(it.1, it.2))));
         events.extend(self.withdrawals.iter().map(|at| (*at, Event::Withdraw)));
+        if let Some((person, span)) = self.rota.as_ref().and_then(|it| it.unreachable) {
+            events.push((span.from, Event::Reachable(person, false)));
+            events.push((span.until, Event::Reachable(person, true)));
+        }
         let mut request = |member, at, event| {
             events.extend(self.is_running(member, at).then_some((at, event)));
         };
         self.posts.iter().for_each(|it| request(it.member, it.at, Event::Post(it)));
         self.beats.iter().for_each(|it| request(it.member, it.at, Event::Beat(it)));
         for (index, page) in self.pages.iter().enumerate() {
-            for (at, times) in page.posts() {
+            for (at, times) in page.firings.into_iter().flat_map(Page::posts) {
                 (0..self.members).for_each(|it| request(it, at, Event::Page(it, index, times)));
+            }
+        }
+        if let Some(rota) = &self.rota {
+            for (index, firing) in rota.alerts.iter().enumerate() {
+                for (at, times) in Page::posts(*firing) {
+                    (0..self.members)
+                        .for_each(|it| request(it, at, Event::RotaPost(it, index, times)));
+                }
+            }
+            if let Some((member, person, span)) = rota.substitute {
+                request(member, span.from, Event::Override(member, person, span));
+            }
+            if let Some((member, span)) = rota.acknowledgement {
+                request(member, span.from, Event::RotaAcknowledge(member, span));
             }
         }
         for (index, it) in self.silences.iter().enumerate() {

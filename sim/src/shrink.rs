@@ -5,7 +5,7 @@ use crate::schedule::{Role, Schedule};
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 14] = [
+const REMOVALS: [Removal; 15] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -22,6 +22,7 @@ const REMOVALS: [Removal; 14] = [
     },
     |it, index| remove(&mut it.outages, index),
     |it, index| remove(&mut it.pages, index),
+    |it, index| remove(&mut it.rota.as_mut()?.alerts, index),
     |it, index| remove(&mut it.poll_faults, index),
     |it, index| remove(&mut it.partitions, index),
     |it, index| remove(&mut it.silences, index),
@@ -38,7 +39,8 @@ const REMOVALS: [Removal; 14] = [
     },
 ];
 
-const SIMPLIFICATIONS: [fn(&mut Schedule); 9] = [
+const SIMPLIFICATIONS: [fn(&mut Schedule); 10] = [
+    |it| it.rota = None,
     |it| (it.settings.heartbeat_timeout, it.beats) = (None, Vec::new()),
     |it| it.clocks.clear(),
     |it| it.disk_delay = 0.0,

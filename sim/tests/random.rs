@@ -74,10 +74,11 @@ fn seeds_that_have_found_bugs_pass() {
     let schedules = (mixed.map(|it| (Profile::Mixed, it)).into_iter())
         .chain([791, 987, 1278, 2486, 2734, 3135, 5353].map(|it| (Profile::Delivery, it)))
         .chain([(Profile::Flushes, 8934), (Profile::OnCall, 41)]);
-    // These seeds found their bugs without a limit.
+    // These seeds found their bugs without a limit or a rota.
     let schedules = schedules.map(|(profile, seed)| {
         let mut schedule = generate(profile, seed);
         schedule.settings.limit = None;
+        schedule.rota = None;
         schedule
     });
     assert!(passing_cases(DELIVERED, schedules) > 0);
@@ -88,6 +89,14 @@ fn random_runs_keep_their_limits() {
     let schedules = (1..=100).map(|seed| generate(Profile::Delivery, seed));
     let limited = schedules.filter(|it| it.settings.limit.is_some());
     assert!(passing_cases("limit: one summary a minute", limited) > 0);
+}
+
+#[test]
+fn random_runs_page_the_person_on_call() {
+    let bounds = Bounds { members: Some(2), duration: 600.0, ..Bounds::default() };
+    let schedules = (1..=30).map(|seed| generate_within(Profile::Mixed, seed, &bounds));
+    let with_rota = schedules.filter(|it| it.rota.is_some());
+    assert!(passing_cases("schedules: an unattended alert pages", with_rota) > 0);
 }
 
 #[test]

@@ -3,3 +3,12 @@ escalations:
   - receiver: on-call
     matchers: [alertname=~"FormTake|LinkTake"]
     steps: [{after: 2h, receiver: platform}]
+people:
+  - {name: ann, via: {push: platform}}
+  - {name: bob, via: {push: platform}}
+  - {name: <i>guest</i>, via: {push: platform}}
+schedules:
+  - name: db
+    location: Asia/Tokyo
+    fallback: on-call
+    rotations: [{from: 2020-01-06T09:00, every: 1w, people: [ann, bob]}]

@@ -12,12 +12,13 @@ import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
 import { noscript } from "./noscript.mjs";
 import { past } from "./past.mjs";
+import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
 // The tests of each variant: all flows in the first three, and the page checks in all.
-const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage };
-const unscripted = { ...noscript, ...formCoverage };
+const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage, ...schedules };
+const unscripted = { ...noscript, ...formCoverage, ...schedules };
 const TESTS = {
   light: scripted,
   dark: scripted,

@@ -112,7 +112,9 @@ fn both_servers_pass_the_browser_tests() {
 #[test]
 fn the_documented_tests_are_those_that_run() {
     let mut run = BTreeSet::new();
-    for file in ["flows", "silencing", "past", "faults", "looks", "noscript", "coverage"] {
+    for file in
+        ["flows", "silencing", "past", "faults", "looks", "noscript", "coverage", "schedules"]
+    {
         let text =
             fs::read_to_string(directory().join(format!("{file}.mjs"))).expect("it is there");
         let names = text.lines().filter_map(|line| line.strip_prefix("  \""));

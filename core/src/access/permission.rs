@@ -26,17 +26,20 @@ pub enum Permission {
     /// Responses that reveal no state, such as redirects. It is not granted by name: every user
     /// has it, and so do anonymous clients that may read.
     Basic,
+    /// Creating and ending overrides of schedules.
+    Override,
 }
 
 impl Permission {
     /// The permissions that a configuration can name.
-    pub(crate) const NAMED: [Self; 8] = [
+    pub(crate) const NAMED: [Self; 9] = [
         Self::Health,
         Self::Metrics,
         Self::Read,
         Self::Post,
         Self::Acknowledge,
         Self::Silence,
+        Self::Override,
         Self::Reload,
         Self::Admin,
     ];
@@ -61,6 +64,7 @@ impl Permission {
             Self::Post => ("post", "post alerts and heartbeats"),
             Self::Acknowledge => ("acknowledge", "acknowledge alerts"),
             Self::Silence => ("silence", "create, edit or expire silences"),
+            Self::Override => ("override", "create or end overrides of schedules"),
             Self::Reload => ("reload", "reload the configuration"),
             Self::Admin => ("admin", "test receivers, run what-if jobs or download history files"),
             Self::Basic => ("basic", "make requests"),

@@ -51,7 +51,8 @@ impl Site {
         actor: &Actor,
     ) -> Result<(), Box<Denial>> {
         let permission = target.map_or(Permission::Basic, |target| target.permission);
-        let is_write = || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
+        let is_write =
+            || permission == Permission::Post || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");
         let (status, reason) = if let Some(invalid) = actor.invalid_identity() {
             (400, format!("{invalid}"))
         } else if actor.user().is_none() && target.is_some_and(|it| it.endpoint == Endpoint::SignIn)

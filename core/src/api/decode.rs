@@ -1,4 +1,4 @@
-//! Decoding of request bodies: posted alerts, silences and acknowledgements.
+//! Decoding of request bodies: posted alerts, silences, acknowledgements and overrides.
 //!
 //! The checks run in Alertmanager's order, because the client only sees the first failure. A body
 //! that violates the schema is still read to its end, because a later JSON syntax error takes
@@ -6,6 +6,7 @@
 
 mod acknowledgement;
 pub(crate) mod alerts;
+mod overrides;
 pub(crate) mod silence;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use alloc::{borrow::Cow, format, string::String};
 pub(super) use self::{
     acknowledgement::{acknowledgement, limit_to_seen},
     alerts::alerts,
+    overrides::schedule_override,
     silence::{forecast, silence, silences},
 };
 use super::{

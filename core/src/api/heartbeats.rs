@@ -17,10 +17,16 @@ use crate::{
     wire::json::Json,
 };
 
-/// Returns the request for a beat. Its query parameters are labels.
-pub(super) fn beat(head: &Head<'_>, name: &str) -> Request {
+/// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels.
+pub(super) fn beat(head: &Head<'_>, path: &str) -> Result<Request, Response> {
     let labels = Labels::from_pairs(parse_query(head.raw_query().unwrap_or_default()));
-    Request::Beat { name: name.into(), labels }
+    let (name, status) = path.split_once('/').unwrap_or((path, "0"));
+    match (status, status.parse::<i64>()) {
+        (_, Ok(0)) => Ok(Request::Beat { name: name.into(), labels }),
+        ("fail", _) | (_, Ok(_)) => Ok(Request::JobFailed(name.into(), labels)),
+        ("start", _) => Ok(Request::JobStarted(name.into(), labels)),
+        _ => Err(Response::message(404, "unknown status; use start, fail or an exit status")),
+    }
 }
 
 pub(super) fn list(view: &View) -> Response {

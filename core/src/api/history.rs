@@ -54,8 +54,8 @@ pub(super) struct HistoryQuery {
     since: TimeSpec,
     until: Option<TimeSpec>,
     history_filter: HistoryFilter,
-    /// The time zone that defines night hours in a report.
-    zone: LocalZone,
+    /// The time zone that defines night hours in a report, unless it is the server's.
+    zone: Option<LocalZone>,
     format: ReportFormat,
 }
 
@@ -272,10 +272,10 @@ impl HistoryQuery {
         });
         let words = last(params, "q").unwrap_or_default().to_lowercase();
         let of_report = |name| last(params, name).filter(|_| resource == Resource::Report);
-        let zone = of_report("timezone").unwrap_or_default();
-        let zone = LocalZone::parse(&zone).ok_or_else(|| {
+        let name = of_report("timezone").unwrap_or_default();
+        let zone = LocalZone::parse(&name).ok_or_else(|| {
             let text =
-                format!("timezone in query must be a name such as Asia/Tokyo: {}", quote(&zone));
+                format!("timezone in query must be a name such as Asia/Tokyo: {}", quote(&name));
             Response::error(422, 601, &text)
         })?;
         let format = match of_report("format").as_deref() {
@@ -289,7 +289,7 @@ impl HistoryQuery {
         };
         Ok(Self {
             resource,
-            zone,
+            zone: (!name.is_empty()).then_some(zone),
             format,
             since: TimeSpec::read("since", &since)?,
             until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
@@ -328,8 +328,8 @@ impl HistoryQuery {
         }
         let history =
             stored.read(&HistoryFilter { until: Some(period.1), ..HistoryFilter::default() });
-        let report =
-            Report::new(&history, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
+        let zone = self.zone.as_ref().unwrap_or(&view.config.local);
+        let report = Report::new(&history, period, &Clock::Zone(zone.clone()), Some(&view.config));
         let response = match self.format {
             ReportFormat::Json => Response::json(200, report.json()),
             ReportFormat::Csv => Response::empty(200)

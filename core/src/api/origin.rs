@@ -95,7 +95,13 @@ impl Origins {
         if let Some(site) = head.header("sec-fetch-site") {
             return !matches!(site, "same-origin" | "none");
         }
-        let Some(origin) = origin(head) else { return false };
+        let is_read = matches!(head.method, "GET" | "HEAD");
+        let Some(origin) = origin(head).or(head.header("referer").filter(|_| is_read)) else {
+            // Over plain HTTP, a page can make a browser send a GET that names no site.
+            return is_read
+                && head.header("accept-language").is_some()
+                && head.header("user-agent").is_some_and(|it| it.starts_with("Mozilla/"));
+        };
         // A reverse proxy may have rewritten the host. Scripts cannot set either header.
         let own = [head.header("host"), head.header("x-forwarded-host"), Some(&*self.external)];
         let is_own = |own: &str| !own.is_empty() && own.eq_ignore_ascii_case(authority(origin));

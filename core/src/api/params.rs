@@ -71,7 +71,7 @@ impl Params {
     }
 
     /// Parses a boolean of campana's own endpoints, for which an unknown word is an error.
-    fn strict_flag(&self, name: &str, default: bool) -> Result<bool, Response> {
+    pub(super) fn strict_flag(&self, name: &str, default: bool) -> Result<bool, Response> {
         match self.all(name).last() {
             None => Ok(default),
             Some(_) if self.flag(name) => Ok(true),
@@ -181,6 +181,9 @@ const fn names_of(operation: Operation) -> Option<&'static [&'static str]> {
         }
         Operation::History(Resource::Report) => &["since", "until", "timezone", "format", "limit"],
         Operation::History(Resource::Files) | Operation::AskWhatIf => &["since"],
+        Operation::Schedules => &["at"],
+        Operation::Calendar => &["person"],
+        Operation::Overrides => &["expired"],
         Operation::TestReceiver => &["receiver", "label"],
         _ => &[],
     })

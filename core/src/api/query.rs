@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
-use super::{acknowledgements, history::HistoryQuery, site::Site};
+use super::{acknowledgements, history::HistoryQuery, schedules::ScheduleQuery, site::Site};
 use crate::{
     access::Actor,
     history::StoredHistory,
@@ -93,6 +93,7 @@ pub(super) enum QueryKind {
     MaintenanceWindows,
     History(Box<HistoryQuery>),
     Receivers(Vec<Matcher>),
+    Schedules(ScheduleQuery),
     Silence(String),
     Silences(States, Vec<Matcher>),
     Status,

@@ -66,6 +66,7 @@ impl Query {
             QueryKind::Status => Response::json(200, status(site, view, actor)),
             QueryKind::History(query) => query.respond(&self.history_files(view, now), view, now),
             QueryKind::Health => Response::json(200, health::health(view, now)),
+            QueryKind::Schedules(query) => query.respond(view, now),
             QueryKind::Heartbeats => heartbeats::list(view),
             QueryKind::MaintenanceWindows => maintenance::list(view, now),
             QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),

@@ -6,7 +6,8 @@ use alloc::{
 };
 
 use super::{
-    Head, Response as Http, Site, acknowledge_form, page, receiver_test, route::Endpoint, what_if,
+    Head, Response as Http, Site, acknowledge_form, override_form, page, receiver_test,
+    route::Endpoint, what_if,
 };
 use crate::{
     request::{RequestError, RequestResult, Response},
@@ -31,9 +32,12 @@ impl Site {
                 api(what_if::to_response(&result))
             }
         };
-        let form = is_form(Endpoint::AcknowledgeForm)
-            .then(|| acknowledge_form::respond(self, head, &result));
-        let response = form.flatten().unwrap_or_else(|| match result {
+        let form = match target.as_ref().map(|it| it.endpoint) {
+            Some(Endpoint::AcknowledgeForm) => acknowledge_form::respond(self, head, &result),
+            Some(Endpoint::OverrideForm) => override_form::respond(self, head, &result),
+            _ => None,
+        };
+        let response = form.unwrap_or_else(|| match result {
             Ok(Response::AlertsPosted(errors)) if !errors.is_empty() => {
                 api(Http::message(400, &errors.join("\n")))
             }
@@ -41,9 +45,11 @@ impl Site {
                 Response::AlertsPosted(_)
                 | Response::AcknowledgementExpired
                 | Response::BeatAccepted
+                | Response::OverrideEnded
                 | Response::SilenceExpired,
             ) => api(Http::empty(200)),
             Ok(Response::Acknowledged(id)) => api(created("acknowledgementID", &id)),
+            Ok(Response::OverrideCreated(id)) => api(created("overrideID", &id)),
             Ok(Response::SilenceStored(id)) => api(created("silenceID", &id.0)),
             Ok(Response::SilencesImported(all)) => api(Http::json(200, import_results(&all))),
             Ok(Response::ReceiverTested(all)) => api(receiver_test::to_response(&Ok(all))),

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     access::Permission::{
-        self, Acknowledge, Admin, Basic, Health, Metrics, Post, Read, Reload, Silence,
+        self, Acknowledge, Admin, Basic, Health, Metrics, Override, Post, Read, Reload, Silence,
     },
     ui::{self, Asset, Page},
 };
@@ -39,6 +39,8 @@ pub(crate) enum Endpoint {
     AskWhatIf,
     /// The submission of a form of the acknowledge page.
     AcknowledgeForm,
+    /// The submission of a form of the On-call page.
+    OverrideForm,
     /// Any endpoint of the removed API v1.
     V1,
     /// An operation of API v2.
@@ -74,13 +76,18 @@ pub(crate) enum Operation {
     Heartbeats,
     Beat,
     MaintenanceWindows,
+    Schedules,
+    Calendar,
+    Overrides,
+    PostOverride,
+    EndOverride,
 }
 
 impl Operation {
     /// Returns whether the request's media types must be JSON. A beat's body is ignored, so that
     /// any client can send one.
     pub(super) const fn uses_json(self) -> bool {
-        !matches!(self, Self::Beat)
+        !matches!(self, Self::Beat | Self::Calendar)
     }
 }
 
@@ -90,7 +97,7 @@ pub(crate) struct Target<'a> {
     pub(crate) endpoint: Endpoint,
     pub(super) handler: &'static str,
     pub(super) permission: Permission,
-    /// The decoded path parameter: an ID or an alert fingerprint.
+    /// The decoded path parameters, such as an ID or an alert fingerprint.
     pub(super) id: Cow<'a, str>,
 }
 
@@ -125,7 +132,21 @@ const HEALTH: &str = "/api/v2/receivers/health";
 /// The paths of heartbeats and maintenance windows (campana extensions).
 const HEARTBEATS: &str = "/api/v2/heartbeats";
 const HEARTBEAT: &str = "/api/v2/heartbeats/{name}";
+const JOB_STATUS: &str = "/api/v2/heartbeats/{name}/{status}";
 const WINDOWS: &str = "/api/v2/maintenance-windows";
+
+/// The methods of a beat. Cron jobs use whichever their client defaults to.
+const BEAT: &[(&str, Operation, Permission)] = &[
+    ("GET", Operation::Beat, Post),
+    ("HEAD", Operation::Beat, Post),
+    ("POST", Operation::Beat, Post),
+];
+
+/// The paths of schedules and their overrides (campana extensions).
+const SCHEDULES: &str = "/api/v2/schedules";
+const CALENDAR: &str = "/api/v2/schedules/{name}/calendar.ics";
+const OVERRIDES: &str = "/api/v2/overrides";
+const OVERRIDE: &str = "/api/v2/overrides/{id}";
 
 /// The path of the OpenAPI description (a campana extension).
 const DESCRIPTION: &str = "/api/v2/openapi.yaml";
@@ -234,6 +255,9 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
     if inside == ui::ACKNOWLEDGE_PATH && head.method == "POST" {
         return Ok(Target::new(Endpoint::AcknowledgeForm, "/", Acknowledge));
     }
+    if inside == ui::ON_CALL_PATH && head.method == "POST" {
+        return Ok(Target::new(Endpoint::OverrideForm, "/", Override));
+    }
     if inside == "/what-if" && head.method == "POST" {
         return Ok(Target::new(Endpoint::AskWhatIf, "/", Admin));
     }
@@ -262,27 +286,8 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
     if path == DESCRIPTION && head.method == "GET" {
         return Ok(Target::new(Endpoint::Description, DESCRIPTION, Read));
     }
-    let silence = path
-        .strip_prefix("/api/v2/silence/")
-        .filter(|id| !id.is_empty() && !id.contains('/'))
-        .map(String::from);
-    let acknowledgement = path
-        .strip_prefix("/api/v2/acknowledgements/")
-        .filter(|id| !id.is_empty() && !id.contains('/'))
-        .map(String::from);
-    let explained = path
-        .strip_prefix("/api/v2/alerts/")
-        .and_then(|rest| rest.strip_suffix("/explain"))
-        .filter(|id| !id.is_empty() && !id.contains('/'))
-        .map(String::from);
-    let what_if = path
-        .strip_prefix("/api/v2/what-if/")
-        .filter(|id| !id.is_empty() && !id.contains('/'))
-        .map(String::from);
-    let heartbeat = path
-        .strip_prefix("/api/v2/heartbeats/")
-        .filter(|name| !name.is_empty() && !name.contains('/'))
-        .map(String::from);
+    let mut id = "";
+    let mut fits = |pattern| parameters(pattern, path).map(|found| id = found).is_some();
     // The methods of each path, sorted.
     let (handler, operations): (_, &[(&str, Operation, Permission)]) = match path {
         // Only used to report the allowed method; GET was handled above.
@@ -301,7 +306,6 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
         }
         HEALTH => (HEALTH, &[("GET", Operation::Health, Read)]),
         HEARTBEATS => (HEARTBEATS, &[("GET", Operation::Heartbeats, Read)]),
-        _ if heartbeat.is_some() => (HEARTBEAT, &[("POST", Operation::Beat, Post)]),
         WINDOWS => (WINDOWS, &[("GET", Operation::MaintenanceWindows, Read)]),
         TEST => (TEST, &[("POST", Operation::TestReceiver, Admin)]),
         "/api/v2/what-if" => ("/api/v2/what-if", &[("POST", Operation::AskWhatIf, Admin)]),
@@ -326,22 +330,31 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
                 ("POST", Operation::PostAcknowledgement, Acknowledge),
             ],
         ),
-        _ if acknowledgement.is_some() => (
+        SCHEDULES => (SCHEDULES, &[("GET", Operation::Schedules, Read)]),
+        OVERRIDES => (
+            OVERRIDES,
+            &[("GET", Operation::Overrides, Read), ("POST", Operation::PostOverride, Override)],
+        ),
+        _ if fits(OVERRIDE) => (OVERRIDE, &[("DELETE", Operation::EndOverride, Override)]),
+        _ if fits(CALENDAR) => (CALENDAR, &[("GET", Operation::Calendar, Read)]),
+        _ if fits(HEARTBEAT) => (HEARTBEAT, BEAT),
+        _ if fits(JOB_STATUS) => (JOB_STATUS, BEAT),
+        _ if fits(ACKNOWLEDGEMENT) => (
             ACKNOWLEDGEMENT,
             &[
                 ("DELETE", Operation::ExpireAcknowledgement, Acknowledge),
                 ("GET", Operation::Acknowledgement, Read),
             ],
         ),
-        _ if silence.is_some() => (
+        _ if fits(SILENCE) => (
             SILENCE,
             &[("DELETE", Operation::ExpireSilence, Silence), ("GET", Operation::Silence, Read)],
         ),
-        _ if what_if.is_some() => (
+        _ if fits(WHAT_IF) => (
             WHAT_IF,
             &[("DELETE", Operation::CancelWhatIf, Admin), ("GET", Operation::WhatIf, Admin)],
         ),
-        _ if explained.is_some() => (EXPLAIN, &[("GET", Operation::Explain, Read)]),
+        _ if fits(EXPLAIN) => (EXPLAIN, &[("GET", Operation::Explain, Read)]),
         _ => {
             let text = format!("path {shown} was not found");
             return Err(Response::error(404, 404, &text).handler("/api/v2/{unknown}"));
@@ -349,15 +362,20 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
     };
     let method = head.method;
     if let Some(&(_, operation, permission)) = operations.iter().find(|row| row.0 == method) {
-        let id =
-            silence.or(acknowledgement).or(explained).or(what_if).or(heartbeat).unwrap_or_default();
         let endpoint = Endpoint::V2(operation);
-        return Ok(Target { endpoint, handler, permission, id: Cow::Owned(id) });
+        return Ok(Target { endpoint, handler, permission, id: Cow::Owned(id.into()) });
     }
     let methods: Vec<&str> = operations.iter().map(|(method, ..)| *method).collect();
     let methods = methods.join(",");
     let text = format!("method {method} is not allowed, but [{methods}] are");
     Err(Response::error(405, 405, &text).header("Allow", methods).handler(handler))
+}
+
+/// Returns the segments of a path that stand for the adjacent parameters of a pattern.
+fn parameters<'p>(pattern: &str, path: &'p str) -> Option<&'p str> {
+    let (prefix, suffix) = (pattern.split_once('{')?.0, pattern.rsplit_once('}')?.1);
+    let found = path.strip_prefix(prefix)?.strip_suffix(suffix)?;
+    (!found.is_empty() && found.split('/').count() == pattern.matches('{').count()).then_some(found)
 }
 
 /// Responds to an unsupported method on a known path. OPTIONS gets the same `Allow` header.

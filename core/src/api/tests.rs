@@ -522,7 +522,7 @@ fn described() -> Vec<(String, String)> {
         let name = line.trim_start().trim_end_matches(':');
         match line.len() - line.trim_start().len() {
             2 if name.starts_with('/') => path = format!("/api/v2{name}"),
-            4 if ["get", "post", "put", "delete"].contains(&name) => {
+            4 if ["get", "head", "post", "put", "delete"].contains(&name) => {
                 found.push((path.clone(), name.to_uppercase()));
             }
             _ => {}
@@ -567,6 +567,11 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::WhatIf => ("/api/v2/what-if/{id}", "GET"),
         Operation::CancelWhatIf => ("/api/v2/what-if/{id}", "DELETE"),
         Operation::Heartbeats => ("/api/v2/heartbeats", "GET"),
+        Operation::Schedules => ("/api/v2/schedules", "GET"),
+        Operation::Calendar => ("/api/v2/schedules/{name}/calendar.ics", "GET"),
+        Operation::Overrides => ("/api/v2/overrides", "GET"),
+        Operation::PostOverride => ("/api/v2/overrides", "POST"),
+        Operation::EndOverride => ("/api/v2/overrides/{id}", "DELETE"),
         Operation::Beat => ("/api/v2/heartbeats/{name}", "POST"),
         Operation::MaintenanceWindows => ("/api/v2/maintenance-windows", "GET"),
         Operation::Health => ("/api/v2/receivers/health", "GET"),
@@ -598,6 +603,11 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::WhatIf,
         Operation::CancelWhatIf,
         Operation::Heartbeats,
+        Operation::Schedules,
+        Operation::Calendar,
+        Operation::Overrides,
+        Operation::PostOverride,
+        Operation::EndOverride,
         Operation::Beat,
         Operation::MaintenanceWindows,
         Operation::Health,
@@ -606,7 +616,11 @@ fn the_description_has_every_operation_and_no_other() {
     let mut routed: Vec<(String, String)> =
         all.map(place).map(|(path, method)| (path.to_owned(), method.to_owned())).into();
     routed.push(("/api/v2/openapi.yaml".to_owned(), "GET".to_owned()));
+    for path in ["/api/v2/heartbeats/{name}", "/api/v2/heartbeats/{name}/{status}"] {
+        routed.extend(["GET", "HEAD", "POST"].map(|it| (path.to_owned(), it.to_owned())));
+    }
     routed.sort();
+    routed.dedup();
     assert_eq!(described, routed);
     for (path, method) in &described {
         let target = path

@@ -13,6 +13,7 @@ mod name;
 #[cfg(test)]
 mod on_call_tests;
 mod receivers;
+mod schedules;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -34,7 +35,7 @@ use super::{documents::second_document, invisible, raw, source::file_problem};
 use crate::{
     access::Rules,
     label::Mode,
-    on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows},
+    on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Schedules},
     schema::{Context, Warning, keys},
     yaml::{
         self, Abort, Cursor, Log, Node, Out, Problem, Value, decode::SourceLocation, emit::Key,
@@ -58,11 +59,13 @@ pub struct Extensions {
     pub heartbeats: Heartbeats,
     /// `maintenance_windows`.
     pub maintenance_windows: MaintenanceWindows,
+    /// `people`, `schedules`, and the `on_call` keys of receivers.
+    pub schedules: Schedules,
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
-    /// For each receiver with escalations, the other receivers of their steps.
-    step_receivers: BTreeMap<Arc<str>, Vec<Arc<str>>>,
+    /// For each receiver with escalations or an `on_call` key, the others that it can notify.
+    step_receivers: BTreeMap<Arc<str>, escalations::StepReceivers>,
     /// The marked line and the column at which each element of `receivers` begins.
     receiver_starts: Vec<(u32, u32)>,
 }
@@ -82,16 +85,34 @@ impl Extensions {
         *problem = file_problem(alloc::format!("{name}:{problem}"));
     }
 
-    /// Returns whether an escalation starts from a receiver.
+    /// Returns whether any receiver [escalates](Self::escalates).
+    #[inline]
+    pub(crate) fn has_steps(&self) -> bool {
+        !self.step_receivers.is_empty()
+    }
+
+    /// Returns whether a receiver has steps: those of an escalation, or that of its `on_call` key.
     #[inline]
     pub(crate) fn escalates(&self, receiver: &str) -> bool {
         self.step_receivers.contains_key(receiver)
     }
 
-    /// Returns the other receivers that the escalations of a receiver notify.
+    /// Returns the other receivers that the steps of a receiver can notify.
     #[inline]
     pub(crate) fn step_receivers(&self, receiver: &str) -> &[Arc<str>] {
-        self.step_receivers.get(receiver).map_or(&[], Vec::as_slice)
+        self.step_receivers.get(receiver).map_or(&[], |it| &it.all)
+    }
+
+    /// Splits them into those that steps name, and the sorted ones that only `on_call` keys select.
+    #[inline]
+    pub(crate) fn split_step_receivers(&self, receiver: &str) -> (&[Arc<str>], &[Arc<str>]) {
+        self.step_receivers.get(receiver).map_or((&[], &[]), |it| it.all.split_at(it.named))
+    }
+
+    /// Returns whether the steps of `source` can notify another receiver.
+    pub(crate) fn has_step_to(&self, source: &str, receiver: &Arc<str>) -> bool {
+        let (named, selectable) = self.split_step_receivers(source);
+        named.contains(receiver) || selectable.binary_search(receiver).is_ok()
     }
 }
 
@@ -103,6 +124,7 @@ pub(super) struct File {
     /// The names of receivers that the sections refer to.
     receiver_names: escalations::Names,
     interval_names: maintenance::IntervalNames,
+    schedules: schedules::Sections,
     /// The receivers that the main file lacks.
     new_receivers: Vec<(String, SourceLocation)>,
     pub(super) document: Option<Node>,
@@ -168,6 +190,10 @@ keys! {
         "acknowledgements": AcknowledgementKeys,
         /// The receivers that are notified if nobody acknowledges an alert.
         "escalations": [escalations::EscalationKeys],
+        /// The people who can be on call, with their channels.
+        "people": [schedules::PersonKeys],
+        /// Who is on call, and when.
+        "schedules": [schedules::ScheduleKeys],
         /// Signals whose absence raises the alert `HeartbeatMissing`.
         "heartbeats": [heartbeats::HeartbeatKeys],
         /// Recurring or permanent mutes.
@@ -188,6 +214,8 @@ fn sections(root: &Cursor<'_>, context: &Context<'_>) -> Result<File, Abort> {
                 file.settings.escalations =
                     escalations::read(&at, context, &mut file.receiver_names)?;
             }
+            "people" => _ = at.items(|_, at| file.schedules.read_person(&at))?,
+            "schedules" => file.schedules.read_schedules(&at)?,
             "heartbeats" => file.settings.heartbeats = heartbeats::read(&at, context)?,
             "maintenance_windows" => {
                 file.settings.maintenance_windows =
@@ -220,7 +248,7 @@ impl File {
             receivers::merge(core::mem::take(&mut self.receivers), main, options, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
         let escalations::Names { sources, steps } = &self.receiver_names;
-        for (name, location) in sources.iter().chain(steps) {
+        for (name, location) in sources.iter().chain(steps).chain(&self.schedules.receivers) {
             if !names.contains(&**name) {
                 let text = alloc::format!(
                     "undefined receiver {name:?}; define it under receivers, or check the spelling"
@@ -228,8 +256,14 @@ impl File {
                 problems.push(location.problem("", text));
             }
         }
+        settings.maintenance_windows.prolong_for(&settings.heartbeats);
         maintenance::check_intervals(&self.interval_names, main, problems);
-        settings.step_receivers = escalations::step_receivers(&settings.escalations);
+        settings.schedules = self.schedules.resolve(main, options, problems);
+        let missed = self.schedules.missed(&settings.schedules, main);
+        self.warnings.extend(missed.iter().cloned().chain(self.schedules.advice(main, options)));
+        self.missed.extend(missed);
+        settings.step_receivers =
+            escalations::step_receivers(&settings.escalations, &settings.schedules);
         settings.original = self.print(printed).into();
         settings
     }

@@ -5,6 +5,7 @@ pub(super) mod fields;
 pub mod inhibit;
 pub mod interval;
 pub(super) mod limit;
+mod on_call;
 pub mod receiver;
 pub(super) mod receiver_options;
 pub mod recorder;

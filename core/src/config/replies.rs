@@ -36,8 +36,10 @@ impl Config {
         !self.replies.notices.is_empty()
     }
 
-    /// Turns both keys off, for a simulation that would count a notice as a notification.
+    /// Turns both keys and handoff messages off, for a simulation that would count a notice as a
+    /// notification.
     pub(crate) fn disable_replies(&mut self) {
         self.replies = ReplySettings::default();
+        self.extensions.schedules.schedules.values_mut().for_each(|it| it.handoff_via = None);
     }
 }

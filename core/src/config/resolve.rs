@@ -77,12 +77,16 @@ pub(super) fn resolve(
     for name in used.clone() {
         used.extend(extensions.step_receivers(name).iter().map(|it| &**it));
     }
+    used.extend(extensions.schedules.people().flat_map(|it| it.via.values()).map(|it| &**it));
+    used.extend(extensions.schedules.iter().map(|it| &*it.fallback));
     for name in used.clone() {
         used.extend(fallback_chain(file, name).map(|it| &*it.receiver));
     }
     let receivers =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
+    let indexed = file.receivers.iter().take_while(|_| !extensions.schedules.is_empty());
     Ok(Config {
+        receiver_indexes: indexed.map(|it| Arc::from(&*it.name)).zip(0..).collect(),
         original,
         hash: 0,
         resolve_timeout: file.global.resolve_timeout.0,

@@ -165,7 +165,8 @@ impl Target {
                     "AcknowledgeURL" | "SilenceURL" | "AcknowledgedBy" | "EscalationStep"
                     | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
                     | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
-                    | "UnacknowledgedFor" | "UnchangedAlerts" => None,
+                    | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
+                    | "UnchangedAlerts" => None,
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };

@@ -72,9 +72,8 @@ fn route(node: &Node) -> Out {
 fn receiver(node: &Node) -> Out {
     map(node, |key, value| match placeholder(key) {
         Some(settings) => Some(list(value, |it| integration(it, settings))),
-        None => {
-            matches!(key, "name" | "on_failure" | "resolve_muted" | "limit").then(|| value.into())
-        }
+        None => matches!(key, "name" | "on_call" | "on_failure" | "resolve_muted" | "limit")
+            .then(|| value.into()),
     })
 }
 

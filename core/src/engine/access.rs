@@ -16,14 +16,16 @@ use crate::{
     history::audit::{AuditRecord, Outcome},
     id::CallId,
     label::Matchers,
-    on_call::{Acknowledgement, OnCallStore},
+    on_call::{Acknowledgement, OnCallStore, Override},
     request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
-    time::{Instant, Timestamp},
+    time::{Instant, Timestamp, rfc3339::utc_millis},
 };
 
 pub(super) const ACKNOWLEDGE: &str = "acknowledgement.create";
 pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
+pub(super) const OVERRIDE: &str = "override.create";
+pub(super) const END_OVERRIDE: &str = "override.end";
 
 /// Maximum statements of the access rules that one reload records as added, and as removed. A last
 /// record counts the others.
@@ -110,8 +112,18 @@ impl Auditor {
                 let checked = sets.map_or(Ok(()), |sets| check_acknowledgement(actor, sets));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
+            Request::CreateOverride(draft) => {
+                let mut record =
+                    actor.audit(OVERRIDE, &format!("{}: {}", draft.schedule, draft.person));
+                record.set_author(&draft.created_by);
+                actor.user().inspect(|user| draft.created_by = Arc::clone(user));
+                self.attempts.push(Some(record));
+            }
+            Request::EndOverride(id) => self.attempts.push(Some(actor.audit(END_OVERRIDE, id))),
             Request::PostAlerts(_)
             | Request::Beat { .. }
+            | Request::JobFailed(..)
+            | Request::JobStarted(..)
             | Request::Reload { dry_run: true }
             | Request::WhatIf(_) => {}
         }
@@ -123,7 +135,7 @@ impl Auditor {
         self.actor = None;
         let results: Vec<Result<&str, String>> = match result {
             Ok(Response::SilenceStored(id)) => [Ok(&*id.0)].into(),
-            Ok(Response::Acknowledged(id)) => [Ok(&**id)].into(),
+            Ok(Response::Acknowledged(id) | Response::OverrideCreated(id)) => [Ok(&**id)].into(),
             Ok(Response::SilencesImported(all)) => {
                 all.iter().map(|it| it.as_ref().map(|id| &*id.0).map_err(String::clone)).collect()
             }
@@ -237,6 +249,14 @@ impl Auditor {
     pub(super) fn on_acknowledgement_changed(&mut self, action: &str, changed: &Acknowledgement) {
         self.record(action, || {
             (describe(&changed.id, &changed.matcher_sets), Some(changed.ends_at))
+        });
+    }
+
+    /// Records a change of an override, if a request with an actor has caused it.
+    pub(super) fn on_override_changed(&mut self, action: &str, changed: &Override) {
+        let Override { id, schedule, person, starts_at, ends_at, .. } = changed;
+        self.record(action, || {
+            (format!("{id} {schedule}: {person} from {}", utc_millis(*starts_at)), Some(*ends_at))
         });
     }
 

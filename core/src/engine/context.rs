@@ -32,8 +32,7 @@ impl Context<'_> {
     }
 
     pub(super) fn schedule(&self) -> Schedule<'_> {
-        let escalations = &self.state.config.extensions().escalations;
-        Schedule { escalations, records: self.records, now: self.state.now.wall }
+        self.state.config.step_schedule(self.records, self.state.now.wall)
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.
@@ -48,8 +47,10 @@ impl Context<'_> {
     pub(super) fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {
             let config = self.state.config;
+            let source = &config.tree.route(group.route).receiver;
             group.key == key.group_key
-                && config.receivers_of(config.tree.route(group.route)).any(|it| *it == key.receiver)
+                && (*source == key.receiver
+                    || config.extensions().has_step_to(source, &key.receiver))
         })
     }
 }

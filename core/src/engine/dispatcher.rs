@@ -11,7 +11,7 @@ use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
 use core::time::Duration;
 
 use super::{
-    notification_log::{NotificationLog, group_keys},
+    notification_log::NotificationLog,
     pipeline::Flush,
     state::{State, StateRef},
     submission::Submission,
@@ -408,7 +408,7 @@ pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, i
     // The validity period of any other alert is unknown.
     let has_waited = since + state.config.resolve_timeout <= now;
     let own = sorted(members.map(|it| it.nflog_hash).collect());
-    for key in group_keys(state.config, route, group.key.clone()) {
+    for key in log.used_keys(state.config, route, group.key.clone()) {
         let Some(entry) = log.get(&key) else { continue };
         let old = entry.firing.iter().copied().filter(|it| entry.last_fired(*it) < Some(since));
         let expired: Vec<u64> = old.filter(|it| has_waited || has(&own, *it)).collect();

@@ -16,7 +16,7 @@ use super::{
     context::Context,
     dispatcher::{self, Dispatcher},
     exchange::FullState,
-    notification_log::{self, group_keys, is_outside},
+    notification_log::{self, is_outside},
     notifier::{self, Report},
     observation::Observation,
     on_call::{BeatSource, Selection, acknowledge, evidence},
@@ -45,7 +45,7 @@ use crate::{
     nflog::{self, Notified},
     notify::Integration,
     on_call::{
-        AcknowledgementDraft, AcknowledgementError, BeatError,
+        AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft,
         record::{self, Record},
         store::Changed,
     },
@@ -365,6 +365,14 @@ impl Engine {
         let is_empty = flush.alerts.is_empty() || integrations.is_empty();
         let submission =
             (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
+        if is_empty
+            && !flush.alerts.is_empty()
+            && !flush.route.labels.is_empty()
+            && config.extensions().escalates(receiver)
+        {
+            // This renders the route's labels, which the steps need too.
+            dispatcher.notification(state, id, &flush, &mut events);
+        }
         let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
         let group = cx.state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
@@ -533,7 +541,10 @@ impl Engine {
         let (key, entry) = (changed.id.encode(), record.encode());
         self.on_call.on_changed(now, self.state.config(), changed, &record.content);
         self.storage.note_record(now.instant, &key, &entry);
-        if matches!(changed.id, record::Id::Message(_) | record::Id::Acknowledgement(_)) {
+        if matches!(
+            changed.id,
+            record::Id::Message(_) | record::Id::Override(_) | record::Id::Acknowledgement(_)
+        ) {
             let Parts { cx, notifier, .. } = self.parts(now);
             notifier.on_record(&cx, changed);
         }
@@ -624,8 +635,8 @@ impl Engine {
             return self.note_flushed(now, flush_result.flight.group);
         };
         let config = self.state.config();
-        self.nflog
-            .close(now.wall, group_keys(config, config.tree.route(group.route), group.key.clone()));
+        let keys = self.nflog.used_keys(config, config.tree.route(group.route), group.key.clone());
+        self.nflog.close(now.wall, keys);
     }
 }
 
@@ -719,21 +730,56 @@ impl Engine {
     }
 }
 
+// Overrides.
+impl Engine {
+    pub(super) fn create_override(
+        &mut self,
+        now: Now,
+        draft: &OverrideDraft,
+    ) -> Result<Handled, RequestError> {
+        let id = self.state.next_id();
+        let schedules = &self.state.config().extensions().schedules;
+        let new = draft.accept(now.wall, schedules, self.records.overrides(), id.clone());
+        let new = new.map_err(|error| RequestError::Invalid(error.to_string()))?;
+        self.auditor.on_override_changed(access::OVERRIDE, &new);
+        self.records.write_override(now.wall, new);
+        Ok(Handled::Journaled(Ok(Response::OverrideCreated(id)), "the override was created"))
+    }
+
+    pub(super) fn end_override(&mut self, now: Now, id: &str) -> Result<Handled, RequestError> {
+        let old = self.records.overrides().get(id).ok_or(RequestError::NotFound)?;
+        if let Some(ended) = old.ended(now.wall) {
+            self.auditor.on_override_changed(access::END_OVERRIDE, &ended);
+            self.records.write_override(now.wall, ended);
+        }
+        Ok(Handled::Journaled(Ok(Response::OverrideEnded), "the override was ended"))
+    }
+}
+
 // Heartbeats.
 impl Engine {
+    pub(super) fn select_heartbeats(
+        &self,
+        name: &str,
+        labels: &Labels,
+    ) -> Result<Vec<usize>, RequestError> {
+        let selected = self.state.config().extensions().heartbeats.select(name, labels);
+        selected.map_err(|error| match error {
+            BeatError::Unknown => RequestError::UnknownHeartbeat,
+            error => RequestError::Invalid(error.to_string()),
+        })
+    }
+
     pub(super) fn beat(
         &mut self,
         now: Now,
         name: &str,
         labels: &Labels,
+        source: BeatSource,
     ) -> Result<Handled, RequestError> {
-        let selected = self.state.config().extensions().heartbeats.select(name, labels);
-        let beats = selected.map_err(|error| match error {
-            BeatError::Unknown => RequestError::UnknownHeartbeat,
-            error => RequestError::Invalid(error.to_string()),
-        })?;
+        let beats = self.select_heartbeats(name, labels)?;
         let (state, records) = (self.state.lend(now), &mut self.records);
-        let posts = self.on_call.on_beats(&state, records, &beats, BeatSource::Request);
+        let posts = self.on_call.on_beats(&state, records, &beats, source);
         self.publish_heartbeats(now, &posts);
         Ok(Handled::Journaled(Ok(Response::BeatAccepted), "the beat was accepted"))
     }
@@ -841,10 +887,7 @@ impl Engine {
             // After a kill, their alerts must not count as muted at the stop.
             self.note_running(now);
         }
-        if !ended.is_empty()
-            && !self.state.config().extensions().escalations.is_empty()
-            && !is_regrouping
-        {
+        if !ended.is_empty() && self.state.config().extensions().has_steps() && !is_regrouping {
             self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
         }
         if let Some(ended) = self.dispatcher.flushing_silences(now.instant, ended) {

@@ -90,6 +90,7 @@ impl Engine {
         node.report(now, &Observation::Configured(&config));
 
         node.notifier.configure_fallbacks(now.instant, &config);
+        node.notifier.check_handoffs(now.instant, &config);
         node.observers.configure(now, &config, &node.settings, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
@@ -268,12 +269,15 @@ impl Engine {
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.deliveries_mut().redact(&self.state.config().expanded);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
+        self.notifier.check_handoffs(now.instant, self.state.config());
         self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.drain(now, Scope::Changes);
         self.dispatcher.configure(now.wall, self.state.config());
         self.observers.configure(now, self.state.config(), &self.settings, &mut self.effects);
         self.report(now, &Observation::Switched);
         self.auditor.on_configured(self.reloader.callers(), old, self.state.config());
+        let rosters = [old, &**self.state.config()].map(|it| it.roster(self.records.overrides()));
+        self.reloader.compare_shifts(now.wall, rosters, &mut self.effects);
     }
 
     /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
@@ -281,7 +285,8 @@ impl Engine {
     fn move_pending(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
         let Parts { cx, notifier, .. } = self.parts(now);
         let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let (owed, abandoned) = cx.log.move_pending(&cx.state, may_have_moved, has_digest);
+        let (owed, abandoned) =
+            cx.log.move_pending(&cx.state, cx.records.overrides(), may_have_moved, has_digest);
         owed.into_iter().for_each(|id| self.place(now, id));
         abandoned
             .into_iter()

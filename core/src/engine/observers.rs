@@ -747,6 +747,9 @@ fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Eve
     for warning in &config.warnings {
         log(Event::ConfigurationWarning { warning: config.warning_text(named, warning) });
     }
+    for warning in config.roster(cx.records.overrides()).warnings(cx.now.wall) {
+        log(Event::ConfigurationWarning { warning });
+    }
     for receiver in config.receivers.iter().filter(|receiver| !receiver.used) {
         log(Event::ReceiverSkipped { receiver: receiver.name.clone() });
     }

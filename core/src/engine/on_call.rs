@@ -2,6 +2,7 @@
 //! keep their records in the [`OnCallStore`], which the node publishes after each call.
 
 pub(super) mod acknowledge;
+mod counts;
 mod escalator;
 pub(super) mod evidence;
 mod heartbeats;
@@ -47,7 +48,7 @@ pub(super) struct OnCall {
 /// Returns whether an acknowledgement or an escalation can affect any notification.
 #[inline]
 pub(super) fn is_in_use(records: &OnCallStore, config: &Config) -> bool {
-    !records.acknowledgements().is_empty() || !config.extensions().escalations.is_empty()
+    !records.acknowledgements().is_empty() || config.extensions().has_steps()
 }
 
 impl OnCall {
@@ -127,12 +128,13 @@ impl OnCall {
                 } else {
                     self.expiries
                         .extend((now.wall < new.ends_at).then(|| (new.ends_at, new.id.clone())));
-                    if !config.extensions().escalations.is_empty() {
+                    if config.extensions().has_steps() {
                         self.acknowledged.extend(&*new.alerts);
                     }
                 }
                 self.escalator.recheck(now.instant, config);
             }
+            (_, Content::Override(_)) => self.escalator.recheck(now.instant, config),
             (_, Content::AcknowledgedFiring(_)) => self.escalator.recheck_soon(now.instant),
             // The start has moved, or is back after its end was revoked.
             (Some(Content::Count(old)), Content::Count(new))

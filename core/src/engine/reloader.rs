@@ -27,7 +27,9 @@ use crate::{
     config::{Config, ConfigError, RequiredFiles, TemplateFile, join_extensions},
     event::Event,
     id::{CallId, ReadId, Requester, WorkId},
+    on_call::Roster,
     request::{RequestError, Response},
+    time::Timestamp,
     view::View,
 };
 
@@ -45,6 +47,8 @@ pub(super) struct Reloader {
     next_dry_run: Vec<CallId>,
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
     dry_runs: BTreeMap<WorkId, Vec<CallId>>,
+    /// The lines about schedules for the response to the reload in progress.
+    schedule_warnings: Vec<String>,
 }
 
 #[derive(Debug, Default)]
@@ -345,6 +349,20 @@ impl Reloader {
         self.begin_reload(settings, fx);
     }
 
+    /// Logs the shifts that a reload has given to somebody else, and keeps them for its response.
+    pub(super) fn compare_shifts(
+        &mut self,
+        now: Timestamp,
+        [old, new]: [Roster<'_>; 2],
+        fx: &mut Effects,
+    ) {
+        self.schedule_warnings = old.describe_changes(new, now);
+        for warning in self.schedule_warnings.iter().cloned() {
+            fx.log(Event::ConfigurationWarning { warning });
+        }
+        self.schedule_warnings.extend(new.warnings(now));
+    }
+
     /// Replies to the callers of the finished reload, and starts the next one. A failed reload
     /// changes nothing.
     pub(super) fn finish(
@@ -357,12 +375,15 @@ impl Reloader {
         let reply = match result {
             Err(err) if self.is_dry_run => Err(RequestError::DryRun(err)),
             Err(err) => Err(RequestError::Reload(err)),
-            // The configuration is valid, but prevents some notifications.
-            Ok(()) if !config.untold.is_empty() => {
-                let file = settings.config_file.as_deref().unwrap_or_default();
-                Ok(Response::Reloaded(Some(config.missed_notifications_text(file))))
+            Ok(()) => {
+                let mut lines = core::mem::take(&mut self.schedule_warnings);
+                // The configuration is valid, but prevents some notifications.
+                if !config.untold.is_empty() {
+                    let file = settings.config_file.as_deref().unwrap_or_default();
+                    lines.insert(0, config.missed_notifications_text(file));
+                }
+                Ok(Response::Reloaded((!lines.is_empty()).then(|| lines.join("\n"))))
             }
-            Ok(()) => Ok(Response::Reloaded(None)),
         };
         for call in self.end() {
             fx.push(Output::Response(call, reply.clone()));

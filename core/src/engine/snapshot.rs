@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use crate::{
     alert::Alert,
     config::Config,
-    on_call::{Acknowledgement, HeartbeatStatus},
+    on_call::{Acknowledgement, HeartbeatStatus, Overrides},
     silence::Silence,
     time::Now,
     view::View,
@@ -39,6 +39,11 @@ impl Snapshot {
     /// Returns all acknowledgements, including ended ones.
     pub fn acknowledgements(&self) -> impl Iterator<Item = &Acknowledgement> {
         self.0.acknowledgements().iter().map(|it| &**it)
+    }
+
+    /// Returns all overrides of schedules, including ended ones.
+    pub fn overrides(&self) -> &Overrides {
+        self.0.overrides()
     }
 
     /// Returns the heartbeats, sorted by name.

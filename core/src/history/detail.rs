@@ -67,8 +67,8 @@ pub(crate) enum Detail {
     Stopping,
     /// An action of a user, or a refusal. Queries skip it, so only admins can read it.
     Audit(AuditRecord),
-    /// A log record was written: an acknowledgement, or a peer's note that one of its alerts has
-    /// resolved. The record has its own format number.
+    /// A log record was written: an override, an acknowledgement, or a peer's note that one of its
+    /// alerts has resolved. The record has its own format number.
     Acknowledgement(nflog::Key, nflog::Entry),
     /// A heartbeat, given by the key of its record, had no beat between these times. Only gaps of
     /// more than half its timeout are recorded.
@@ -232,6 +232,7 @@ impl State {
                         Id::AcknowledgedFiring(hash, _) | Id::Count(hash, _) => {
                             alerts.contains_key(&hash)
                         }
+                        Id::Override(_) => true,
                         _ => Acknowledgement::from_entry(key, entry).is_some_and(|it| {
                             it.alerts.iter().any(|hash| alerts.contains_key(hash))
                         }),

@@ -412,9 +412,11 @@ impl<'a> Builder<'a> {
         // The wall clock may have been set back in between.
         self.clock_offset += (restart.wall.as_micros() - last.as_micros()).min(0);
         let wall = restart.wall;
-        // A crash may have lost the record of an acknowledgement, which the disk has.
+        // A crash may have lost the record of an acknowledgement or override, which the disk has.
         let mut acknowledgements = restart.saved.nflog.clone();
-        acknowledgements.retain(|(key, _)| matches!(Id::decode(key), Some(Id::Acknowledgement(_))));
+        acknowledgements.retain(|(key, _)| {
+            matches!(Id::decode(key), Some(Id::Acknowledgement(_) | Id::Override(_)))
+        });
         self.push_now(wall, Action::Restart(Box::new(restart)));
         self.not_before = shifted(wall, self.clock_offset);
         new.into_iter().for_each(|alert| self.push_now(wall, Action::Annotate(alert)));

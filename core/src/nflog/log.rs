@@ -71,6 +71,16 @@ pub struct Log {
     names: Names,
 }
 
+/// Returns the keys of a group in a table.
+pub(crate) fn keys_of<'a, V: Clone>(
+    table: &'a Sorted<Key, V>,
+    group_key: &Arc<str>,
+) -> impl Iterator<Item = &'a Key> + use<'a, V> {
+    let (receiver, integration) = Default::default();
+    let first = Key { group_key: group_key.clone(), receiver, integration, index: 0 };
+    table.iter_from(&first).map(|it| it.0).take_while(move |it| it.group_key == first.group_key)
+}
+
 /// An entry, and its encoded form once a library user has asked for it.
 #[derive(Debug)]
 struct Slot {
@@ -168,6 +178,14 @@ impl Log {
     /// As [`iter`](Self::iter), without encoding the entries.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&Key, &Notified)> {
         self.entries.iter().map(|(key, it)| (key, &it.entry))
+    }
+
+    /// Returns the keys of a group.
+    pub(crate) fn keys_of<'a>(
+        &'a self,
+        group_key: &Arc<str>,
+    ) -> impl Iterator<Item = &'a Key> + use<'a> {
+        keys_of(&self.entries, group_key)
     }
 
     /// Returns a key's entry, expired or not.

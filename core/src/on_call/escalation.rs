@@ -5,10 +5,10 @@
 //! mute that only the peer sees must not delay its steps.
 
 use alloc::{sync::Arc, vec::Vec};
-use core::{ops::Range, time::Duration};
+use core::{cmp::Reverse, ops::Range, time::Duration};
 
 use super::{
-    OnCallStore,
+    OnCallStore, Roster, Schedules,
     settings::{Escalation, EscalationStep},
 };
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
         Alert,
         firing::{End, Evidence},
     },
+    interval::Intervals,
     nflog::{
         Notified,
         notified::{CLOCK_SKEW_MAX, next},
@@ -38,6 +39,16 @@ pub(crate) struct Count {
     pub(crate) end: Option<End>,
     /// The start of the count which that end stopped, in case the end is revoked.
     pub(crate) ended_since: Option<Timestamp>,
+    pub(crate) group: Option<GroupStart>,
+}
+
+/// The earlier start that an alert has taken from its group, for escalations with `per: group`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct GroupStart {
+    pub(crate) since: Timestamp,
+    /// The alert's own start at that time. A mute, an acknowledgement or a new firing gives it a
+    /// later one, which makes this obsolete.
+    pub(crate) own: Timestamp,
 }
 
 impl Count {
@@ -50,6 +61,11 @@ impl Count {
     pub(crate) fn started(self, at: Timestamp) -> Self {
         let end = self.end.filter(|it| it.holds());
         Self { since: Some(end.map_or(at, |it| at.max(next(it.at)))), ..self }
+    }
+
+    /// Returns the start for `per: group`, given the alert's `own`.
+    pub(crate) fn group_start(self, own: Timestamp) -> Timestamp {
+        self.group.filter(|it| it.own >= own).map_or(own, |it| it.since.min(own))
     }
 
     /// Returns the count after some evidence, if that changes it.
@@ -100,6 +116,9 @@ impl Count {
         if (own.since, own.end) == (other.since, other.end) {
             own.not_before = own.not_before.max(other.not_before);
             own.ended_since = own.ended_since.max(other.ended_since);
+            own.group = core::cmp::max_by_key(own.group, other.group, |it| {
+                it.map(|it| (it.own, Reverse(it.since)))
+            });
         }
         own
     }
@@ -125,12 +144,52 @@ pub struct DueStep {
     pub receiver: Arc<str>,
     /// When the step is or was due.
     pub due_at: Timestamp,
+    /// The start of its count.
+    pub(crate) since: Timestamp,
+    /// Its time within a round.
+    pub(crate) after: Duration,
+    /// Whether it comes from `repeat`.
+    pub(crate) is_repeat: bool,
+}
+
+impl DueStep {
+    pub(crate) fn new(receiver: &Arc<str>, since: Timestamp, after: Duration) -> Self {
+        Self { receiver: receiver.clone(), due_at: since + after, since, after, is_repeat: false }
+    }
+
+    /// Returns whether it is the first notification of the person whom a route's receiver selects.
+    pub(crate) const fn is_first(&self) -> bool {
+        self.after.is_zero()
+    }
+}
+
+/// A receiver, as the destination of the steps of one group.
+#[derive(Debug)]
+pub(crate) struct Recipient<'a> {
+    pub(crate) name: &'a str,
+    /// The `on_call` receivers that select it now, each with the time since which it does if that
+    /// is after its last notification.
+    pub(crate) duties: Vec<(&'a Arc<str>, Option<Timestamp>)>,
+}
+
+impl Recipient<'_> {
+    /// Returns when a step is due for this receiver, if it is for this one.
+    #[inline]
+    fn due_at(&self, step: &DueStep) -> Option<Timestamp> {
+        if *step.receiver == *self.name {
+            return (!step.is_first()).then_some(step.due_at);
+        }
+        let (_, since) = self.duties.iter().find(|it| *it.0 == step.receiver)?;
+        Some(step.due_at).max(*since)
+    }
 }
 
 /// The state that determines when steps are due.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Schedule<'a> {
     pub(crate) escalations: &'a [Escalation],
+    pub(crate) schedules: &'a Schedules,
+    pub(crate) intervals: &'a Intervals,
     pub(crate) records: &'a OnCallStore,
     pub(crate) now: Timestamp,
 }
@@ -147,25 +206,104 @@ impl<'a> Schedule<'a> {
     }
 
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
-    /// steps of an acknowledged alert count from the end of the acknowledgement.
+    /// steps of an acknowledged alert count from the end of the acknowledgement. A step that
+    /// repeats is listed with its last time and its next.
     pub(crate) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
-        let mut steps = self.configured(source, alert).peekable();
-        let Some(since) = steps.peek().and_then(|_| self.records.count(source, hash)?.since) else {
-            return Vec::new();
-        };
-        let acknowledged_until = self.records.acknowledgements().last_end(hash, self.now);
-        // A peer with a faster clock must not delay the steps without limit.
-        let since = since.min(self.now + CLOCK_SKEW_MAX);
-        let since = acknowledged_until.map_or(since, |until| until.max(since));
+        let all = self.escalations.iter();
+        let mut all = all.filter(|it| it.applies_to(source, &alert.labels)).peekable();
+        let is_on_call = self.schedules.target(source).is_some();
+        let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
+        let mut steps = Vec::new();
+        let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
+        if is_on_call {
+            // A start by a faster clock must not delay the first notification at all.
+            let since = if since > self.now { Timestamp::EPOCH } else { since };
+            steps.push(DueStep::new(source, self.start(hash, since), Duration::ZERO));
+        }
+        let own = self.start(hash, since);
+        for escalation in all {
+            let since = if escalation.is_per_group { count.group_start(own) } else { own };
+            steps.reserve_exact(escalation.steps.len());
+            for step in
+                escalation.steps.iter().map(|it| DueStep::new(&it.receiver, since, it.after))
+            {
+                match escalation.repeat {
+                    Some(period) => steps.extend(self.rounds(step, period)),
+                    None => steps.push(step),
+                }
+            }
+        }
         steps
-            .map(|it| DueStep { receiver: it.receiver.clone(), due_at: since + it.after })
-            .collect()
     }
 
-    /// Returns the time of the last of the steps to a receiver that are due.
-    pub(crate) fn last_due(&self, steps: &[DueStep], receiver: &str) -> Option<Timestamp> {
-        let own = steps.iter().filter(|it| *it.receiver == *receiver);
-        own.map(|it| it.due_at).filter(|at| *at <= self.now).max()
+    /// Returns the time from which the steps of an alert count, if its count began `since`.
+    #[inline]
+    pub(crate) fn start(&self, hash: u64, since: Timestamp) -> Timestamp {
+        // A peer with a faster clock must not delay the steps without limit.
+        let since = since.min(self.now + CLOCK_SKEW_MAX);
+        self.records.acknowledgements().last_end(hash, self.now).map_or(since, |it| it.max(since))
+    }
+
+    /// Returns the last round of a step that was due, if any, and the next.
+    fn rounds(&self, step: DueStep, period: Duration) -> impl Iterator<Item = DueStep> + use<> {
+        let into_round = self.now.since(step.due_at).as_nanos() % period.as_nanos();
+        let last =
+            (step.due_at <= self.now).then(|| self.now - Duration::from_nanos(into_round as u64));
+        let times = last.into_iter().chain([last.map_or(step.due_at, |at| at + period)]);
+        times.map(move |due_at| DueStep {
+            due_at,
+            is_repeat: due_at >= step.since + period,
+            ..step.clone()
+        })
+    }
+
+    /// Returns the last of the steps to a recipient that are due, with its time for that one.
+    #[inline]
+    pub(crate) fn last_due<'s>(
+        &self,
+        steps: &'s [DueStep],
+        to: &Recipient<'_>,
+    ) -> Option<(Timestamp, &'s DueStep)> {
+        let own = steps.iter().filter_map(|it| Some((to.due_at(it)?, it)));
+        own.filter(|it| it.0 <= self.now).max_by_key(|it| (it.0, it.1.due_at))
+    }
+
+    pub(crate) const fn roster(&self) -> Roster<'a> {
+        Roster {
+            schedules: self.schedules,
+            intervals: self.intervals,
+            overrides: self.records.overrides(),
+        }
+    }
+
+    /// Returns those with an `on_call` key among `source` and the receivers of its steps.
+    pub(crate) fn on_call_receivers(&self, source: &'a Arc<str>) -> Vec<&'a Arc<str>> {
+        let own = self.escalations.iter().filter(|it| it.receiver == *source);
+        let steps = own.flat_map(|it| &it.steps).map(|it| &it.receiver).filter(|it| *it != source);
+        [source].into_iter().chain(steps).filter(|it| self.schedules.target(it).is_some()).collect()
+    }
+
+    /// Returns a receiver as the destination of the steps of `source`. `entry` is its last
+    /// notification.
+    #[inline]
+    pub(crate) fn recipient(
+        &self,
+        source: Option<&'a Arc<str>>,
+        name: &'a str,
+        entry: Option<&Notified>,
+    ) -> Recipient<'a> {
+        let mut duties = Vec::new();
+        if let Some(source) = source.filter(|_| !self.schedules.is_empty()) {
+            let (roster, now) = (self.roster(), self.now);
+            for receiver in self.on_call_receivers(source) {
+                if roster.selected(receiver, now).any(|it| **it == *name) {
+                    let since = entry
+                        .and_then(|it| roster.selected_since(receiver, name, it.timestamp..now));
+                    duties.push((receiver, since));
+                }
+            }
+        }
+        Recipient { name, duties }
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
 
 /// How long at most a process that could not receive beats waits for one before it raises an alert.
 /// Prometheus resends alerts every minute. A shorter timeout shortens the wait.
-pub(crate) const HEARTBEAT_GRACE_MAX: Duration = Duration::from_secs(3 * 60);
+const HEARTBEAT_GRACE_MAX: Duration = Duration::from_secs(3 * 60);
 
 /// History has the gaps between beats that exceed the timeout divided by this, and so at most this
 /// many records per timeout. What-if cannot test a shorter timeout than that, and says so.
@@ -30,6 +30,9 @@ pub(crate) const ALERT_NAME: &str = "HeartbeatMissing";
 
 /// The label of that alert with the heartbeat's name.
 pub(crate) const NAME_LABEL: &str = "heartbeat";
+
+/// The end of that alert's summary if the job has reported a failure.
+pub(crate) const FAILED: &str = "has failed";
 
 /// A signal that must arrive regularly. An entry of the file with `expect` is one heartbeat for
 /// each of its label sets.
@@ -68,6 +71,8 @@ pub(crate) enum Sign {
     Configured(Timestamp),
     /// Its last beat.
     Beat(Timestamp),
+    /// When its job reported a failure, and the last beat before that.
+    Failed(Timestamp, Option<Timestamp>),
 }
 
 /// Why a beat is rejected.
@@ -93,6 +98,11 @@ pub struct Heartbeats {
 }
 
 impl Heartbeat {
+    /// Returns how long it waits for a beat after a start, a pause or a maintenance window.
+    pub(crate) fn grace(&self) -> Duration {
+        self.timeout.min(HEARTBEAT_GRACE_MAX)
+    }
+
     pub(crate) fn id(&self) -> Id {
         let hash = (!self.expect.is_empty()).then(|| self.expect.nflog_hash());
         Id::Heartbeat(self.name.clone(), hash)
@@ -102,18 +112,26 @@ impl Heartbeat {
 impl HeartbeatStatus {
     /// Returns the time of the last beat; `None` if there was none.
     pub const fn last_beat(&self) -> Option<Timestamp> {
-        if let Sign::Beat(at) = self.last { Some(at) } else { None }
+        match self.last {
+            Sign::Configured(_) => None,
+            Sign::Beat(at) => Some(at),
+            Sign::Failed(_, beat) => beat,
+        }
     }
 
-    /// Returns when the timeout ends or has ended. It is the start of the alert.
+    /// Returns when the timeout ends or has ended, or when the job failed: the start of the alert.
     pub fn timeout_at(&self) -> Timestamp {
-        self.last.at() + self.heartbeat.timeout
+        if self.last.is_failure() {
+            self.last.at()
+        } else {
+            self.last.at() + self.heartbeat.timeout
+        }
     }
 
     /// Returns when the alert is raised unless a beat arrives: after the timeout, and not during
     /// the grace period after a start.
     pub fn due_at(&self) -> Timestamp {
-        self.timeout_at().max(self.not_before)
+        if self.last.is_failure() { self.last.at() } else { self.timeout_at().max(self.not_before) }
     }
 
     /// Returns `missing` while the alert fires, `new` before the first beat, and otherwise `up`.
@@ -122,6 +140,7 @@ impl HeartbeatStatus {
             _ if self.is_missing => "missing",
             Sign::Configured(_) => "new",
             Sign::Beat(_) => "up",
+            Sign::Failed(..) => "missing",
         }
     }
 
@@ -132,6 +151,12 @@ impl HeartbeatStatus {
         let since = match self.last {
             Sign::Configured(at) => format!("it was configured at {}", utc_millis(at)),
             Sign::Beat(at) => utc_millis(at),
+            Sign::Failed(at, _) => {
+                return Labels::from_pairs([
+                    ("summary", format!("Heartbeat {name}{of} {FAILED}")),
+                    ("description", format!("The job reported a failure at {}.", utc_millis(at))),
+                ]);
+            }
         };
         let timeout = format_prometheus(*timeout);
         Labels::from_pairs([
@@ -143,8 +168,12 @@ impl HeartbeatStatus {
 
 impl Sign {
     pub(crate) const fn at(self) -> Timestamp {
-        let (Self::Configured(at) | Self::Beat(at)) = self;
+        let (Self::Configured(at) | Self::Beat(at) | Self::Failed(at, _)) = self;
         at
+    }
+
+    pub(crate) const fn is_failure(self) -> bool {
+        matches!(self, Self::Failed(..))
     }
 
     /// Moves a time that is in the future to `now`.
@@ -152,15 +181,19 @@ impl Sign {
         match self {
             Self::Configured(at) => Self::Configured(at.min(now)),
             Self::Beat(at) => Self::Beat(at.min(now)),
+            Self::Failed(at, beat) => Self::Failed(at.min(now), beat),
         }
     }
 
-    /// Returns the last beat of the two or, without a beat, the first configuration.
-    pub(crate) fn merge(self, other: Self) -> Self {
+    /// Returns the last beat of the two or, without a beat, the first configuration. A failure
+    /// is ordered by whether the `other` record `has_won`, which clock skew does not affect.
+    pub(crate) fn merge(self, other: Self, has_won: bool) -> Self {
         match (self, other) {
             (Self::Beat(a), Self::Beat(b)) => Self::Beat(a.max(b)),
             (Self::Configured(a), Self::Configured(b)) => Self::Configured(a.min(b)),
-            (beat @ Self::Beat(_), _) | (_, beat) => beat,
+            (Self::Configured(_), sign) | (sign, Self::Configured(_)) => sign,
+            _ if has_won => other,
+            _ => self,
         }
     }
 
@@ -171,7 +204,7 @@ impl Sign {
     /// Returns the record. That of a beat replaces `old`.
     pub(crate) fn to_record(self, now: Timestamp, old: Option<&Record>) -> Record {
         let timestamp = match self {
-            Self::Beat(at) => old.map_or(at, |it| at.max(next(it.timestamp))),
+            Self::Beat(at) | Self::Failed(at, _) => old.map_or(at, |it| at.max(next(it.timestamp))),
             // The later timestamp wins a merge, also on members that only pass records on. This
             // one is on the first day of 1970, so that it loses to every beat, and is the later
             // the earlier the heartbeat was configured.
@@ -262,6 +295,7 @@ mod tests {
         );
         for (sign, field, timestamp) in [
             (Sign::Beat(AT), "beat", AT),
+            (Sign::Failed(AT, None), "failed", AT),
             (Sign::Configured(AT), "configured", Timestamp::from_micros(15_379_869_184)),
         ] {
             let fields = [("format", 1), (field, 1_800_000_000_000_000_005)];

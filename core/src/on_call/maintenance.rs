@@ -4,9 +4,10 @@
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use super::{Heartbeats, heartbeat::ALERT_NAME};
 use crate::{
     interval::Intervals,
-    label::{Labels, Matchers, index::Index},
+    label::{Labels, Matcher, Matchers, Op, index::Index},
     silence::{Id, Silence, State},
     time::{Timestamp, earliest},
 };
@@ -32,6 +33,8 @@ pub struct MaintenanceWindow {
     pub until: Option<Timestamp>,
     /// Its comment, which may be empty.
     pub comment: Arc<str>,
+    /// How long it stays active after each end. Only the copies for heartbeats have a grace period.
+    pub(crate) grace: Duration,
 }
 
 /// A period in which a window is active without a break.
@@ -49,11 +52,25 @@ pub struct Occurrence {
 pub struct MaintenanceWindows {
     list: Vec<Arc<MaintenanceWindow>>,
     index: Index<usize>,
+    /// The grace period of each heartbeat that a window mutes, by the labels of its alert.
+    graces: BTreeMap<Vec<u8>, Duration>,
+    /// The copies of windows that apply to those alerts, by index and grace period.
+    prolonged: BTreeMap<(usize, Duration), Arc<MaintenanceWindow>>,
 }
 
 impl MaintenanceWindow {
     /// Returns whether the window mutes its alerts at a time.
     pub fn is_active(&self, intervals: &Intervals, at: Timestamp) -> bool {
+        self.is_scheduled(intervals, at)
+            || !self.grace.is_zero()
+                && core::iter::successors(Some(at - self.grace), |it| {
+                    self.next_edge(intervals, *it)
+                })
+                .take_while(|it| *it < at)
+                .any(|it| self.is_scheduled(intervals, it))
+    }
+
+    fn is_scheduled(&self, intervals: &Intervals, at: Timestamp) -> bool {
         let holds = |name: &Arc<str>| intervals.get(name).is_some_and(|it| it.contains(at));
         self.until.is_none_or(|until| at < until)
             && (self.during.is_empty() || self.during.iter().any(holds))
@@ -86,6 +103,11 @@ impl MaintenanceWindow {
 
     /// Returns the first time after `at` at which the window may start or end.
     pub(crate) fn next_boundary(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
+        let recent = (!self.grace.is_zero()).then(|| self.next_edge(intervals, at - self.grace));
+        earliest(self.next_edge(intervals, at), recent.flatten().map(|it| it + self.grace))
+    }
+
+    fn next_edge(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
         if self.until.is_some_and(|until| until <= at) {
             return None;
         }
@@ -119,7 +141,29 @@ impl MaintenanceWindows {
     pub(crate) fn new(windows: Vec<MaintenanceWindow>) -> Self {
         let mut index = Index::new();
         windows.iter().enumerate().for_each(|(at, it)| _ = index.insert(at, &it.matchers));
-        Self { list: windows.into_iter().map(Arc::new).collect(), index }
+        Self { list: windows.into_iter().map(Arc::new).collect(), index, ..Self::default() }
+    }
+
+    /// Prolongs the windows for the alerts of heartbeats, so that a paused job has time to resume.
+    pub(crate) fn prolong_for(&mut self, heartbeats: &Heartbeats) {
+        for heartbeat in heartbeats.as_slice() {
+            let (labels, grace) = (&heartbeat.alert_labels, heartbeat.grace());
+            for at in self.indexes(labels) {
+                let window = &*self.list[at];
+                self.graces.insert(labels.as_bytes().into(), grace);
+                self.prolonged.entry((at, grace)).or_insert_with(|| {
+                    let name = Matcher::new("alertname", Op::Equal, ALERT_NAME);
+                    let matchers =
+                        Matchers::new(window.matchers.iter().cloned().chain(name).collect());
+                    Arc::new(MaintenanceWindow { matchers, grace, ..window.clone() })
+                });
+            }
+        }
+    }
+
+    /// Returns the windows and their copies for heartbeats.
+    pub(crate) fn with_prolonged(&self) -> impl Iterator<Item = &Arc<MaintenanceWindow>> {
+        self.list.iter().chain(self.prolonged.values())
     }
 
     /// Returns whether there are no windows.
@@ -144,11 +188,17 @@ impl MaintenanceWindows {
         &'a self,
         labels: &Labels,
     ) -> impl Iterator<Item = &'a Arc<MaintenanceWindow>> + use<'a> {
+        let grace = self.graces.get(labels.as_bytes()).copied();
+        let prolonged = move |at| self.prolonged.get(&(at, grace?));
+        self.indexes(labels).into_iter().map(move |at| prolonged(at).unwrap_or(&self.list[at]))
+    }
+
+    fn indexes(&self, labels: &Labels) -> Vec<usize> {
         let mut found = Vec::new();
         if !self.is_empty() {
             self.index.candidates(labels, &mut found);
             found.retain(|at| self.list[*at].matchers.matches(labels));
         }
-        found.into_iter().map(|at| &self.list[at])
+        found
     }
 }

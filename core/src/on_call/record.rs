@@ -15,9 +15,9 @@ use core::time::Duration;
 use once_cell::race::OnceBox;
 
 use super::{
-    Acknowledgement,
+    Acknowledgement, Override,
     acknowledgement::print,
-    escalation::Count,
+    escalation::{Count, GroupStart},
     heartbeat::Sign,
     message::{Message, MessageId},
 };
@@ -39,6 +39,7 @@ const COUNT: &str = "campana/escalation";
 const HEARTBEAT: &str = "campana/heartbeat";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
+const OVERRIDE: &str = "campana/override";
 
 const FORMAT: i64 = 1;
 
@@ -61,6 +62,7 @@ pub(crate) enum Id {
     Message(MessageId),
     /// The notice of an acknowledgement, with the hash of its destination.
     Notice(u64, Arc<str>),
+    Override(Arc<str>),
 }
 
 /// The content of a record.
@@ -74,6 +76,7 @@ pub(crate) enum Content {
     Message(Option<Arc<Message>>),
     /// The notice was delivered.
     Notice,
+    Override(Arc<Override>),
     /// The record is damaged or in another format, and is only passed on.
     Unknown,
 }
@@ -105,6 +108,7 @@ impl Id {
             HEARTBEAT => Self::Heartbeat(name(), hash()),
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
+            OVERRIDE => Self::Override(name()),
             _ => return None,
         })
     }
@@ -117,6 +121,7 @@ impl Id {
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
             Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
+            Self::Override(id) => (OVERRIDE, id, None),
         };
         static NO_HASH: OnceBox<Arc<str>> = OnceBox::new();
         let no_hash = || NO_HASH.get_or_init(|| Box::new("-".into())).clone();
@@ -192,15 +197,29 @@ impl Fields {
                 since: self.time("since"),
                 end: self.end(),
                 ended_since: self.time("ended-since"),
+                group: self
+                    .time("group-since")
+                    .and_then(|since| Some(GroupStart { since, own: self.time("group-for")? })),
             }),
             Id::Message(_) => Content::Message(match self.text("message") {
                 Some(json) => Some(Arc::new(serde_json::from_str(&json).ok()?)),
                 None => None,
             }),
             Id::Notice(..) => Content::Notice,
+            Id::Override(id) => Content::Override(Arc::new(Override {
+                id: id.clone(),
+                schedule: self.text("schedule")?.into(),
+                person: self.text("person")?.into(),
+                starts_at: self.time("start")?,
+                ends_at: self.time("end")?,
+                created_by: self.text("author")?.into(),
+                created_at: self.time("created")?,
+            })),
             Id::Heartbeat(..) => {
-                let beat = self.time("beat").map(Sign::Beat);
-                Content::Heartbeat(beat.or(self.time("configured").map(Sign::Configured))?)
+                let beat = self.time("beat");
+                let failure = self.time("failed").map(|at| Sign::Failed(at, beat));
+                let last = failure.or(beat.map(Sign::Beat));
+                Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
             }
         })
     }
@@ -224,9 +243,17 @@ impl Fields {
                 self.put_time("not-before", count.not_before);
                 self.put_time("since", count.since);
                 self.put_time("ended-since", count.ended_since);
+                if let Some(group) = count.group {
+                    self.put_time("group-since", group.since);
+                    self.put_time("group-for", group.own);
+                }
                 count.end.into_iter().for_each(|end| self.put_end(end));
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
+            Content::Heartbeat(Sign::Failed(at, beat)) => {
+                self.put_time("failed", *at);
+                self.put_time("beat", *beat);
+            }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
             Content::Message(Some(it)) => {
                 self.put_text(
@@ -235,6 +262,14 @@ impl Fields {
                 );
             }
             Content::Message(None) | Content::Notice => {}
+            Content::Override(it) => {
+                self.put_text("schedule", &it.schedule);
+                self.put_text("person", &it.person);
+                self.put_time("start", it.starts_at);
+                self.put_time("end", it.ends_at);
+                self.put_text("author", &it.created_by);
+                self.put_time("created", it.created_at);
+            }
             Content::Unknown => return,
         }
         self.0.insert("format".into(), Value::Int(FORMAT));

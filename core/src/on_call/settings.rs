@@ -35,8 +35,13 @@ pub struct Escalation {
     pub receiver: Arc<str>,
     /// The alerts that escalate; without matchers, all.
     pub matchers: Matchers,
-    /// The steps, in the order of their times; never empty.
+    /// The steps, in the order of their times; never empty. With `repeat`, the last one notifies
+    /// the first receiver again.
     pub steps: Vec<EscalationStep>,
+    /// The period with which all steps recur.
+    pub repeat: Option<Duration>,
+    /// Whether the unattended alerts of a group share the earliest of their counts.
+    pub is_per_group: bool,
 }
 
 impl Escalation {

@@ -4,7 +4,7 @@ use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
 use core::{cell::RefCell, ops::Range, time::Duration};
 
 use super::{
-    Acknowledgement, Acknowledgements,
+    Acknowledgement, Acknowledgements, Override, Overrides,
     escalation::Count,
     message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
@@ -28,6 +28,7 @@ pub(crate) struct OnCallStore {
     /// An index of the records of acknowledgements.
     acknowledgements: Acknowledgements,
     messages: Messages,
+    overrides: Overrides,
     changes: VecDeque<Changed>,
 }
 
@@ -72,6 +73,7 @@ impl Default for OnCallStore {
             records: Sorted::default(),
             acknowledgements: Acknowledgements::default(),
             messages: Messages::default(),
+            overrides: Overrides::default(),
             changes: VecDeque::new(),
         }
     }
@@ -128,6 +130,10 @@ impl OnCallStore {
         self.counts(hash).find(|it| **it.0 == *receiver).map(|it| it.1)
     }
 
+    pub(crate) const fn overrides(&self) -> &Overrides {
+        &self.overrides
+    }
+
     pub(crate) const fn messages(&self) -> &Messages {
         &self.messages
     }
@@ -170,6 +176,13 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
     }
 
+    /// Writes an override. All versions expire together, so no peer brings an ended one back.
+    pub(crate) fn write_override(&mut self, now: Timestamp, new: Override) {
+        let id = Id::Override(new.id.clone());
+        let expires_at = self.get(&id).map_or(new.ends_at + self.retention, |it| it.expires_at);
+        self.write(now, id, expires_at, Content::Override(Arc::new(new)));
+    }
+
     /// Writes a message, or its end. All versions expire together, so no peer brings one back.
     pub(crate) fn write_message(&mut self, now: Timestamp, id: MessageId, new: Option<Message>) {
         let (id, life) =
@@ -209,6 +222,9 @@ impl OnCallStore {
         let old = self.get(&id).map(|it| it.content.clone());
         self.acknowledgements.insert(&id, &record.content);
         self.messages.insert(&id, &record.content);
+        if let Content::Override(it) = &record.content {
+            self.overrides.insert(it.clone());
+        }
         self.records.put(id.clone(), record, |_, _| true);
         self.changes.push_back(Changed { id, is_shared, old });
     }
@@ -330,11 +346,15 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let index = RefCell::new((&mut self.acknowledgements, &mut self.messages));
+        let index =
+            RefCell::new((&mut self.acknowledgements, &mut self.messages, &mut self.overrides));
         self.records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
                 index.borrow_mut().0.remove(id);
+                if let Id::Override(id) = id {
+                    index.borrow_mut().2.remove(id);
+                }
                 index.borrow_mut().1.insert(id, &Content::Message(None));
             }
             stays
@@ -348,6 +368,9 @@ impl OnCallStore {
         }
         for (id, record) in self.records.iter_from(&Id::Message(MessageId(0))) {
             self.messages.insert(id, &record.content);
+            if let Content::Override(it) = &record.content {
+                self.overrides.insert(it.clone());
+            }
         }
     }
 }

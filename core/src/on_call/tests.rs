@@ -60,16 +60,28 @@ fn encode(it: &Acknowledgement) -> (nflog::Key, nflog::Entry) {
     (Id::Acknowledgement(it.id.clone()).encode(), record.encode())
 }
 
+fn read_sample(sample: &str) -> OnCallStore {
+    let bytes = mesh::from_hex(&sample.replace('\n', ""));
+    let entries = mesh::nflog_records(&bytes)
+        .map(|it| nflog::wire::from_wire(it.expect("a record")).expect("valid"));
+    OnCallStore::extract(&mut entries.collect(), Duration::ZERO)
+}
+
+#[test]
+fn overrides_and_group_counts_in_format_1_are_read_and_expire() {
+    let mut records = read_sample(include_str!("../../testdata/on_call/schedules-format-1.hex"));
+    let it = records.overrides().get("id").expect("an override");
+    assert_eq!([&*it.schedule, &it.person, &it.created_by], ["db", "bob", "ann"]);
+    assert_eq!([it.created_at, it.starts_at, it.ends_at], [0, 10, 20].map(at));
+    let count = records.count("chat", 7).expect("a count");
+    assert_eq!([5, 6].map(|it| count.group_start(at(it))), [2, 6].map(at));
+    records.sweep(at(432_000), None, 10);
+    assert_eq!(records.overrides().iter().count(), 0);
+}
+
 #[test]
 fn records_in_format_1_are_read() {
-    let mut entries = vec![];
-    let sample = include_str!("../../testdata/on_call/format-1.hex");
-    let bytes = mesh::from_hex(&sample.replace('\n', ""));
-    for record in mesh::nflog_records(&bytes) {
-        let (key, entry) = nflog::wire::from_wire(record.expect("a record")).expect("valid");
-        entries.push((key, entry));
-    }
-    let records = OnCallStore::extract(&mut entries, Duration::ZERO);
+    let records = read_sample(include_str!("../../testdata/on_call/format-1.hex"));
     let (store, index) = (store(2), records.acknowledgements());
     let [first, second] = [0, 1].map(|id| store.get(crate::id::AlertId(id)).expect("stored"));
     let found = index.active(first.nflog_hash, &first.alert, at(30)).expect("acknowledged");

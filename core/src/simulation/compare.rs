@@ -48,7 +48,7 @@ pub fn compare(
     since: Timestamp,
 ) -> Comparison {
     let [before, after] = [before, after].map(|history| {
-        let mut tally = Tally::new(since, Timestamp::MAX);
+        let mut tally = Tally::new(since, Timestamp::MAX, new.local.clone());
         tally.add(history);
         tally
     });
@@ -174,10 +174,9 @@ fn explain(
     }
     for route in ids.into_iter().map(|id| config.tree.route(id)) {
         let muted = config.muted_by(route, at);
-        let receiver = config.receiver(&route.receiver);
-        let is_its = |slot: &Slot| slot.0 == *route.receiver;
+        let is_its = |slot: &Slot| config.extensions().schedules.leads_to(&route.receiver, &slot.0);
         let failed = unsendable.keys().find(|slot| is_its(slot) && !received.contains_key(slot));
-        let reason = if receiver.is_none_or(|it| it.integrations.is_empty()) {
+        let reason = if config.discards(&route.receiver) {
             format!("receiver {} has no integrations", route.receiver)
         } else if let Some(name) = muted.first() {
             format!("the time interval {name} mutes it for {}", route.receiver)

@@ -23,9 +23,14 @@ pub fn groups(view: &View) -> Vec<&Group> {
     let mut muting = view.mutings(now, &mut scratch);
     let is_pending = |group: &&Group| {
         let log = view.log_entries(group);
+        let people = view.roster().selected(&view.config.tree.route(group.route).receiver, now);
+        let pages: Vec<_> = people.flat_map(|it| view.receiver_log(&group.key, it)).collect();
         let is_unsent = |alert: &Entry| {
             let hash = alert.nflog_hash;
-            log.iter().any(|(_, it)| it.is_none_or(|it| it.firing.binary_search(&hash).is_err()))
+            let lacks = |firing: &[u64]| firing.binary_search(&hash).is_err();
+            log.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing)))
+                || pages.iter().any(|(_, it)| it.is_none_or(|it| lacks(&it.firing)))
+                    && view.acknowledgement(alert, now).is_none()
         };
         let mut alerts = group.members.iter().filter_map(|id| view.alerts.get(id.0));
         group.flight.is_some()
@@ -41,8 +46,8 @@ pub fn steps(view: &View, with_acknowledged: bool) -> Vec<Timestamp> {
     let alerts = view.alerts.iter();
     let alerts =
         alerts.filter(|(_, it)| with_acknowledged || view.acknowledgement(it, now).is_none());
-    let steps = alerts.flat_map(|(id, entry)| view.escalation_steps(AlertId(id), entry, now));
-    steps.map(|it| it.due_at).filter(|at| *at > now).collect()
+    let steps = alerts.flat_map(|(id, entry)| view.all_steps(AlertId(id), entry, now));
+    steps.filter(|it| !it.is_repeat).map(|it| it.due_at).filter(|at| *at > now).collect()
 }
 
 /// Returns how long after a flush its notifications may still leave, `on_failure` included.

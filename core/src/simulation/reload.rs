@@ -17,6 +17,7 @@ use crate::{
     engine::{Engine, ReloadDryRun},
     group::{Change, Next},
     id::GroupId,
+    time::rfc3339::utc_millis,
     view::View,
     wire::json::Json,
 };
@@ -122,11 +123,21 @@ fn report(
             json.text("reason", &sent.reason);
             json.number("alerts", sent.firing + sent.resolved);
         });
-        json.number("warningsCount", config.warnings.len());
+        let (roster, now) = (config.roster(view.overrides()), view.at.wall);
+        list(json, "shifts", &view.roster().changes_to(roster, now), |json, change| {
+            json.text("schedule", &change.schedule.name);
+            json.text("startsAt", &utc_millis(change.starts_at));
+            json.text("endsAt", &utc_millis(change.ends_at));
+            change.before.inspect(|it| json.text("before", it));
+            change.after.inspect(|it| json.text("after", it));
+        });
+        let of_schedules = roster.warnings(now);
+        json.number("warningsCount", config.warnings.len() + of_schedules.len());
         json.key("warnings");
-        json.list(config.warnings.iter().take(DRY_RUN_ITEMS_MAX), |json, warning| {
+        let warnings = config.warnings.iter().map(|it| config.warning_text("", it));
+        json.list(warnings.chain(of_schedules).take(DRY_RUN_ITEMS_MAX), |json, warning| {
             // Only the warnings of the extensions file name their file.
-            json.string(config.warning_text("", warning).trim_start_matches(':'));
+            json.string(warning.trim_start_matches(':'));
         });
     });
     json.text.push('\n');

@@ -9,8 +9,8 @@ use crate::{
     history::{EventKind, NotificationRecord, RecordedHistory, ReplayInput},
     label::Labels,
     nflog::Reason,
-    time::Timestamp,
-    view::compared::Counts,
+    time::{Timestamp, zone::LocalZone},
+    view::{compared::Counts, noise::Clock},
 };
 
 /// When each integration first received each alert, and how many notifications it got.
@@ -19,6 +19,7 @@ pub(super) struct Tally {
     /// The period that counts, in microseconds. After it, only repeats do not count.
     since: i64,
     until: i64,
+    clock: Clock,
     /// The integrations with their notifications.
     pub(super) slots: Vec<(Slot, Counts)>,
     slot_indexes: BTreeMap<Slot, usize>,
@@ -56,8 +57,9 @@ impl PartialOrd for ByBytes {
 }
 
 impl Tally {
-    pub(super) fn new(since: Timestamp, until: Timestamp) -> Self {
+    pub(super) fn new(since: Timestamp, until: Timestamp, zone: LocalZone) -> Self {
         Self {
+            clock: Clock::Zone(zone),
             since: since.as_micros(),
             until: until.as_micros(),
             slots: Vec::new(),
@@ -84,7 +86,12 @@ impl Tally {
             for alert in entry.firing.iter().filter_map(|hash| alerts.get(hash)) {
                 routes.clear();
                 config.tree.matches(&alert.labels, &mut routes);
-                if routes.iter().any(|id| config.tree.route(*id).receiver == key.receiver) {
+                if routes.iter().any(|id| {
+                    config
+                        .extensions()
+                        .schedules
+                        .leads_to(&config.tree.route(*id).receiver, &key.receiver)
+                }) {
                     let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
                     episode.receive(slot, replay_input.begins.as_micros(), false);
                 }
@@ -167,10 +174,10 @@ impl Tally {
         if at >= self.since {
             self.in_period[slot] += u64::from(at <= self.until);
             let counts = &mut self.slots[slot].1;
-            if (6..22).contains(&at.div_euclid(3_600_000_000).rem_euclid(24)) {
-                counts.day += 1;
-            } else {
+            if self.clock.is_night(Timestamp::from_micros(at)) {
                 counts.night += 1;
+            } else {
+                counts.day += 1;
             }
         }
         // An alert that was due is delivered as firing even after it has resolved.

@@ -112,7 +112,11 @@ impl Job {
         let script = Arc::new(script);
         let new_script = heartbeats.script.take().map_or_else(|| script.clone(), Arc::new);
         let tally = |Script { replay_input, .. }: &Script, config: &Config| {
-            let mut tally = Tally::new(period.since.max(replay_input.begins), replay_input.ends);
+            let mut tally = Tally::new(
+                period.since.max(replay_input.begins),
+                replay_input.ends,
+                replay_input.local_zone(),
+            );
             tally.add_earlier(replay_input, config);
             tally
         };
@@ -167,6 +171,10 @@ impl Job {
         let findings = self.sides[1].0.findings();
         let notes = &mut comparison.notes;
         notes.clone_from(&self.notes);
+        if !self.config.extensions().schedules.is_empty() {
+            let (view, end) = (self.sides[0].0.view(), self.script.replay_input.ends);
+            notes.extend(view.roster().describe_changes(self.config.roster(view.overrides()), end));
+        }
         for ((receiver, integration), error) in &findings.unsendable {
             notes.push(format!("{receiver} {integration} cannot send some notifications: {error}"));
         }

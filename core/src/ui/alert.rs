@@ -255,17 +255,16 @@ fn receivers<'a>(
     cx: Context<'a>,
     why: &'a Explanation<'a>,
 ) -> impl Iterator<Item = (&'a Group, &'a [String], &'a Arc<str>)> {
-    let config = &cx.view.config;
-    why.groups.iter().flat_map(|(group, muted)| {
-        let receivers = config.receivers_of(config.tree.route(group.route));
+    why.groups.iter().flat_map(move |(group, muted)| {
+        let receivers = cx.view.group_receivers(group, cx.now).into_iter();
         receivers.map(move |receiver| (*group, &**muted, receiver))
     })
 }
 
 /// Says when an alert escalates to a receiver, if it will.
 fn coming_step(cx: Context<'_>, (id, entry): (AlertId, &Entry), receiver: &str) -> Option<Markup> {
-    let mut steps = cx.view.escalation_steps(id, entry, cx.now).into_iter();
-    let step = steps.find(|it| *it.receiver == *receiver && it.due_at > cx.now)?;
+    let mut steps = cx.view.steps_to(receiver, (id, entry), cx.now).into_iter();
+    let step = steps.find(|it| it.due_at > cx.now)?;
     let condition = match cx.view.acknowledgement(entry, cx.now) {
         Some(_) => " if the alert outlasts the acknowledgement",
         None => " unless somebody acknowledges",
@@ -283,7 +282,9 @@ fn receiver_list(
     let mut lines = Vec::new();
     for (group, muted, receiver) in receivers(cx, why) {
         let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
-            if *receiver == cx.view.config.tree.route(group.route).receiver {
+            if *receiver == cx.view.config.tree.route(group.route).receiver
+                && cx.view.config.discards(receiver)
+            {
                 lines.push((receiver, "to", "hush", html! { "has no integrations" }));
             } else if let Some(text) = coming_step(cx, (id, why.entry), receiver) {
                 lines.push((receiver, "to", "wait", text));

@@ -66,6 +66,8 @@ pub struct Choice {
     page: usize,
     /// The query of the acknowledge page. It is here because `Page` cannot gain a variant.
     acknowledge: Option<Vec<(String, String)>>,
+    /// The query of the On-call page, for the same reason.
+    pub(super) on_call: Option<super::schedules::Choice>,
 }
 
 /// The row groupings, each with its parameter value and its label.
@@ -134,6 +136,7 @@ impl Choice {
             all_open: last("open").is_some_and(|open| open == "all"),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
             acknowledge: None,
+            on_call: None,
         }
     }
 

@@ -16,6 +16,7 @@ use crate::{access::Permission, time::rfc3339::utc_millis};
 pub(super) enum Tab {
     Alerts,
     Silences,
+    OnCall,
     History,
     WhatIf,
     Status,
@@ -98,11 +99,16 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     let tabs = [
         (Tab::Alerts, "/", "Alerts", "ring"),
         (Tab::Silences, "/silences", "Silences", "hush"),
+        (Tab::OnCall, "/on-call", "On-call", "wait"),
         (Tab::History, "/history", "History", "past"),
         (Tab::WhatIf, "/what-if", "What if", "fork"),
         (Tab::Status, "/status", "Status", "pulse"),
     ];
-    let tabs = tabs.into_iter().filter(|tab| tab.0 != Tab::WhatIf || cx.may(Permission::Admin));
+    let tabs = tabs.into_iter().filter(|tab| match tab.0 {
+        Tab::WhatIf => cx.may(Permission::Admin),
+        Tab::OnCall => head.tab == Tab::OnCall || !cx.view.config.extensions().schedules.is_empty(),
+        _ => true,
+    });
     let number = head.count.filter(|count| *count > 0).map(|count| count.to_string());
     let favicon = match &number {
         Some(number) => cx.link("/icon.svg", &[("count", number)]),

@@ -71,6 +71,9 @@ pub(super) fn clause(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
 }
 
 fn until(cx: Context<'_>, window: &MaintenanceWindow) -> Markup {
+    if !window.is_active(&cx.view.config.intervals, cx.now) {
+        return html! { "for a grace period" };
+    }
     let end = window.occurrence(&cx.view.config.intervals, cx.now).and_then(|it| it.ends_at);
     html! { @match end { Some(at) => { "until " (cx.time(at)) }, None => "without an end" } }
 }

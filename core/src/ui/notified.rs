@@ -65,7 +65,7 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
             }
         }
         for (row, alerts) in met {
-            for receiver in cx.view.config.receivers_of(cx.view.config.tree.route(group.route)) {
+            for receiver in cx.view.group_receivers(group, cx.now) {
                 let Some(status) = delivery_status(cx, (group, receiver), &alerts) else {
                     continue;
                 };
@@ -125,11 +125,12 @@ pub(super) fn delivery_status(
             fails = Some(*since);
         }
     }
-    let is_step = *receiver != route.receiver;
+    let is_step = *receiver != route.receiver
+        && view.roster().selected(&route.receiver, cx.now).all(|it| it != receiver);
     let has_due_step = |id: &AlertId| {
         view.alerts.get(id.0).is_some_and(|entry| {
-            let steps = view.escalation_steps(*id, entry, cx.now);
-            steps.iter().any(|it| it.receiver == *receiver && it.due_at <= cx.now)
+            let steps = view.steps_to(receiver, (*id, entry), cx.now);
+            steps.iter().any(|it| it.due_at <= cx.now)
                 && !view.is_escalation_muted(*id, entry, cx.now)
         })
     };

@@ -36,7 +36,7 @@ const KEYS: [(&str, &str); 15] = [
     ("c", "Copy"),
     ("Esc", "Back"),
     ("g a", "Go to Alerts; g s: Silences; g h: History"),
-    ("g t", "Go to Status; g w: What if"),
+    ("g t", "Go to Status; g w: What if; g o: On-call"),
     ("?", "Show keyboard shortcuts"),
 ];
 

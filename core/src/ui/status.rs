@@ -369,6 +369,8 @@ fn server(cx: Context<'_>) -> Markup {
             dl.facts {
                 dt { "Version" }
                 dd { (build.version) ", compatible with Alertmanager " (build.compatible) }
+                dt { "Time zone data" }
+                dd { (crate::time::zone::database_version()) }
                 dt { "Revision" }
                 dd {
                     (build.revision) " (branch " (build.branch) "), " (build.language) ", "

@@ -17,7 +17,7 @@ pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 /// The number of notifications that a receiver got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Notifications between 06:00 and 22:00 UTC.
+    /// Notifications between 07:00 and 22:00 in the server's time zone.
     pub day: u64,
     /// Notifications at all other hours.
     pub night: u64,

@@ -1,6 +1,6 @@
 //! The progress of escalations: the next step of an alert, and the steps that were delivered.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use super::{AlertFilter, Scratch, View};
 use crate::{
@@ -57,11 +57,7 @@ impl View {
                 let since =
                     self.acknowledgement(entry, now).map_or(flush, |it| it.ends_at.max(flush));
                 for step in schedule.configured(source(group.route), &entry.alert) {
-                    offer(
-                        id,
-                        entry,
-                        DueStep { receiver: step.receiver.clone(), due_at: since + step.after },
-                    );
+                    offer(id, entry, DueStep::new(&step.receiver, since, step.after));
                 }
             }
         }
@@ -70,9 +66,27 @@ impl View {
 
     /// Returns whether every integration of a step's receiver has received it in a group.
     pub(crate) fn is_step_delivered(&self, group: &Group, entry: &Entry, step: &DueStep) -> bool {
-        let log = self.receiver_log(&group.key, &step.receiver);
+        let receivers =
+            self.roster().selected(&step.receiver, self.at.wall).chain([&step.receiver]);
+        let log: Vec<_> = receivers.flat_map(|it| self.receiver_log(&group.key, it)).collect();
         let has = |it| escalation::is_delivered(it, entry.nflog_hash, step.due_at);
         !log.is_empty() && log.into_iter().all(|(_, it)| has(it))
+    }
+
+    /// Returns the receivers of a group, without the channels of the people who were not notified
+    /// and are not on call.
+    pub(crate) fn group_receivers(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
+        let source = &self.config.tree.route(group.route).receiver;
+        let (named, selectable) = self.config.extensions().split_step_receivers(source);
+        let mut all: Vec<_> = [source].into_iter().chain(named).collect();
+        if !selectable.is_empty() {
+            let selected = all.iter().flat_map(|it| self.roster().selected(it, now));
+            let known = selected.chain(self.nflog.keys_of(&group.key).map(|it| &it.receiver));
+            let channels: BTreeSet<_> =
+                known.filter(|it| selectable.binary_search(it).is_ok()).collect();
+            all.extend(channels);
+        }
+        all
     }
 
     /// Returns whether a filter names the receiver of a step that was notified of a route's alert.

@@ -1,11 +1,13 @@
 //! The noise report: how often each receiver was notified about each alert name, and which silences
 //! and routes matched nothing.
 
+pub(crate) mod people;
 mod print;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
     string::String,
+    sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
@@ -56,6 +58,7 @@ pub struct Report {
     pub(crate) receivers: Vec<Row>,
     /// The rows of each receiver and alert name, in the same order.
     pub(crate) rows: Vec<Row>,
+    pub(crate) people: BTreeMap<Arc<str>, people::PersonRow>,
     pub(crate) unused_silences: Vec<Silence>,
     /// The key and receiver of each route; `None` if the configuration is unknown.
     pub(crate) unused_routes: Option<Vec<(String, String)>>,
@@ -147,6 +150,7 @@ impl Report {
         };
         let episodes = history.problems(&history_filter);
         Self::of_episodes(history, period, clock, &episodes, &|_| true)
+            .with_people(history, config, &|_| true)
             .with_unused(history, &episodes, config)
     }
 
@@ -230,6 +234,7 @@ impl Report {
             unread,
             receivers,
             rows,
+            people: BTreeMap::new(),
             unused_silences: Vec::new(),
             unused_routes: None,
         }

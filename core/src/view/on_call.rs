@@ -6,7 +6,10 @@ use super::View;
 use crate::{
     alert::Entry,
     id::AlertId,
-    on_call::{Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, escalation::Schedule},
+    on_call::{
+        Acknowledgement, Acknowledgements, DueStep, HeartbeatStatus, Overrides, Roster,
+        escalation::Schedule,
+    },
     time::Timestamp,
 };
 
@@ -14,6 +17,16 @@ impl View {
     /// Returns the heartbeats with their state, sorted by name.
     pub fn heartbeats(&self) -> &[HeartbeatStatus] {
         &self.trail.outlook.heartbeats
+    }
+
+    /// Returns all known overrides, including ended ones.
+    pub const fn overrides(&self) -> &Overrides {
+        self.trail.outlook.records.overrides()
+    }
+
+    /// Returns the function that says who is on call.
+    pub fn roster(&self) -> Roster<'_> {
+        self.config.roster(self.overrides())
     }
 
     /// Returns all known acknowledgements.
@@ -42,16 +55,41 @@ impl View {
     }
 
     pub(super) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
-        let escalations = &self.config.extensions().escalations;
-        Schedule { escalations, records: &self.trail.outlook.records, now }
+        self.config.step_schedule(&self.trail.outlook.records, now)
     }
 
     /// Returns the past and future steps of a firing alert's escalations, earliest first. There are
     /// none before its first flush, or if its last flush found it muted. The steps of an
     /// acknowledged alert count from the end of the acknowledgement.
     pub fn escalation_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
+        let mut steps = self.all_steps(id, entry, now);
+        steps.retain(|it| !it.is_first());
+        steps
+    }
+
+    /// Returns those of an alert's steps that reach a receiver, by name or through a schedule. They
+    /// include the first notification of a person.
+    pub fn steps_to(
+        &self,
+        receiver: &str,
+        (id, entry): (AlertId, &Entry),
+        now: Timestamp,
+    ) -> Vec<DueStep> {
+        let mut steps = self.all_steps(id, entry, now);
+        steps.retain(|step| {
+            *step.receiver == *receiver && !step.is_first()
+                || self
+                    .roster()
+                    .selected(&step.receiver, step.due_at.max(now))
+                    .any(|it| **it == *receiver)
+        });
+        steps
+    }
+
+    /// As [`escalation_steps`](Self::escalation_steps), with the first notifications of people.
+    pub(crate) fn all_steps(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<DueStep> {
         let schedule = self.schedule(now);
-        if schedule.escalations.is_empty() || entry.alert.is_resolved(now) {
+        if !self.config.extensions().has_steps() || entry.alert.is_resolved(now) {
             return Vec::new();
         }
         let mut steps = Vec::new();
@@ -59,7 +97,7 @@ impl View {
             steps.extend(schedule.steps(&route.receiver, entry.nflog_hash, &entry.alert));
         }
         steps.sort_by(|a, b| (a.due_at, &a.receiver).cmp(&(b.due_at, &b.receiver)));
-        steps.dedup();
+        steps.dedup_by(|a, b| (a.due_at, &a.receiver) == (b.due_at, &b.receiver));
         steps
     }
 }

@@ -49,7 +49,10 @@ mod value;
 pub use self::symbols::{Symbol, symbols};
 #[doc(hidden)]
 pub use self::{
-    changes::Changes, links::unquote_meta, markdown::escape_markdown, short_link::ShortLink,
+    changes::{Changes, Duty},
+    links::unquote_meta,
+    markdown::escape_markdown,
+    short_link::ShortLink,
 };
 pub use self::{
     clock::{Time, Zone},

@@ -132,6 +132,8 @@ impl Check<'_> {
         let bypasses = config.access_rules().map(|it| it.warnings(is_gossip_open));
         bypasses.into_iter().flatten().for_each(|warning| session.warn(warning));
         config.warnings.iter().for_each(|it| session.warn(config.warning_text(file, it)));
+        let gaps = config.roster(&Default::default()).warnings(crate::session::now());
+        gaps.into_iter().for_each(|warning| session.warn(warning));
         // A server starts without the secrets, and the host of a check rarely has them.
         config.warnings.clear();
         validate::secret_files(&mut config);

@@ -23,6 +23,7 @@ mod receiver;
 mod render;
 mod report;
 mod routes;
+mod schedule;
 mod schema;
 mod server;
 mod session;
@@ -114,6 +115,10 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["ack", "add"] => ack::add(session),
         ["ack", "expire"] => ack::expire(session),
         ["ack", "query"] => ack::query(session),
+        ["schedule", "show"] => schedule::show(session),
+        ["schedule", "override"] => schedule::add_override(session),
+        ["schedule", "overrides"] => schedule::overrides(session),
+        ["schedule", "end"] => schedule::end(session),
         ["check-config"] => check::check(session),
         ["cluster", "show"] => server::cluster(session),
         ["config", "show"] => server::config(session),

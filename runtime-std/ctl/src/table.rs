@@ -298,6 +298,53 @@ const ACK: Command = Command {
     ..Command::new("ack", "Acknowledge alerts, which stops their repeats and escalation.")
 };
 
+const SCHEDULE: Command = Command {
+    commands: &[
+        Command {
+            more: "Times are in the schedule's time zone. Files have no overrides.",
+            examples: &[("schedule show db --at=2027-02-01", "four weeks from that day")],
+            flags: &[
+                CONFIG_FILE,
+                EXTENSIONS_FILE,
+                Flag::new("at", Text, "", "Show this time instead of now.").of("TIME"),
+            ],
+            values: values("schedules", "Names of the schedules; all by default."),
+            ..Command::new("show", "Show who is on call, and the shifts of four weeks.")
+        },
+        Command {
+            more: "It starts now unless --start is given, and needs --duration or --end. A time \
+                   without an offset, such as '2027-01-05 21:00', is in the schedule's time zone.",
+            examples: &[("schedule override db bob --duration=1h", "bob takes the next hour")],
+            flags: &[
+                Flag::new("author", Text, "", "Who creates it; defaults to the current user.")
+                    .of("NAME")
+                    .short('a'),
+                Flag::new("duration", Text, "", "How long it lasts.").of("DURATION").short('d'),
+                START,
+                END,
+            ],
+            values: values("names", "The schedule, and then the person."),
+            ..Command::new("override", "Put a person on call for a period and print the ID.")
+        },
+        Command {
+            examples: &[("schedule overrides db", "the active and pending ones")],
+            flags: &[
+                Flag::new("expired", Switch, "false", "Also show those that have ended."),
+                Flag::new("quiet", Switch, "false", "Print IDs only.").short('q'),
+            ],
+            values: values("schedules", "Names of the schedules; all by default."),
+            ..Command::new("overrides", "List overrides.")
+        },
+        Command {
+            examples: &[("schedule end $(campanactl schedule overrides -q db)", "end all of db")],
+            values: values("ids", "IDs of the overrides to end."),
+            ..Command::new("end", "End overrides.")
+        },
+    ],
+    default: Some("show"),
+    ..Command::new("schedule", "Show on-call schedules, and override them.")
+};
+
 const CONFIG_FILE: Flag = Flag::new(
     "config.file",
     File,
@@ -821,6 +868,7 @@ pub(crate) const PROGRAM: Command = Command {
         ALERT,
         SILENCE,
         ACK,
+        SCHEDULE,
         Command {
             more: "Errors are reported with line and column, and the exit status is 1 if there \
                    are any. Lint warnings about valid but suspicious settings go to standard \

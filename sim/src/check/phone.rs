@@ -101,7 +101,7 @@ fn latest_end(facts: &Facts<'_>, firing: Span) -> f64 {
 }
 
 /// Returns whether all members, their links and the polls work throughout a period.
-fn is_calm(facts: &Facts<'_>, span: Span) -> bool {
+pub(super) fn is_calm(facts: &Facts<'_>, span: Span) -> bool {
     let (schedule, cluster) = (facts.schedule, &facts.cluster);
     let (members, around) = (0..schedule.members, span.widened(3.0 * ROUND, 0.0));
     let works = |member: usize| {

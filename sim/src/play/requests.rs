@@ -103,16 +103,30 @@ impl<'a> Requests<'a> {
             id.into_iter().for_each(|id| body["id"] = id.into());
             post(it.member, "silences", body)
         };
+        let alert = |member, labels: Value, times: Span| {
+            let [start, end] = [times.from, times.until].map(|at| fleet.stamp(START, at));
+            post(member, "alerts", json!([{"labels": labels, "startsAt": start, "endsAt": end}]))
+        };
+        let lasting =
+            |span: Span| json!({"createdBy": "sim", "duration": format!("{:.0}s", span.length())});
         match event {
             Event::Post(it) => post(it.member, "alerts", alerts(fleet, schedule, it)),
             Event::Page(member, index, times) => {
-                let labels = Value::from_iter(schedule.pages[index].labels(index));
-                let [start, end] = [times.from, times.until].map(|at| fleet.stamp(START, at));
-                post(
-                    member,
-                    "alerts",
-                    json!([{"labels": labels, "startsAt": start, "endsAt": end}]),
-                )
+                alert(member, Value::from_iter(schedule.pages[index].labels(index)), times)
+            }
+            Event::RotaPost(member, index, times) => {
+                alert(member, json!({"alertname": "Duty", "instance": format!("d{index}")}), times)
+            }
+            Event::Override(member, person, span) => {
+                let mut body = lasting(span);
+                (body["schedule"], body["person"]) = ("db".into(), format!("p{person}").into());
+                post(member, "overrides", body)
+            }
+            Event::RotaAcknowledge(member, span) => {
+                let mut body = lasting(span);
+                body["matchers"] =
+                    json!([{"name": "alertname", "value": "Duty", "isRegex": false}]);
+                post(member, "acknowledgements", body)
             }
             Event::Beat(it) if it.is_alert => {
                 post(it.member, "alerts", json!([{"labels": {"alertname": "Watchdog"}}]))
@@ -169,7 +183,12 @@ impl<'a> Requests<'a> {
                 own.for_each(|it| it.is_expiry_confirmed = true);
             }
             (_, 200) => {}
-            (Event::Post(_) | Event::Page(..), _) if !has_taken_alerts(response) => return false,
+            (Event::RotaAcknowledge(..), _) if text.contains("no firing alert matches") => {}
+            (Event::Post(_) | Event::Page(..) | Event::RotaPost(..), _)
+                if !has_taken_alerts(response) =>
+            {
+                return false;
+            }
             (_, 503) => return schedule.disk_delay > 0.5 || !schedule.full_disks.is_empty(),
             // By the member's clock, the silence has already ended.
             (Event::Silence(index, _) | Event::EditSilence(index, _), 400) => {

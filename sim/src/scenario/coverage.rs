@@ -85,6 +85,18 @@ impl Coverage {
                     missed.remove(&Part::TimeInterval(name));
                 }
             }
+            for (id, entry) in
+                view.alerts.iter().filter(|_| !config.extensions().schedules.is_empty())
+            {
+                // A receiver with `on_call` may have no integration that could be notified.
+                for step in view.escalation_steps(AlertId(id), entry, now) {
+                    if step.due_at <= now
+                        && config.extensions().schedules.target(&step.receiver).is_some()
+                    {
+                        missed.remove(&Part::Receiver(step.receiver));
+                    }
+                }
+            }
             missed.retain(|part| !matches!(part, Part::Step(i, k) if is_due(view, (*i, *k), now)));
         }
         missed.retain(|part| {

@@ -529,7 +529,7 @@ impl Reader<'_, '_> {
     ) {
         let actions = [
             "post", "resolve", "silence", "expire", "fails", "works", "reload", "restart", "lose",
-            "return", "ack", "beat",
+            "return", "ack", "beat", "override",
         ];
         let keys: Vec<&str> = ["at"].into_iter().chain(actions).collect();
         let complaints = value.complaints();
@@ -602,23 +602,27 @@ impl Reader<'_, '_> {
             "silence" => Step::Silence(silence(value, time, begins)?),
             "expire" => {
                 let name = value.text()?;
-                let is_acknowledgement = |timed: &Timed| match &timed.step {
-                    Step::Acknowledge { name: own, .. } => own == name,
-                    _ => false,
-                };
-                let is =
-                    |timed: &Timed| matches!(&timed.step, Step::Silence(it) if it.name == name);
-                // A name may be used again, and then means the later one.
-                match scenario.steps.iter().rfind(|it| is(it) || is_acknowledgement(it)) {
-                    None => {
-                        value.note(format!("no earlier event creates the silence or ack {name:?}"))
+                let end = |timed: &Timed| match &timed.step {
+                    Step::Acknowledge { name: own, .. } if own == name => {
+                        Some(Step::ExpireAcknowledgement(name.into()))
                     }
-                    Some(it) if is(it) => {}
-                    Some(_) => return Some(Step::ExpireAcknowledgement(name.to_owned())),
+                    Step::Override { name: own, .. } if own == name => {
+                        Some(Step::EndOverride(name.into()))
+                    }
+                    Step::Silence(it) if it.name == name => Some(Step::ExpireSilence(name.into())),
+                    _ => None,
+                };
+                // A name may be used again, and then means the later one.
+                let found = scenario.steps.iter().rev().find_map(end);
+                if found.is_none() {
+                    value.note(format!(
+                        "no earlier event creates the silence, ack or override {name:?}"
+                    ));
                 }
-                Step::ExpireSilence(name.to_owned())
+                found?
             }
             "ack" => on_call::acknowledgement(value)?,
+            "override" => on_call::schedule_override(value, begins, setups)?,
             "beat" => on_call::beat(value, setups)?,
             "fails" => receiver(value, Behaviour::Responds(503))?,
             "works" => receiver(value, Behaviour::Responds(200))?,
@@ -769,6 +773,8 @@ fn expectation(
         "at",
         "between",
         "receiver",
+        "person",
+        "via",
         "integration",
         "firing",
         "resolved",
@@ -804,14 +810,24 @@ fn expectation(
     if let Some(reason) = fields.get("reason").and_then(Cursor::text) {
         content = content.reason(reason);
     }
-    let Some(receiver) = fields.get("receiver") else {
-        if value.complaints() == complaints {
-            value.note("missing receiver; add `receiver:`");
+    let name = match (fields.get("receiver"), fields.get("person"), fields.get("via")) {
+        (Some(receiver), None, None) => {
+            let name = receiver.text()?.to_owned();
+            check_receivers(receiver, std::slice::from_ref(&name), setups);
+            name
         }
-        return None;
+        (None, Some(person), via) => on_call::channel(person, via, setups)?,
+        (Some(receiver), ..) => {
+            receiver.note("set either `receiver:`, or `person:` and `via:`");
+            return None;
+        }
+        (None, None, _) => {
+            if value.complaints() == complaints {
+                value.note("missing receiver; add `receiver:`");
+            }
+            return None;
+        }
     };
-    let name = receiver.text()?.to_owned();
-    check_receivers(receiver, std::slice::from_ref(&name), setups);
     let window = match (fields.get("at"), fields.get("between")) {
         (None, None) => Window { from: 0.0, to: ANY_TIME },
         (Some(value), None) => at(moment(value, begins)?),

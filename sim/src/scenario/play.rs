@@ -118,6 +118,19 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
             let id = acknowledge(target, name, matchers, *seconds)?;
             silences.insert(format!("ack {name}"), id);
         }
+        Step::Override { name, body } => {
+            let text = request_text(target, "POST", "/api/v2/overrides", &body.to_string(), 200)?;
+            let response: Value =
+                serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
+            silences.insert(
+                format!("override {name}"),
+                response["overrideID"].as_str().ok_or(text)?.into(),
+            );
+        }
+        Step::EndOverride(name) => {
+            let id = silences.get(&format!("override {name}")).ok_or("it was not created")?;
+            request_text(target, "DELETE", &format!("/api/v2/overrides/{id}"), "", 200)?;
+        }
         Step::Beat(name, labels) => {
             let pair =
                 |(name, value): &(String, String)| format!("{}={}", encoded(name), encoded(value));
@@ -272,6 +285,8 @@ fn filled(text: &str, silences: &Ids) -> String {
 fn describe(step: &Step) -> String {
     match step {
         Step::Acknowledge { name, .. } => format!("acknowledge {name}"),
+        Step::Override { name, .. } => format!("override {name}"),
+        Step::EndOverride(name) => format!("end override {name}"),
         Step::Beat(name, labels) => {
             labels.iter().fold(format!("beat {name}"), |text, (_, value)| format!("{text} {value}"))
         }

@@ -159,14 +159,19 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     if let Some(acknowledgement) = view.acknowledgement(entry, now) {
         return Some(format!("{named} is acknowledged by {}", acknowledgement.comment));
     }
-    let steps = view.escalation_steps(AlertId(id), entry, now);
-    let mut steps = steps.iter().filter(|it| *it.receiver == *expected.sink).peekable();
+    let steps = view.steps_to(&expected.sink, (AlertId(id), entry), now);
+    let mut steps = steps.iter().peekable();
     let is_step = steps.peek().is_some();
     if let Some(step) = steps.find(|it| it.due_at > now) {
         let wait = duration_text(step.due_at.since(now).as_secs_f64().round());
         return Some(format!("its escalation step is due {wait} later"));
     }
     if !is_step && !receivers.contains(&expected.sink) {
+        let describe = |name: &String| match view.roster().selected(name, now).last() {
+            Some(channel) => format!("{name} (on call: {channel})"),
+            None => name.clone(),
+        };
+        let receivers: Vec<_> = receivers.iter().map(describe).collect();
         return Some(format!("{named} is routed to {}", receivers.join(", ")));
     }
     let status = &alert["status"];

@@ -34,6 +34,15 @@ pub enum Step {
         /// Its duration; `None` selects the configured one.
         seconds: Option<f64>,
     },
+    /// A person takes over a schedule.
+    Override {
+        /// The override's name in the scenario; the server assigns its id.
+        name: String,
+        /// The body of the request.
+        body: Value,
+    },
+    /// The override with this name ends.
+    EndOverride(String),
     /// A heartbeat, given by its name and the labels that select among `expect`, gets a beat.
     Beat(String, Vec<(String, String)>),
     /// The acknowledgement with this name is expired.

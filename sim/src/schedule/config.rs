@@ -1,6 +1,6 @@
 //! The flags and the configuration files of a schedule.
 
-use super::{PHONE_RECEIVERS, PHONE_ROUTE, Role, Schedule, Selector, Span};
+use super::{PHONE_RECEIVERS, PHONE_ROUTE, Role, Schedule, Selector, Span, rota};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
 const BEGINS_AT: f64 = 33_400.0;
@@ -110,6 +110,9 @@ impl Schedule {
         if !self.pages.is_empty() {
             text = text.replace("  routes:\n", &format!("  routes:\n{PHONE_ROUTE}"));
         }
+        if self.rota.is_some() {
+            text = text.replace("  routes:\n", &format!("  routes:\n{}", rota::ROUTE));
+        }
         if config.inhibits {
             text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
                      target_matchers: [alertname=Group1], equal: [instance]}\n";
@@ -138,6 +141,10 @@ impl Schedule {
         }
         if config.layout == Layout::Elsewhere {
             text.clear();
+        }
+        if let Some(rota) = &self.rota {
+            text.extend(text.is_empty().then_some("escalations:\n"));
+            text += &rota.extensions();
         }
         if let Some(timeout) = self.settings.heartbeat_timeout {
             text += &format!(

@@ -41,14 +41,12 @@ impl Page {
         [("alertname", "Phone".into()), ("fate", fate), ("instance", name.clone()), ("page", name)]
     }
 
-    /// Returns the time of each post, with its `startsAt` and `endsAt`.
-    pub(super) fn posts(&self) -> impl Iterator<Item = (f64, Span)> {
-        self.firings.into_iter().flat_map(|firing| {
-            let times = (0..).map(move |it| firing.from + f64::from(it) * Self::RESEND);
-            let times = times.take_while(move |at| *at < firing.until);
-            let posts = times.map(move |at| (at, Span::new(firing.from, at + 4.0 * Self::RESEND)));
-            posts.chain([(firing.until, firing)])
-        })
+    /// Returns the time of each post of a firing, with its `startsAt` and `endsAt`.
+    pub(super) fn posts(firing: Span) -> impl Iterator<Item = (f64, Span)> {
+        let times = (0..).map(move |it| firing.from + f64::from(it) * Self::RESEND);
+        let times = times.take_while(move |at| *at < firing.until);
+        let posts = times.map(move |at| (at, Span::new(firing.from, at + 4.0 * Self::RESEND)));
+        posts.chain([(firing.until, firing)])
     }
 }
 

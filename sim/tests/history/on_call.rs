@@ -212,3 +212,22 @@ fn a_stored_sample_is_read_and_replayed() {
     let changed = what_if(&history, replayed.span.1, ("10m", "6m")).comparison.changed;
     assert_eq!(changed[0].difference, Difference::New);
 }
+
+#[test]
+fn a_replay_follows_overrides() {
+    let more = "people: [{name: a, via: {x: a}}, {name: b, via: {x: phone}}]
+schedules: [{name: s, location: UTC, fallback: a,
+             rotations: [{from: 2020-01-01, every: 1w, people: [a]}]}]
+receivers:
+- {name: chat, on_call: {schedule: s, via: x}}
+- {name: a, webhook_configs: [{url: 'http://a/'}]}";
+    let spec = HostSpec { keeps_history: true, ..HostSpec::new(format!("{CONFIG}{more}")) };
+    let mut fleet = Fleet::standalone(1, spec).expect("it starts");
+    request(&mut fleet, 0, "POST", "/api/v2/alerts", r#"[{"labels": {"alertname": "B"}}]"#);
+    fleet.run(30.0);
+    let body = r#"{"schedule": "s", "person": "b", "createdBy": "b", "duration": "1m"}"#;
+    request(&mut fleet, 0, "POST", "/api/v2/overrides", body);
+    fleet.run(400.0);
+    assert_eq!(["a", "phone"].map(|it| fleet.notifications(it).len()), [3, 2]);
+    check_history(1, &mut fleet);
+}

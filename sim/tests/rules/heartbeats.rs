@@ -125,7 +125,7 @@ fn the_alert_of_a_missing_heartbeat_is_not_a_beat() {
 fn only_a_post_to_a_known_name_is_a_beat() {
     let mut test = start(1, &job("5m"));
     test.until(200.0);
-    for method in ["GET", "HEAD", "PUT", "DELETE"] {
+    for method in ["PUT", "DELETE"] {
         assert_eq!(call(&mut test, 0, method, "/api/v2/heartbeats/job").0, 405);
     }
     let (status, body) = call(&mut test, 0, "POST", "/api/v2/heartbeats/jobs");
@@ -427,4 +427,24 @@ fn outgoing_beats_are_regular() {
         let seconds: Vec<u64> = test.delivered("pager").iter().map(|it| it.0).collect();
         assert_eq!(seconds, Vec::from_iter((1..1200).step_by(period)), "{repeat_interval}");
     }
+}
+
+#[test]
+fn a_failure_reaches_every_member_and_outlasts_a_restart() {
+    let mut test = start(3, &job("1d"));
+    test.until(10.0);
+    beat(&mut test, 0, "job");
+    test.until(20.0);
+    beat(&mut test, 2, "job/3");
+    restart(&mut test, 100.0, 10.0);
+    test.until(HOUR);
+    for member in 0..3 {
+        let summary = &missing(&mut test, member)[0]["annotations"]["summary"];
+        assert_eq!(summary, "Heartbeat job has failed");
+        let (_, listed) = call(&mut test, member, "GET", "/api/v2/heartbeats");
+        assert_eq!(listed[0]["lastBeatAt"], test.fleet.stamp(test.began, 10.0));
+    }
+    beat(&mut test, 1, "job/0");
+    test.until(HOUR + 5.0);
+    (0..3).for_each(|member| assert!(missing(&mut test, member).is_empty()));
 }

@@ -16,6 +16,7 @@ mod recipients;
 mod restart;
 mod restored;
 mod retention;
+mod schedules;
 
 use std::time::Duration;
 

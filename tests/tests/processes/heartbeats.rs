@@ -3,12 +3,13 @@
 use std::{
     fs,
     path::Path,
+    process::Command,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_tests::{
-    drivers::{Ctl, tool},
+    drivers::{Ctl, Output, tool},
     host::Host,
     http,
 };
@@ -16,6 +17,7 @@ use serde_json::{Value, json};
 
 campana_tests::on_both! {
     a_beat_survives_a_kill_and_a_window_mutes_the_alert,
+    cron_jobs_beat_and_fail_with_get_and_head,
     amtool_lists_the_alert_that_a_window_mutes: "needs amtool",
 }
 
@@ -107,4 +109,58 @@ fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
     host.kill();
     host.start_again().expect("it starts");
     assert_eq!(get(&host, "/api/v2/heartbeats")[0], before);
+}
+
+fn cron_jobs_beat_and_fail_with_get_and_head(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("extensions.yml");
+    fs::write(&path, "heartbeats: [{name: job, timeout: 1h}]").expect("it is writable");
+    let flags = [format!("--config.extensions-file={}", path.display())];
+    let host = Host::start(executable, MAIN, &flags).expect("it starts");
+    let steps: [(&str, &[&str], &str, &str); 14] = [
+        ("job", &["-HSec-Fetch-Site: cross-site"], "403", "new"),
+        ("job/fail", &["-HReferer: http://other.example/"], "403", "new"),
+        ("job", &["-AMozilla/5.0", "-HAccept-Language: en"], "403", "new"),
+        ("job/start", &[], "200", "new"),
+        ("jobs/start", &[], "404", "new"),
+        ("job/done", &[], "404", "new"),
+        ("job", &[], "200", "up"),
+        ("job/fail", &[], "200", "missing"),
+        ("job/start", &[], "200", "missing"),
+        ("job/0", &["-AMozilla/5.0 PowerShell/7"], "200", "up"),
+        ("job/137", &["-doutput"], "200", "missing"),
+        ("job", &["--head"], "200", "up"),
+        ("job/1", &["--head"], "200", "missing"),
+        ("job", &["-HSec-Fetch-Site: none"], "200", "up"),
+    ];
+    for (path, flags, status, state) in steps {
+        let mut curl = Command::new("curl");
+        curl.args(["-s", "--noproxy", "*", "--retry", "5", "-w", "%{stderr}%{http_code}"]);
+        curl.args(flags).arg(format!("{}/api/v2/heartbeats/{path}", host.program().url()));
+        assert_eq!(Output::of(&mut curl).err, status, "{path} {flags:?}");
+        assert_eq!(get(&host, "/api/v2/heartbeats")[0]["state"], state, "{path} {flags:?}");
+    }
+}
+
+#[test]
+fn a_job_has_a_grace_period_after_a_window() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = "
+config:
+  route: {receiver: chat, group_by: [alertname], group_interval: 1h}
+  receivers: [{name: chat, log_configs: [{}]}]
+extensions:
+  heartbeats: [{name: job, timeout: 10m, labels: {team: db}}]
+  maintenance_windows: [{name: work, matchers: [team=db], until: 2026-01-05T00:30:00Z}]
+tests:
+- {name: resumes, events: [{at: 32m59s, beat: job}], expect: [], until: 40m}
+- name: stays away
+  events: [{at: 0s, beat: job}, {at: 1m, post: {alertname: Other, team: db}}]
+  expect:
+  - {at: 30m, receiver: chat, firing: Other}
+  - {at: 33m, receiver: chat, firing: HeartbeatMissing}
+  until: 40m
+";
+    fs::write(directory.path().join("test.yml"), file).expect("it is writable");
+    Ctl::new(&directory).run(&["test", "test.yml"]).success();
 }

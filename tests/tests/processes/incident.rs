@@ -1,11 +1,13 @@
 //! An incident from the first page to its resolution, with three members, the real Prometheus and a
 //! browser; and on-call state in a cluster with the real Alertmanager.
 
+mod handoff;
+
 use std::{
     fs,
     io::{BufRead as _, BufReader},
     path::Path,
-    process::{Command, Stdio},
+    process::{Child, Command, Stdio},
     thread,
     time::{Duration, Instant},
 };
@@ -59,10 +61,20 @@ fn prometheus_for(directory: &Path, members: &[&Member]) -> Program {
     start_prometheus(directory, "5s")
 }
 
+/// Starts a script that acts on a member when its standard input is closed.
+fn start_browser(script: &str, member: &Member) -> Child {
+    let chromium = browser::chromium();
+    let mut node = Command::new("node");
+    node.current_dir(browser::directory()).arg(script).arg(chromium).arg(member.program.url());
+    let mut node = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node starts");
+    let mut lines = BufReader::new(node.stdout.take().expect("piped")).lines();
+    assert_eq!(lines.next().and_then(Result::ok).as_deref(), Some("ready"));
+    node
+}
+
 #[test]
 #[ignore = "needs Prometheus, Chromium and Node.js"]
 fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
-    let chromium = browser::chromium();
     let directory = tempfile::tempdir().expect("a directory");
     let directory = directory.path();
     let [chat, phone, lead] = [(); 3].map(|()| Sink::open().expect("a sink"));
@@ -90,11 +102,7 @@ fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
     let b = start(&std, "b", &config, &[&a], &[&flag]);
     let c = start(&smol, "c", &config, &[&a], &[&flag]);
     let prometheus = prometheus_for(directory, &[&a, &b, &c]);
-    let mut node = Command::new("node");
-    node.current_dir(browser::directory()).arg("incident.mjs").arg(chromium).arg(c.program.url());
-    let mut node = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node starts");
-    let mut lines = BufReader::new(node.stdout.take().expect("piped")).lines();
-    assert_eq!(lines.next().and_then(Result::ok).as_deref(), Some("ready"));
+    let mut node = start_browser("incident.mjs", &c);
     wait_ready(&[&a, &b, &c]);
 
     let rest = [&b, &c];

@@ -33,6 +33,7 @@ mod prometheus;
 mod receiver_tests;
 mod recorder;
 mod released;
+mod schedule_views;
 mod services;
 mod templates;
 mod testing;

@@ -1,6 +1,6 @@
 //! DingTalk, Feishu, Matrix, ntfy and Twilio on both servers, against mocks that check requests.
 
-mod mocks;
+pub(crate) mod mocks;
 mod real;
 mod replies;
 

@@ -45,6 +45,7 @@ macro_rules! on_both {
 
 on_both! {
     access::every_route_needs_its_permission,
+    access::overrides_are_audited_under_the_name_of_the_user,
     access::only_the_proxy_names_users,
     access::rules_come_and_go_with_reloads,
     access::only_verified_certificates_name_users,

@@ -4,7 +4,11 @@ use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{NotificationAlert, data::Data};
-use crate::{label::Severity, nflog::Reason, template::Changes};
+use crate::{
+    label::Severity,
+    nflog::Reason,
+    template::{Changes, Duty},
+};
 
 /// The changes since an integration's last notification of a group. The notifier computes them for
 /// each attempt, and they are never stored. By default, every alert is new.
@@ -26,6 +30,8 @@ pub struct News {
     pub acknowledged: Vec<(u64, Arc<str>)>,
     /// The code with which an SMS reply acknowledges the firing alerts.
     pub reply_code: Option<Arc<str>>,
+    /// Who is on call, if the group notifies a schedule.
+    pub duty: Option<Arc<Duty>>,
 }
 
 /// The kind of a message.
@@ -39,6 +45,8 @@ pub enum NewsKind {
     Acknowledgement,
     /// A summary of the notifications above a receiver's limit.
     StormSummary,
+    /// A notice that the shift of the recipient has begun.
+    Handoff,
 }
 
 impl News {
@@ -97,6 +105,7 @@ impl News {
         changes.is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);
         (changes.step, changes.unacknowledged_for) = (self.step, self.unacknowledged_for);
         changes.is_summary = self.kind == NewsKind::StormSummary;
+        changes.duty.clone_from(&self.duty);
         changes.reply_code.clone_from(&self.reply_code);
         changes
     }

@@ -227,7 +227,7 @@ impl<'a> AttemptContext<'a> {
     /// Returns whether the notification asks for a reaction, which good news does not.
     pub(super) fn needs_attention(&self) -> bool {
         self.is_firing()
-            && self.news.kind != NewsKind::Acknowledgement
+            && !matches!(self.news.kind, NewsKind::Acknowledgement | NewsKind::Handoff)
             && !self.news.is_recovery(self.job.sent_alerts(), self.job.reason)
     }
 

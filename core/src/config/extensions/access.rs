@@ -15,7 +15,7 @@ use crate::{
 
 keys! {
     /// The permissions of clients. They are `health`, `metrics`, `read`, `post`, `acknowledge`,
-    /// `silence`, `reload` and `admin`.
+    /// `silence`, `override`, `reload` and `admin`.
     pub(super) AccessKeys as "access_rules" {
         /// A reverse proxy that is trusted to name the user.
         "proxy": ProxyKeys,

@@ -1,12 +1,19 @@
 //! `escalations`: the receivers that are notified if nobody acknowledges an alert.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
 
 use super::text::location;
 use crate::{
     config::raw::fields::add_matchers,
     label::Matchers,
-    on_call::{Escalation, EscalationStep},
+    on_call::{Escalation, EscalationStep, Schedules},
     schema::{Context, keys, read_duration},
     time::duration::format_prometheus,
     yaml::{Abort, Cursor, decode::SourceLocation},
@@ -33,8 +40,14 @@ keys! {
         "receiver": "string" => required(),
         /// Matchers that select the alerts that escalate; all must match.
         "matchers": ["matcher"] => or_derived("all alerts"),
-        /// The steps, from the earliest to the latest.
-        "steps": [StepKeys] => required(),
+        /// The steps, from the earliest to the latest. Required without `repeat`.
+        "steps": [StepKeys],
+        /// Period with which the first notification and all steps recur. Must exceed the last
+        /// `after`.
+        "repeat": "duration" => or_derived("never"),
+        /// Whether each alert has its own count, or the count runs for as long as the group has
+        /// any unattended alert.
+        "per": "string" => or("alert").one_of(&["alert", "group"]),
     }
 }
 
@@ -47,11 +60,15 @@ pub(super) fn read(
     let mut all = Vec::new();
     at.items(|_, at| {
         let (mut receiver, mut matchers, mut steps) = (None, Vec::new(), Vec::new());
+        let (mut repeat, mut is_per_group) = (None, false);
         let before = at.complaints();
         at.fields(EscalationKeys::NAMES, |key, at| {
             match key {
                 "receiver" => receiver = read_name(&at, &mut names.sources),
-                "matchers" => add_matchers(&mut matchers, &at, context)?,
+                "repeat" => repeat = read_duration(&at)?,
+"per" => is_per_group = match at.text() { None | Some("alert") => false, Some("group") => true,
+Some(it) => return Err(at.fail(format!("unknown per {it:?}; write alert or group"))) },
+"matchers" => add_matchers(&mut matchers, &at, context)?,
                 _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut names.steps))?,
             }
             Ok(())
@@ -59,17 +76,34 @@ pub(super) fn read(
         match receiver {
             _ if at.complaints() > before => {}
             None => return Err(at.fail("missing receiver in escalation; add receiver: NAME")),
-            Some(_) if steps.is_empty() => {
+            Some(_) if steps.is_empty() && repeat.is_none() => {
                 let text = "escalation has no steps; add steps: [{after: 15m, receiver: NAME}]";
                 return Err(at.fail(text));
             }
             Some(receiver) => {
-                all.push(Escalation { receiver, matchers: Matchers::sorted(matchers), steps });
+                if let Some(after) = repeat {
+                    check_repeat(&at, after, &steps)?;
+                    steps.push(EscalationStep { after, receiver: receiver.clone() });
+                }
+                let matchers = Matchers::sorted(matchers);
+                all.push(Escalation { receiver, matchers, steps, repeat, is_per_group });
             }
         }
         Ok(())
     })?;
     Ok(all)
+}
+
+fn check_repeat(at: &Cursor<'_>, repeat: Duration, steps: &[EscalationStep]) -> Result<(), Abort> {
+    let last = steps.last().map(|it| it.after).unwrap_or_default();
+    if repeat > last {
+        return Ok(());
+    }
+    Err(at.fail(format!(
+        "repeat must be longer than {}; it counts from the first notification, so increase it \
+         beyond the last after",
+        format_prometheus(last)
+    )))
 }
 
 fn read_name(at: &Cursor<'_>, names: &mut Vec<Name>) -> Option<Arc<str>> {
@@ -128,16 +162,36 @@ fn add_step(
     Ok(())
 }
 
-/// Returns, for each receiver with escalations, the other receivers of their steps.
-pub(super) fn step_receivers(all: &[Escalation]) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
-    let mut by_source: BTreeMap<Arc<str>, Vec<Arc<str>>> = BTreeMap::new();
+/// The other receivers that the groups of a receiver can notify.
+#[derive(Clone, Debug, Default)]
+pub(super) struct StepReceivers {
+    /// Those that steps name, and then, sorted, those that only `on_call` keys select.
+    pub(super) all: Vec<Arc<str>>,
+    /// How many of them steps name.
+    pub(super) named: usize,
+}
+
+/// Returns the other receivers of each receiver with escalations or an `on_call` key.
+pub(super) fn step_receivers(
+    all: &[Escalation],
+    schedules: &Schedules,
+) -> BTreeMap<Arc<str>, StepReceivers> {
+    let mut by_source: BTreeMap<_, _> =
+        schedules.targets.keys().map(|it| (it.clone(), StepReceivers::default())).collect();
     for escalation in all {
-        let receivers = by_source.entry(escalation.receiver.clone()).or_default();
+        let receivers = &mut by_source.entry(escalation.receiver.clone()).or_default().all;
         for step in &escalation.steps {
             if step.receiver != escalation.receiver && !receivers.contains(&step.receiver) {
                 receivers.push(step.receiver.clone());
             }
         }
+    }
+    for (source, own) in &mut by_source {
+        let selected = own.all.iter().chain([source]).flat_map(|it| schedules.reachable(it));
+        let others: BTreeSet<_> =
+            selected.filter(|it| *it != source && !own.all.contains(it)).cloned().collect();
+        own.named = own.all.len();
+        own.all.extend(others);
     }
     by_source
 }

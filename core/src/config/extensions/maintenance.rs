@@ -51,7 +51,7 @@ pub(super) fn read(
             match key {
                 "name" => name = name::read(&at, "maintenance window", &mut names)?,
                 "matchers" => add_matchers(&mut matchers, &at, context)?,
-                "during" => during = read_during(&at, intervals)?,
+                "during" => during = read_during(&at, intervals, "mute")?,
                 "until" => until = Some(read_until(&at)?),
                 _ => comment = at.text().unwrap_or_default().into(),
             }
@@ -75,18 +75,30 @@ pub(super) fn read(
                  combine some"
             )));
         }
-        all.push(MaintenanceWindow { name, matchers, during, until, comment });
+        all.push(MaintenanceWindow {
+            name,
+            matchers,
+            during,
+            until,
+            comment,
+            grace: core::time::Duration::ZERO,
+        });
         Ok(())
     })?;
     Ok(MaintenanceWindows::new(all))
 }
 
-/// Reads `during`. An empty list is an error, because without the key a window always mutes.
-fn read_during(at: &Cursor<'_>, intervals: &mut IntervalNames) -> Result<Vec<Arc<str>>, Abort> {
+/// Reads `during`. An empty list is an error, because omitting the key means always.
+pub(super) fn read_during(
+    at: &Cursor<'_>,
+    intervals: &mut IntervalNames,
+    verb: &str,
+) -> Result<Vec<Arc<str>>, Abort> {
     let before = at.complaints();
     let items = at.texts().unwrap_or_default();
     if items.is_empty() && at.complaints() == before {
-        return Err(at.fail("during is empty; name a time interval, or remove it to mute always"));
+        let text = format!("during is empty; name a time interval, or remove it to {verb} always");
+        return Err(at.fail(text));
     }
     let name = |item: &Cursor<'_>| {
         let name = item.text().unwrap_or_default();

@@ -1,11 +1,11 @@
-//! The names of heartbeats and maintenance windows.
+//! The names of heartbeats, schedules and maintenance windows.
 
 use alloc::{collections::BTreeSet, format, sync::Arc};
 
 use crate::yaml::{Abort, Cursor};
 
-/// Maximum bytes of the name of a heartbeat or a maintenance window, which is part of URLs and of
-/// gossiped keys. A configuration with a longer one is rejected.
+/// Maximum bytes of a name, which is part of URLs and of gossiped keys. A configuration with a
+/// longer one is rejected.
 const ON_CALL_NAME_BYTES_MAX: usize = 128;
 
 /// Reads the name of a `kind` of entry, and adds it to those that are `taken`. A name needs no

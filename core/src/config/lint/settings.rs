@@ -98,7 +98,7 @@ impl SettingsLinter<'_> {
             "on_failure" => "fallback",
             section => section.rsplit('_').next()?,
         };
-        self.config.receiver(name).filter(|it| it.integrations.is_empty())?;
+        self.config.receiver(name).filter(|_| self.config.discards(name))?;
         let text = format!(
             "receiver {name:?} has no integrations, so this {noun} notifies nobody; add one"
         );
@@ -162,7 +162,9 @@ fn joined_list(place: &Place<'_>, text: &str) -> Option<(Severity, String)> {
     let severity = match place.key.name {
         "equal" | "group_by" => Severity::Strict,
         // The names of time intervals are resolved, so they are as intended.
-        "active_time_intervals" | "mute_time_intervals" | "during" | "values" => return None,
+        "active_time_intervals" | "mute_time_intervals" | "during" | "people" | "values" => {
+            return None;
+        }
         _ if text.contains(',') => Severity::Advice,
         _ => return None,
     };

@@ -11,6 +11,7 @@ use core::time::Duration;
 use super::{
     fields::text_map,
     limit::{Limit, LimitKeys},
+    on_call::{self, OnCallKeys},
     receiver_options::ReceiverOptions,
 };
 use crate::{
@@ -67,6 +68,8 @@ keys! {
         /// automatically.
         "labels": {"string"},
         ..IntegrationKeys,
+        /// The schedule whose person on call is notified, besides the receiver's own integrations.
+        "on_call": OnCallKeys => campana_only(),
         /// Fallback receiver for alerts that this receiver cannot deliver.
         "on_failure": OnFailureKeys => campana_only(),
         /// Whether a delivered alert gets its resolved notification even if it is silenced,
@@ -106,7 +109,8 @@ pub(in crate::config) fn read_with_options(
         match key {
             "name" => receiver.name = at.text().unwrap_or_default().to_owned(),
             "labels" => receiver.labels = text_map(&at)?,
-            "on_failure" | "limit" if at.node.is_null() => {}
+            "on_call" | "on_failure" | "limit" if at.node.is_null() => {}
+            "on_call" => options.on_call = Some((on_call::read(&at)?, at.source_location())),
             "limit" => options.limit = Some((Limit::read(&at)?, at.source_location())),
             "on_failure" => receiver.on_failure = Some(read_on_failure(&at)?),
             "acknowledge_by_reply" => {

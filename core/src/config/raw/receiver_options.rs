@@ -2,9 +2,10 @@
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
-use super::{limit::Limit, receiver::Receiver};
+use super::{limit::Limit, on_call, receiver::Receiver};
 use crate::{
     notify::notice,
+    on_call::OnCallTarget,
     yaml::{Out, Problem, decode::SourceLocation, emit::Fields},
 };
 
@@ -14,6 +15,7 @@ pub(in crate::config) type OptionsByName = BTreeMap<String, ReceiverOptions>;
 #[derive(Clone, Debug, Default)]
 pub(in crate::config) struct ReceiverOptions {
     pub(in crate::config) limit: Option<(Limit, SourceLocation)>,
+    pub(in crate::config) on_call: Option<(OnCallTarget, SourceLocation)>,
     /// Where `acknowledge_by_reply` and `notify_acknowledged` are set to true.
     pub(in crate::config) replies: Option<SourceLocation>,
     pub(in crate::config) notices: Option<SourceLocation>,
@@ -23,12 +25,18 @@ impl ReceiverOptions {
     /// Adds the keys that the extensions file sets.
     pub(in crate::config) fn merge(&mut self, other: Self) {
         self.limit = self.limit.take().or(other.limit);
+        self.on_call = self.on_call.take().or(other.on_call);
         self.replies = self.replies.take().or(other.replies);
         self.notices = self.notices.take().or(other.notices);
     }
 
     pub(in crate::config) fn locations(&mut self) -> impl Iterator<Item = &mut SourceLocation> {
-        self.limit.iter_mut().map(|it| &mut it.1).chain(&mut self.replies).chain(&mut self.notices)
+        self.limit
+            .iter_mut()
+            .map(|it| &mut it.1)
+            .chain(&mut self.replies)
+            .chain(&mut self.notices)
+            .chain(self.on_call.as_mut().map(|it| &mut it.1))
     }
 
     /// Checks the keys against the integrations of both files.
@@ -53,6 +61,9 @@ impl ReceiverOptions {
     }
 
     pub(in crate::config) fn print(&self, fields: &mut Fields) {
+        if let Some((target, _)) = &self.on_call {
+            fields.put("on_call", on_call::print(target));
+        }
         if let Some((limit, _)) = &self.limit {
             fields.put("limit", limit.print());
         }

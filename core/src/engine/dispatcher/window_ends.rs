@@ -55,15 +55,16 @@ impl WindowEnds {
     ) {
         let (windows, intervals) = (&config.extensions().maintenance_windows, &config.intervals);
         let mut active: Vec<_> =
-            windows.iter().filter(|it| it.is_active(intervals, now)).cloned().collect();
-        active.sort_by(|a, b| a.name.cmp(&b.name));
+            windows.with_prolonged().filter(|it| it.is_active(intervals, now)).cloned().collect();
+        active.sort_by(|a, b| (&a.name, a.grace).cmp(&(&b.name, b.grace)));
         let continues = |old: &MaintenanceWindow| {
-            let found = active.binary_search_by(|it| it.name.cmp(&old.name));
+            let found =
+                active.binary_search_by(|it| (&it.name, it.grace).cmp(&(&old.name, old.grace)));
             found.is_ok_and(|at| active[at].matchers == old.matchers)
         };
         let over = self.active.iter().filter(|it| !continues(it));
         ended.extend(over.map(|it| Arc::new(it.as_ended_silence(changed_at))));
-        let next = windows.iter().filter_map(|it| it.next_boundary(intervals, now)).min();
+        let next = windows.with_prolonged().filter_map(|it| it.next_boundary(intervals, now)).min();
         self.unchanged = (!windows.is_empty()).then_some((now, next.unwrap_or(Timestamp::MAX)));
         self.active = active;
     }

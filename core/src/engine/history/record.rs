@@ -378,7 +378,7 @@ impl History {
     ) {
         let detail = || Detail::Acknowledgement(key.clone(), entry.clone());
         let (hash, id) = match &changed.id {
-            Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
+            Id::Acknowledgement(_) | Id::Override(_) => return self.note_detail(cx.now, detail()),
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..) | Id::Heartbeat(..) | Id::Message(_) | Id::Notice(..) => return,
         };

@@ -5,7 +5,11 @@
 //! groups become unconfirmed there, since the receiver may consider them firing. Owed alerts stay
 //! owed.
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
 
 use super::{Change, NotificationLog};
 use crate::{
@@ -17,8 +21,10 @@ use crate::{
     nflog::{
         Key, Log, Notified, group_key,
         hashes::{has, union},
+        log,
     },
     notify::NotificationAlert,
+    on_call::Overrides,
     route::Route,
     time::Timestamp,
 };
@@ -40,7 +46,8 @@ impl EntryGroups {
         for (id, group) in state.groups.iter() {
             let receiver = &state.config.tree.route(group.route).receiver;
             by_key.insert((&group.key, receiver), id);
-            for step in state.config.extensions().step_receivers(receiver) {
+            let (named, selectable) = state.config.extensions().split_step_receivers(receiver);
+            for step in named.iter().chain(log.receivers_among(&group.key, selectable)) {
                 by_key.get_or_insert_with((&group.key, step), || id);
             }
         }
@@ -114,13 +121,47 @@ pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
 }
 
 impl NotificationLog {
+    /// Returns those of some sorted receivers that have an entry or pending alerts in a group. Its
+    /// cost does not grow with the number of people who could be on call.
+    #[inline]
+    pub(in crate::engine) fn receivers_among<'a>(
+        &self,
+        group_key: &Arc<str>,
+        names: &'a [Arc<str>],
+    ) -> Vec<&'a Arc<str>> {
+        if names.is_empty() {
+            return Vec::new();
+        }
+        let keys = self.entries.keys_of(group_key).chain(log::keys_of(&self.pending, group_key));
+        let indexes: BTreeSet<_> =
+            keys.filter_map(|it| names.binary_search(&it.receiver).ok()).collect();
+        indexes.into_iter().map(|it| &names[it]).collect()
+    }
+
+    /// As [`group_keys`], without the channels of the people whom the group has never notified.
+    #[inline]
+    pub(in crate::engine) fn used_keys<'a>(
+        &self,
+        config: &'a Config,
+        route: &'a Route,
+        group_key: Arc<str>,
+    ) -> impl Iterator<Item = Key> + use<'a> {
+        let (named, selectable) = config.extensions().split_step_receivers(&route.receiver);
+        let all = core::iter::once(&route.receiver)
+            .chain(named)
+            .chain(self.receivers_among(&group_key, selectable));
+        all.flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
+    }
+
     /// Returns whether any receiver of an alert may consider it firing.
     pub(in crate::engine) fn is_open_anywhere(
         &self,
         config: &Config,
         entry: &alert::Entry,
     ) -> bool {
-        alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
+        let routes = entry.routes.iter().map(|&route| config.tree.route(route));
+        let mut keys = routes.flat_map(|it| self.used_keys(config, it, group_key(it, entry)));
+        keys.any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
     /// Copies the entries of a group, with those of its escalation steps, to its new key.
@@ -317,6 +358,7 @@ impl NotificationLog {
     pub(in crate::engine) fn move_pending(
         &mut self,
         state: &StateRef<'_>,
+        overrides: &Overrides,
         may_have_moved: bool,
         has_digest: impl Fn(&Key) -> bool,
     ) -> (Vec<AlertId>, Orphans) {
@@ -351,7 +393,12 @@ impl NotificationLog {
                 } else {
                     // The receivers of escalation steps wait for their steps.
                     let routes = entry.routes.iter().map(|it| state.config.tree.route(*it));
-                    keys.retain(|key| routes.clone().any(|route| route.receiver == key.receiver));
+                    let roster = state.config.roster(overrides);
+                    let first = routes.flat_map(|it| {
+                        roster.selected(&it.receiver, state.now.wall).chain([&it.receiver])
+                    });
+                    let first: Vec<_> = first.collect();
+                    keys.retain(|key| first.contains(&&key.receiver));
                 }
                 if keys.is_empty() {
                     orphans.entry(old.clone()).or_default().push(id);

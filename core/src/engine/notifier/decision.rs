@@ -357,7 +357,7 @@ impl Notifier {
     fn refresh(&mut self, cx: &mut Context<'_>, open: &Open, plan: &mut Plan) {
         let (now, old) = (cx.state.now, &plan.notification);
         let alerts = match open.group {
-            None => self.fallbacks.alerts(cx, &plan.log_key.group_key),
+            None => self.fallbacks.alerts(cx, &plan.log_key.group_key, &plan.log_key.receiver),
             Some(group) if cx.has_group(group, &plan.log_key) => {
                 let config = cx.state.config;
                 let route = cx.state.groups.get(group).map(|it| config.tree.route(it.route));
@@ -400,7 +400,7 @@ impl Notifier {
     ) -> Draft {
         let now = cx.state.now;
         let on_call = self.on_call(cx, open.group, plan);
-        open.is_step = !on_call.escalated.is_empty();
+        open.is_step = on_call.is_escalation;
         open.no_repeat = on_call.no_repeat(plan);
 
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
@@ -423,7 +423,7 @@ impl Notifier {
         if draft.owed.iter().any(|hash| !has(owed, *hash)) {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
-            self.fallbacks.on_owed(now.instant, &plan.log_key.receiver);
+            self.fallbacks.on_owed(now.instant, cx.state.config, &plan.log_key.receiver);
         }
         if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len()
             || !on_call.quiet.is_empty()

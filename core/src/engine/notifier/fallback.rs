@@ -40,6 +40,10 @@ struct Digest {
     group_key: Arc<str>,
     /// The fallback receiver.
     receiver: Arc<str>,
+    /// The receivers that its `on_call` key can select, sorted.
+    channels: Vec<Arc<str>>,
+    /// Those of the replaced receiver. If it has any, their failures count instead of its own.
+    watched: Vec<Arc<str>>,
     after: Duration,
     next_flush: Option<Instant>,
     /// Until when further alerts are collected, so that they come together in one notification.
@@ -61,11 +65,30 @@ impl Fallbacks {
     }
 
     /// Records that more alerts are owed to a receiver.
-    pub(super) fn on_owed(&mut self, now: Instant, receiver: &str) {
-        if let Some(digest) = self.0.get_mut(receiver) {
+    pub(super) fn on_owed(&mut self, now: Instant, config: &Config, receiver: &Arc<str>) {
+        let wake = |digest: &mut Digest| {
             let due = (now + digest.after).max(digest.quiet_until);
             digest.next_flush = earliest(digest.next_flush, Some(due));
+        };
+        self.0.get_mut(receiver).into_iter().for_each(wake);
+        if !config.extensions().schedules.is_empty() {
+            self.0
+                .values_mut()
+                .filter(|it| it.watched.binary_search(receiver).is_ok())
+                .for_each(wake);
         }
+    }
+
+    /// Returns whether a key is that of a digest to a person who is no longer on call.
+    pub(super) fn is_off_duty(&self, cx: &Context<'_>, key: &Key) -> bool {
+        self.find(&key.group_key).is_some_and(|(_, it)| {
+            it.channels.binary_search(&key.receiver).is_ok()
+                && cx
+                    .schedule()
+                    .roster()
+                    .selected(&it.receiver, cx.state.now.wall)
+                    .all(|it| *it != key.receiver)
+        })
     }
 
     /// Flushes the digest of a key at once, if it is one.
@@ -82,9 +105,11 @@ impl Fallbacks {
     /// Returns the keys of all digests, each with the receiver that it replaces.
     pub(super) fn keys<'a>(&'a self, config: &'a Config) -> impl Iterator<Item = (&'a str, Key)> {
         self.0.iter().flat_map(|(failed, digest)| {
-            let keys =
-                config.receiver(&digest.receiver).map(|it| it.log_keys(digest.group_key.clone()));
-            keys.into_iter().flatten().map(|key| (&**failed, key))
+            let names = digest.channels.iter().chain([&digest.receiver]);
+            let receivers = names.filter_map(|it| config.receiver(it));
+            receivers
+                .flat_map(|it| it.log_keys(digest.group_key.clone()))
+                .map(|key| (&**failed, key))
         })
     }
 
@@ -93,10 +118,15 @@ impl Fallbacks {
     }
 
     /// Returns the unmuted alerts of a digest, each with the reason why it is there.
-    pub(super) fn alerts(&self, cx: &mut Context<'_>, group_key: &str) -> Arc<[NotificationAlert]> {
+    pub(super) fn alerts(
+        &self,
+        cx: &mut Context<'_>,
+        group_key: &str,
+        receiver: &str,
+    ) -> Arc<[NotificationAlert]> {
         let Some((name, digest)) = self.find(group_key) else { return Arc::default() };
         let config = cx.state.config;
-        let Some(receiver) = config.receiver(&digest.receiver) else { return Arc::default() };
+        let Some(receiver) = config.receiver(receiver) else { return Arc::default() };
         let mut unmuted = Vec::new();
         for &id in &digest.members {
             // The time intervals are those of the route that failed.
@@ -119,7 +149,13 @@ impl Fallbacks {
                 .alerts,
             );
         }
-        let reason = match cx.health.failure(name) {
+        let reason = match cx
+            .schedule()
+            .roster()
+            .selected(name, cx.state.now.wall)
+            .chain([name])
+            .find_map(|it| cx.health.failure(it))
+        {
             Some((since, error)) => {
                 let mut time = String::new();
                 write_millis(&mut time, Stamp::utc(since));

@@ -1,8 +1,10 @@
 //! Follows messages after a service has accepted them: records them, [polls](polls) for their
-//! [receipts] and [replies], and ends them. Also sends the [notices] of acknowledgements.
+//! [receipts] and [replies], and ends them. Also sends the [notices] of acknowledgements and
+//! [handoffs].
 //!
 //! The records are shared, so every member can poll. The state here is lost at a restart.
 
+mod handoffs;
 mod notices;
 mod polls;
 pub(super) mod receipts;
@@ -61,6 +63,7 @@ pub(super) struct Following {
     next_at: Option<Instant>,
     polls: Polls,
     notices: Notices,
+    handoffs: handoffs::Handoffs,
     /// The reply codes of recent attempts, each with the hash of its notification and its expiry.
     codes: BTreeMap<u32, (u64, Instant)>,
     /// The messages whose receipts a peer has read, in their old and new versions.
@@ -104,6 +107,7 @@ impl Notifier {
                     self.following.wake_at(now.instant);
                 }
             }
+            (Id::Override(_), ..) => self.check_handoffs(now.instant, cx.state.config),
             (_, None, Content::Acknowledgement(new)) => {
                 self.schedule_notices(cx, new, changed.is_shared);
                 if !cx.records.messages().is_empty() {
@@ -131,6 +135,7 @@ impl Notifier {
         receipts::withdraw(cx, &acknowledged);
         replies::close_acknowledged(cx, &acknowledged);
         self.send_notices(cx);
+        self.send_handoffs(cx);
         self.run_round(cx, ids);
     }
 

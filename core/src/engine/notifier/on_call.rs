@@ -29,6 +29,8 @@ pub(super) struct OnCall {
     /// The alerts with a step that is due and not delivered. They are sent even if the receiver has
     /// had them before.
     pub(super) escalated: Vec<u64>,
+    /// Whether one of these steps is more than the first notification of a person.
+    pub(super) is_escalation: bool,
     /// The alerts that cause no repeat: they are acknowledged, or wait for a step to this receiver.
     pub(super) quiet: Vec<u64>,
     /// Those among them that wait for a step. Only an integration that has them gets them.
@@ -67,20 +69,38 @@ impl Notifier {
         let (schedule, entry, owed) = (cx.schedule(), cx.log.get(key), cx.log.owed(key));
         let is_step_receiver = source.is_some_and(|it| *it != key.receiver);
         let mut found = OnCall { is_step_receiver, ..OnCall::default() };
+        let recipient = schedule.recipient(source, &key.receiver, entry);
+        let is_off_duty = !schedule.schedules.is_empty()
+            && match source {
+                Some(source) => {
+                    recipient.duties.is_empty()
+                        && !config
+                            .extensions()
+                            .split_step_receivers(source)
+                            .0
+                            .contains(&key.receiver)
+                }
+                None => self.fallbacks.is_off_duty(cx, key),
+            };
         for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
             let (hash, stored) = (copy.hash, || cx.state.find(copy).map(|id| cx.state.alert(id)));
             let is_acknowledged =
                 cx.records.acknowledgements().all_active(hash, now).next().is_some();
-            let steps = source.map(|it| schedule.steps(it, hash, &copy.alert));
-            let due_at = schedule.last_due(&steps.unwrap_or_default(), &key.receiver);
+            let steps = source.map(|it| schedule.steps(it, hash, &copy.alert)).unwrap_or_default();
+            let (due_at, step) = schedule.last_due(&steps, &recipient).unzip();
+            let first = step.filter(|it| it.is_first());
             let is_overdue = due_at.is_some_and(|at| {
                 !escalation::is_delivered(entry, hash, at)
                     || has(owed, hash)
                         && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < at)
             });
-            let is_postponed = is_overdue
-                && !has(owed, hash)
-                && (!cx.is_synced || stored().is_some_and(|it| it.is_stale(now)));
+            let is_in_doubt = || match first {
+                // A first notification waits only if the peers may have ended its count.
+                Some(first) => !cx.is_synced && first.since < cx.state.downtime.resumed_at(),
+                None => !cx.is_synced || stored().is_some_and(|it| it.is_stale(now)),
+            };
+            let is_postponed = is_overdue && !has(owed, hash) && is_in_doubt();
+            found.is_escalation |= is_overdue && !is_postponed && first.is_none();
             found.is_postponed |= is_postponed;
             found.escalated.extend((is_overdue && !is_postponed).then_some(hash));
             let waits = if is_step_receiver {
@@ -93,7 +113,9 @@ impl Notifier {
                         && resolution.map(|it| it.at) < cx.log.pending(key).map(|it| it.since)
                         && stored().is_some_and(|it| !it.restored.is_unconfirmed)
                 };
-                is_postponed || due_at.is_none() && !stays()
+                is_postponed || is_off_duty || due_at.is_none() && !stays()
+            } else if is_off_duty && source.is_none() {
+                true
             } else if is_acknowledged && receipts::has_failed(cx, key, hash) {
                 // A phone that did not answer is not called again.
                 true
@@ -165,7 +187,8 @@ fn lacks_first(cx: &Context<'_>, alert: &alert::Entry, failed: &str) -> bool {
         let chain =
             core::iter::successors(first, |it| config.receiver(&it.on_failure.as_ref()?.receiver));
         let mut keys = first.into_iter().flat_map(|it| it.log_keys(group_key(route, alert)));
-        chain.take(config.receivers.len()).any(|it| *it.name == *failed)
+        config.extensions().schedules.target(&route.receiver).is_none()
+            && chain.take(config.receivers.len()).any(|it| *it.name == *failed)
             && !keys.any(|key| cx.log.get(&key).is_some_and(|it| it.fires(alert.nflog_hash)))
     })
 }

@@ -5,15 +5,16 @@
 //! group's key. So a step is muted, deduplicated, retried, repeated and resolved like any other
 //! notification. A group's flush includes these receivers; between flushes, a timer wakes the
 //! group for its next step.
+//!
+//! A step to an `on_call` receiver is also for the channel that it selects now. If the route's own
+//! receiver is one, its person gets a step without a delay.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use super::counts::{end_if_resolved, share_in_group, update_count};
 use crate::{
-    alert::{
-        self,
-        firing::{Cause, End, POST_SPREAD},
-    },
+    alert,
     config::{Config, Receiver},
     engine::{
         context::Context,
@@ -23,12 +24,8 @@ use crate::{
     },
     id::{AlertId, GroupId},
     label::Labels,
-    nflog::{Key, Notified, hashes::has},
-    on_call::{
-        OnCallStore,
-        escalation::{self, Count},
-        record::ON_CALL_RETENTION,
-    },
+    nflog::{Key, hashes::has},
+    on_call::{OnCallStore, escalation},
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
@@ -64,7 +61,7 @@ impl Escalator {
 
     /// Checks all groups at the next timeout.
     pub(super) fn recheck(&mut self, now: Instant, config: &Config) {
-        if !config.extensions().escalations.is_empty() {
+        if config.extensions().has_steps() {
             self.recheck_at = Some(now);
         }
     }
@@ -112,19 +109,23 @@ impl Escalator {
             .filter(|_| cx.has_peers())
             .map(|it| it.log_keys(group_key.clone()));
         let entries: Vec<_> = keys.into_iter().flatten().filter_map(|it| cx.log.get(&it)).collect();
+        let extensions = config.extensions();
+        let is_on_call = extensions.schedules.target(source).is_some();
         for &member in state.members(id) {
             let alert = state.alert(member);
             if alert.alert.is_resolved(now.wall)
-                || cx.schedule().configured(source, &alert.alert).next().is_none()
+                || !is_on_call && cx.schedule().configured(source, &alert.alert).next().is_none()
             {
                 continue;
             }
             let is_muted = flush.alerts.binary_search(&member).is_err();
             end_if_resolved(now.wall, cx.records, source, alert, &entries);
             update_count(state, cx.records, flush, alert, is_muted, occasion);
-            if is_muted {
-                continue;
-            }
+        }
+        if extensions.escalations.iter().any(|it| it.is_per_group && it.receiver == *source) {
+            share_in_group(state, cx.records, flush);
+        }
+        for alert in firing(state, flush) {
             for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
                 let is_missing = |key: Key| {
                     !escalation::is_delivered(cx.log.get(&key), alert.nflog_hash, step.due_at)
@@ -132,6 +133,7 @@ impl Escalator {
                 if step.due_at > now.wall {
                     next = earliest(next, Some(step.due_at));
                 } else if occasion == Occasion::Timer
+                    && !step.is_first()
                     && !overdue.contains(&step.receiver)
                     && config
                         .receiver(&step.receiver)
@@ -141,17 +143,28 @@ impl Escalator {
                 }
             }
         }
+        let named = match occasion {
+            Occasion::Flush => extensions.split_step_receivers(source).0,
+            Occasion::Timer => &overdue,
+        };
+        let mut channels = Vec::new();
+        if !extensions.schedules.is_empty() {
+            next = earliest(next, add_channels(cx, (&group_key, flush), occasion, &mut channels));
+            channels.retain(|it| !named.contains(it));
+        }
         // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
         let pause = if overdue.is_empty() { Duration::ZERO } else { state.groups.pause(id) };
         match next {
             Some(at) => self.timers.set(id, now.instant + at.since(now.wall).max(pause)),
             None => drop(self.timers.clear(id)),
         }
-        let names = match occasion {
-            Occasion::Flush => config.extensions().step_receivers(source),
-            Occasion::Timer => &overdue,
-        };
-        let receivers = names.iter().filter_map(|name| config.receiver(name));
+        if is_on_call
+            && occasion == Occasion::Flush
+            && let Some(at) = held_until(state, flush)
+        {
+            cx.state.groups.schedule_flush(id, at);
+        }
+        let receivers = named.iter().chain(&channels).filter_map(|name| config.receiver(name));
         receivers.map(|it| (it, select(cx, id, it, flush.tick))).collect()
     }
 
@@ -209,78 +222,64 @@ impl Escalator {
     }
 }
 
-/// Ends the count of an alert that fires here, if the log `entries` of its first receiver show that
-/// it has resolved since its last post. The peers have not ended a count that began after that.
-fn end_if_resolved(
-    now: Timestamp,
-    records: &mut OnCallStore,
-    source: &Arc<str>,
-    alert: &alert::Entry,
-    entries: &[&Notified],
-) {
-    let hash = alert.nflog_hash;
-    let resolutions =
-        entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
-    let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
-    let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
-    let old = records.count(source, hash).unwrap_or_default();
-    if old.since.is_some() || old.end.is_none_or(|it| it.at < at) {
-        let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(
-            at,
-            at,
-            Cause::Resolved,
-        )));
-        records.write_count(
-            now,
-            source,
-            hash,
-            Count { not_before: at, since: None, end, ended_since: None },
-        );
-    }
+/// Returns the unmuted alerts of a flush that fire.
+fn firing<'a>(
+    state: &'a StateRef<'_>,
+    flush: &'a Flush<'_>,
+) -> impl Iterator<Item = &'a alert::Entry> {
+    flush
+        .alerts
+        .iter()
+        .map(|id| state.alert(*id))
+        .filter(|it| !it.alert.is_resolved(state.now.wall))
 }
 
-/// Starts, stops or renews the count of a firing alert.
-fn update_count(
-    state: &StateRef<'_>,
-    records: &mut OnCallStore,
-    flush: &Flush<'_>,
-    alert: &alert::Entry,
-    is_muted: bool,
+/// Returns when the warm-up releases an alert whose count, and so whose first page, it holds.
+fn held_until(state: &StateRef<'_>, flush: &Flush<'_>) -> Option<Instant> {
+    let ends = firing(state, flush).filter_map(|it| match state.hold(it)? {
+        Hold::Muted => Some(state.downtime.awaits_posts_until()),
+        Hold::WarmUp => Some(state.downtime.warm_up_ends()),
+        Hold::Stale => None,
+    });
+    ends.min()
+}
+
+/// Adds the receivers that `on_call` keys select for a group: at a flush the current ones and their
+/// predecessors, and at a timer those that a step is overdue for. Returns the next handoff.
+fn add_channels(
+    cx: &Context<'_>,
+    (group_key, flush): (&Arc<str>, &Flush<'_>),
     occasion: Occasion,
-) {
-    let (now, source) = (state.now.wall, &flush.route.receiver);
-    let stored = records.counts(alert.nflog_hash).find(|it| it.0 == source);
-    let (old, expires_at) = stored.map(|it| (it.1, it.2)).unwrap_or_default();
-    let hold = state.hold(alert);
-    let new = if is_muted || hold == Some(Hold::Muted) {
-        // Another route may notify the same receiver while a time interval mutes this one.
-        let is_active_elsewhere = flush.muted_by.as_ref().is_some_and(|it| !it.is_empty())
-            && alert.routes.iter().map(|it| state.config.tree.route(*it)).any(|route| {
-                route.receiver == *source && state.config.muted_by(route, flush.tick).is_empty()
-            });
-        let muted_at = if is_muted { now } else { state.downtime.period().start };
-        let stops = old.since.is_some_and(|at| is_muted || at < muted_at);
-        (stops && !is_active_elsewhere).then(|| old.muted(muted_at))
-    } else if old.since.is_some() {
-        (expires_at < now + ON_CALL_RETENTION / 2).then_some(old)
-    } else {
-        // A peer has seen this firing end. If it saw an expiry, it may have missed a post.
-        let is_over = old.end.is_some_and(|it| {
-            let is_certain = it.cause != Cause::Expired || alert.restored.is_unconfirmed;
-            it.holds() && is_certain && alert.alert.updated_at < it.at
-        });
-        // Only a flush makes a notification due.
-        let starts =
-            occasion == Occasion::Flush && hold.is_none() && !alert.is_stale(now) && !is_over;
-        starts.then(|| {
-            let earlier = End::before(&alert.alert, state.downtime.resumed_at());
-            let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));
-            Count { not_before, ..old }.started(flush.tick)
+    channels: &mut Vec<Arc<str>>,
+) -> Option<Timestamp> {
+    let (config, schedule, source) = (cx.state.config, cx.schedule(), &flush.route.receiver);
+    let (roster, receivers) = (schedule.roster(), schedule.on_call_receivers(source));
+    let selected = receivers.iter().flat_map(|it| roster.selected(it, schedule.now));
+    let is_overdue = |key: Key| {
+        let entry = cx.log.get(&key);
+        let recipient = schedule.recipient(Some(source), &key.receiver, entry);
+        firing(&cx.state, flush).any(|it| {
+            let steps = schedule.steps(source, it.nflog_hash, &it.alert);
+            let due = schedule.last_due(&steps, &recipient);
+            due.is_some_and(|(at, _)| !escalation::is_delivered(entry, it.nflog_hash, at))
         })
     };
-    if let Some(count) = new {
-        records.write_count(now, source, alert.nflog_hash, count);
+    match occasion {
+        Occasion::Flush => {
+            let earlier = cx
+                .log
+                .receivers_among(group_key, config.extensions().split_step_receivers(source).1);
+            channels.extend(selected.chain(earlier).filter(|it| *it != source).cloned());
+        }
+        Occasion::Timer => {
+            let all = selected.filter_map(|it| config.receiver(it));
+            let overdue = all.filter(|it| it.log_keys(group_key.clone()).any(is_overdue));
+            channels.extend(overdue.map(|it| it.name.clone()));
+        }
     }
+    channels.sort_unstable();
+    channels.dedup();
+    receivers.iter().filter_map(|it| roster.next_selection(it, schedule.now)).min()
 }
 
 /// Returns the unmuted alerts of a group for one of its receivers. The receiver of a step gets
@@ -298,6 +297,7 @@ pub(in crate::engine) fn select(
         .log_keys(group_key.clone())
         .map(|it| (cx.log.get(&it), cx.log.owed(&it)))
         .collect();
+    let recipient = schedule.recipient(Some(&route.receiver), &receiver.name, None);
     let is_selected = |id: &AlertId| {
         let alert::Entry { alert, nflog_hash: hash, .. } = cx.state.alert(*id);
         logged
@@ -305,7 +305,7 @@ pub(in crate::engine) fn select(
             .any(|(entry, owed)| entry.is_some_and(|it| it.awaits(*hash)) || has(owed, *hash))
             || !alert.is_resolved(now)
                 && schedule
-                    .last_due(&schedule.steps(&route.receiver, *hash, alert), &receiver.name)
+                    .last_due(&schedule.steps(&route.receiver, *hash, alert), &recipient)
                     .is_some()
     };
     let mut alerts = group.members.to_vec();

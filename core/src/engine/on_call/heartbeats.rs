@@ -16,7 +16,7 @@ use crate::{
     nflog::notified::CLOCK_SKEW_MAX,
     on_call::{
         Heartbeat, HeartbeatStatus, Heartbeats, OnCallStore,
-        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX, NAME_LABEL, Sign},
+        heartbeat::{ALERT_NAME, HEARTBEAT_GAP_DIVISOR, NAME_LABEL, Sign},
         record::{Id, ON_CALL_RETENTION, Record},
     },
     time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
@@ -78,16 +78,18 @@ pub(in crate::engine) enum BeatSource {
     Alert,
     /// As a request of its own, whose response waits for the record.
     Request,
+    /// As such a request that reports a failure, which raises the alert at once.
+    Failure,
 }
 
 fn grace_end(heartbeat: &Heartbeat, now: Timestamp) -> Timestamp {
-    now + heartbeat.timeout.min(HEARTBEAT_GRACE_MAX)
+    now + heartbeat.grace()
 }
 
 /// Returns the history record of the gap that a beat ends, if it is long enough.
 fn gap(status: &HeartbeatStatus, beat: Sign) -> Option<Detail> {
     let (from, heartbeat) = (status.last.at(), &status.heartbeat);
-    (beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR)
+    (!status.last.is_failure() && beat.at().since(from) > heartbeat.timeout / HEARTBEAT_GAP_DIVISOR)
         .then(|| Detail::BeatGap(heartbeat.id().encode(), from, beat.at()))
 }
 
@@ -201,7 +203,7 @@ impl HeartbeatMonitor {
         all
     }
 
-    /// Notes a beat, and adds the resolution of its alert to `posts`.
+    /// Notes a beat or a failure, and adds the change of its alert to `posts`.
     pub(super) fn on_beat(
         &mut self,
         state: &StateRef<'_>,
@@ -213,12 +215,18 @@ impl HeartbeatMonitor {
         let Some(status) = Arc::make_mut(&mut self.statuses).get_mut(index) else { return };
         let schedule = &mut self.schedules[index];
         self.gaps.extend(gap(status, Sign::Beat(now.wall)));
-        status.last = Sign::Beat(now.wall);
+        let has_failed = source == BeatSource::Failure;
+        if has_failed {
+            (status.last, schedule.renew_at) =
+                (Sign::Failed(now.wall, status.last_beat()), now.instant);
+        } else {
+            status.last = Sign::Beat(now.wall);
+        }
         (schedule.is_unwritten, schedule.was_paused) = (true, false);
-        if source == BeatSource::Request || status.is_missing {
+        if source != BeatSource::Alert || status.is_missing {
             schedule.write_at = now.instant;
         }
-        self.check(state, records, index, false, posts);
+        self.check(state, records, index, has_failed, posts);
     }
 
     /// Takes the beat of a peer's record, which `has_won` the merge or not.
@@ -231,7 +239,7 @@ impl HeartbeatMonitor {
             return;
         }
         let (old, is_missing) = (self.statuses[index].last, self.statuses[index].is_missing);
-        let last = old.merge(theirs.at_most(now.wall));
+        let last = old.merge(theirs.at_most(now.wall), has_won);
         if last != old {
             self.gaps.extend(gap(&self.statuses[index], last));
             Arc::make_mut(&mut self.statuses)[index].last = last;
@@ -239,7 +247,7 @@ impl HeartbeatMonitor {
         }
         // A later beat only makes the timer early, which is harmless.
         let is_ahead = theirs.at() > now.wall + CLOCK_SKEW_MAX;
-        if last.at() < old.at() || is_ahead || is_missing && last != old {
+        if last.at() < old.at() || is_ahead || (is_missing || last.is_failure()) && last != old {
             self.timers.set(index, now.instant);
         }
     }

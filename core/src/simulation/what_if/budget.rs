@@ -43,7 +43,15 @@ impl Budget {
     /// Estimates the groups of a replay before it begins, since one turn can create all of them.
     pub(super) fn check_state(script: &Script, config: &Config) -> Result<(), ReplayError> {
         let integrations = |name: &str| config.receiver(name).map_or(0, |it| it.integrations.len());
-        let count = |route| config.receivers_of(route).map(|it| integrations(it)).sum();
+        let count = |route: &crate::route::Route| {
+            let extensions = config.extensions();
+            let named =
+                extensions.split_step_receivers(&route.receiver).0.iter().chain([&route.receiver]);
+            // A schedule notifies one of its people at a time.
+            let person =
+                |name| extensions.schedules.candidates(name).map(|it| integrations(it)).max();
+            named.map(|it| integrations(it) + person(it).unwrap_or(0)).sum()
+        };
         let counts: Vec<usize> = config.tree.iter().map(count).collect();
         let (mut groups, mut routes, mut bytes) = (BTreeSet::new(), Vec::new(), 0);
         for alert in script.firing_alerts() {

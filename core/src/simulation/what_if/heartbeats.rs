@@ -23,7 +23,7 @@ use crate::{
     nflog::Key,
     on_call::{
         Heartbeat,
-        heartbeat::{HEARTBEAT_GAP_DIVISOR, HEARTBEAT_GRACE_MAX},
+        heartbeat::{FAILED, HEARTBEAT_GAP_DIVISOR},
     },
     simulation::{ReplayError, past::read_recorded_config},
     time::{Stamp, Timestamp, duration::format_prometheus},
@@ -49,6 +49,8 @@ struct Gap {
     until: Option<Timestamp>,
     /// The start of the recorded alert, if there was one.
     raised: Option<Timestamp>,
+    /// Whether the job reported a failure, which no timeout delays.
+    has_failed: bool,
 }
 
 /// The recorded versions of each heartbeat, with the times at which they were loaded.
@@ -77,8 +79,9 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
         remove(script, &versions.iter().map(|(_, it)| it.alert_labels.nflog_hash()).collect());
         for (heartbeat, gap) in new.into_iter().flat_map(|it| gaps.iter().map(move |gap| (it, gap)))
         {
-            let start = gap.from + heartbeat.timeout;
-            if add(script, heartbeat, start, gap.until) {
+            let start =
+                gap.raised.filter(|_| gap.has_failed).unwrap_or(gap.from + heartbeat.timeout);
+            if add(script, heartbeat, start, gap) {
                 changes
                     .moved
                     .extend(gap.raised.map(|old| (heartbeat.alert_labels.clone(), start, old)));
@@ -144,17 +147,25 @@ fn gaps(script: &Script, key: &Key, versions: &[(Timestamp, Arc<Heartbeat>)]) ->
         let mut raising = versions.iter().filter(|(_, it)| it.alert_labels == alert.labels);
         let Some((_, old)) = raising.rfind(|(since, _)| *since <= at) else { continue };
         let start = alert.starts_at.at;
+        let has_failed = alert.annotations.get("summary").is_some_and(|it| it.ends_with(FAILED));
         match gaps.last_mut().filter(|it| it.until.is_none()) {
             Some(open) => open.until = alert.is_resolved(at).then_some(at),
             None if alert.is_resolved(at) => {}
-            None => gaps.push(Gap { from: start - old.timeout, until: None, raised: Some(start) }),
+            None => gaps.push(Gap {
+                from: start - old.timeout,
+                until: None,
+                raised: Some(start),
+                has_failed,
+            }),
         }
     }
     for (from, until) in shorter {
         // Reloads may have resolved the alert before the beat, and raised it again.
-        let is_it = |it: &mut Gap| it.raised.is_some_and(|start| from <= start && start <= until);
+        let is_it = |it: &mut Gap| {
+            !it.has_failed && it.raised.is_some_and(|start| from <= start && start <= until)
+        };
         let raised = gaps.extract_if(.., is_it).filter_map(|it| it.raised).min();
-        gaps.push(Gap { from, until: Some(until), raised });
+        gaps.push(Gap { from, until: Some(until), raised, has_failed: false });
     }
     gaps
 }
@@ -196,9 +207,9 @@ fn add(
     script: &mut Script,
     heartbeat: &Heartbeat,
     start: Timestamp,
-    beat: Option<Timestamp>,
+    &Gap { until: beat, has_failed, .. }: &Gap,
 ) -> bool {
-    let at = raised_at(script, start, heartbeat.timeout.min(HEARTBEAT_GRACE_MAX));
+    let at = raised_at(script, start, if has_failed { Duration::ZERO } else { heartbeat.grace() });
     let end = beat.unwrap_or(script.replay_input.ends);
     if end <= at {
         return false;

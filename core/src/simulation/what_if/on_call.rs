@@ -12,7 +12,11 @@ use crate::{
 
 /// Returns a note if people acknowledged alerts, since they might have reacted differently.
 pub(super) fn acknowledgements(script: &Script) -> Option<String> {
-    let has_any = script.steps.iter().any(|it| matches!(it.action, Action::Acknowledge(_)))
+    let is_override = |key| matches!(Id::decode(key), Some(Id::Override(_)));
+    let has_any = script
+        .steps
+        .iter()
+        .any(|it| matches!(&it.action, Action::Acknowledge(it) if !is_override(&it.0)))
         || script
             .first
             .saved
@@ -33,7 +37,9 @@ pub(super) fn untested_steps(config: &Config, tally: &Tally) -> Option<String> {
         let slots: BTreeSet<usize> =
             episodes.flat_map(|(_, it)| &it.received).map(|(slot, _)| *slot).collect();
         for step in &escalation.steps {
-            if !slots.iter().any(|slot| tally.slots[*slot].0.0 == *step.receiver) {
+            if !slots.iter().any(|slot| {
+                config.extensions().schedules.leads_to(&step.receiver, &tally.slots[*slot].0.0)
+            }) {
                 names.insert(format!("{} to {}", escalation.receiver, step.receiver));
             }
         }

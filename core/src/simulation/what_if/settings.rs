@@ -75,10 +75,12 @@ fn is_evaluated(keys: &[&str]) -> bool {
             rest,
         ),
         ["time_intervals" | "mute_time_intervals", rest @ ..] => ("time_intervals", rest),
-        ["escalations", rest @ ..] => ("receiver matchers steps", rest),
+        ["escalations", rest @ ..] => ("receiver matchers steps repeat per", rest),
+        ["people", rest @ ..] => ("via", rest),
+        ["schedules", rest @ ..] => ("location fallback rotations", rest),
         ["maintenance_windows", rest @ ..] => ("matchers during until", rest),
         ["heartbeats", "timeout" | "labels", ..]
-        | ["receivers", "on_failure" | "resolve_muted" | "limit", ..]
+        | ["receivers", "on_call" | "on_failure" | "resolve_muted" | "limit", ..]
         | ["receivers", _, "send_resolved"] => return true,
         _ => return false,
     };

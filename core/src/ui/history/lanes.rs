@@ -254,7 +254,8 @@ impl<'a> Selection<'a> {
         let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
         let clock = Clock::Offset(cx.offset);
         let is_chosen = |alert: u32| self.chosen[alert as usize];
-        let report = Report::of_episodes(self.history, period, &clock, &self.episodes, &is_chosen);
+        let report = Report::of_episodes(self.history, period, &clock, &self.episodes, &is_chosen)
+            .with_people(self.history, Some(&cx.view.config), &is_chosen);
         if self.is_filtered {
             return report;
         }

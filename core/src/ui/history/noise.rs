@@ -12,7 +12,7 @@ use crate::{
         formatting::{CHIP_TEXT_MAX, datetime_local, equals, grouped, short},
         layout,
     },
-    view::noise::{Report, Row},
+    view::noise::{Report, Row, people::PersonRow},
 };
 
 /// The maximum number of rows in each list.
@@ -28,7 +28,7 @@ pub(super) fn section(cx: Context<'_>, report: &Report, receiver: &str) -> Marku
     let routes = report.unused_routes.iter().flatten();
     let routes = routes.map(|(key, receiver)| (format!("{key} to {receiver}"), None));
     let (since, until) = (utc_millis(report.period.0), utc_millis(report.period.1));
-    let csv = [("since", &*since), ("until", &*until), ("format", "csv")];
+    let csv = [("since", &*since), ("until", &*until), ("format", "csv"), ("timezone", "UTC")];
     html! {
         @if !rows.is_empty() {
             section.card.flat aria-labelledby="noise" {
@@ -43,6 +43,7 @@ pub(super) fn section(cx: Context<'_>, report: &Report, receiver: &str) -> Marku
                 } }
                 (layout::and_more(rows.len().saturating_sub(ROWS_MAX), "row"))
             }
+            @if receiver.is_empty() && !report.people.is_empty() { (people(report)) }
             @for note in report.notes() { p.soft { "Note: " (note) "." } }
             p.soft {
                 "To keep an incident as a test of your configuration, run "
@@ -57,6 +58,24 @@ pub(super) fn section(cx: Context<'_>, report: &Report, receiver: &str) -> Marku
         }
         (unused("silences", "Silences that matched no alert", silences.collect()))
         (unused("routes", "Routes that matched no alert", routes.collect()))
+    }
+}
+
+fn people(report: &Report) -> Markup {
+    html! {
+        section.card.flat aria-labelledby="people" {
+            h2.head #people { "Pages per person" }
+            div.wide tabindex="0" role="group" aria-labelledby="people" { table {
+                thead { tr {
+                    th scope="col" { "Person" }
+                    @for heading in PersonRow::HEADINGS { th.num scope="col" { (heading) } }
+                } }
+                tbody { @for (name, row) in &report.people { tr {
+                    th scope="row" { bdi { (name) } }
+                    @for cell in row.cells() { td.num { (cell) } }
+                } } }
+            } }
+        }
     }
 }
 

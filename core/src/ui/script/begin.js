@@ -16,11 +16,19 @@ function dressSettings(form) {
   }
 }
 
-function dressAcknowledge(form) {
+function dressAuthor(form) {
   const { author } = form.elements;
   if (author.readOnly) return;
   author.value ||= recall("defaultCreator", "");
   form.addEventListener("submit", () => remember("defaultCreator", author.value.trim()));
+}
+
+// Makes the time fields of the form that takes a shift use the user's time zone.
+function dressTake(form) {
+  const zone = isLocal() ? Intl.DateTimeFormat().resolvedOptions().timeZone : "UTC";
+  form.elements.zone.value = zone;
+  for (const label of every("[data-zone]", form)) label.textContent = zone;
+  dressAuthor(form);
 }
 
 function nameZone() {
@@ -73,7 +81,8 @@ function begin() {
   for (const details of every("li.row > details[open]")) fill(details);
   for (const [selector, work] of /** @type {[string, any][]} */ ([
     ["#silence", dressSilenceForm],
-    ["#acknowledge", dressAcknowledge],
+    ["#acknowledge", dressAuthor],
+    ["#take", dressTake],
     ["#settings", dressSettings],
     ["#what-if", dressWhatIf],
     ["[data-days]", bringDays],

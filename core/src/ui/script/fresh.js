@@ -3,7 +3,7 @@
 // A refresh must not discard a selection or an interaction in progress.
 const isAway = () =>
   document.hidden ||
-  Boolean(one("dialog[open], #silence, #acknowledge, #settings, #what-if :focus, details.menu[open]"));
+  Boolean(one("dialog[open], #silence, #acknowledge, #take, #settings, #what-if :focus, details.menu[open]"));
 
 function isReading() {
   const main = one("#main");
@@ -40,7 +40,8 @@ async function refresh(force = false) {
   document.title = fresh.title;
   one("link[rel=icon]").href = one("link[rel=icon]", fresh).href;
   const news = one("#main", fresh);
-  if (!force && isReading()) renew(news);
+  // The On-call page has no rows to update in place, and must not show a past shift.
+  if (!force && isReading() && !one(".schedule")) renew(news);
   else replace(news);
 }
 

@@ -3,7 +3,7 @@
 let began = "";
 let lastChosen = null;
 
-const PLACES = { a: "/", s: "/silences", h: "/history", w: "/what-if", t: "/status" };
+const PLACES = { a: "/", s: "/silences", o: "/on-call", h: "/history", w: "/what-if", t: "/status" };
 
 async function showKeys() {
   if (one("dialog")) return;

@@ -7,7 +7,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Clock, NIGHT, Report, Row};
+use super::{Clock, NIGHT, Report, Row, people::PersonRow};
 use crate::{
     history::{gaps_json, time_json},
     silence::Silence,
@@ -117,6 +117,11 @@ impl Report {
         };
         list(&format!("Receiver\t{headings}"), self.receivers.iter().map(line).collect());
         list(&format!("Receiver\tAlert name\t{headings}"), self.rows.iter().map(line).collect());
+        let people = self
+            .people
+            .iter()
+            .map(|(name, row)| format!("{}\t{}", for_terminal(name), row.cells().join("\t")));
+        list(&format!("Person\t{}", PersonRow::HEADINGS.join("\t")), people.collect());
         let silence = |it: &Silence| {
             let text = format!("{}: {}", Self::describe_silence(it), it.comment);
             format!("{}\t{}", for_terminal(&it.id.0), for_terminal(&text))
@@ -156,6 +161,16 @@ impl Report {
             json.list(&self.receivers, row);
             json.key("alerts");
             json.list(&self.rows, row);
+            json.key("people");
+            json.list(&self.people, |json, (name, row)| {
+                json.object(|json| {
+                    json.text("person", name);
+                    json.number("pages", row.pages);
+                    json.number("atNight", row.at_night);
+                    json.number("acknowledged", row.waits.len());
+                    row.median_seconds().inspect(|it| json.number("secondsToAcknowledge", it));
+                });
+            });
             json.key("unusedSilences");
             json.list(&self.unused_silences, |json, silence| {
                 json.object(|json| {
@@ -195,6 +210,12 @@ impl Report {
                 Some(name) => write("alert", [&row.receiver, name], &numbers, ""),
                 None => write("receiver", [&row.receiver, ""], &numbers, ""),
             }
+        }
+        for (name, row) in &self.people {
+            let [pages, at_night, acknowledged, median] = row.cells();
+            let numbers = format!("{pages},{at_night}{}", ",".repeat(Row::FIELDS.len() - 1));
+            let detail = format!("acknowledged: {acknowledged}; time to acknowledge: {median}");
+            write("person", [name, ""], &numbers, &detail);
         }
         let no_numbers = ",".repeat(Row::FIELDS.len());
         for silence in &self.unused_silences {

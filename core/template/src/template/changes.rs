@@ -26,15 +26,33 @@ pub struct Changes {
     pub unacknowledged_for: Duration,
     /// The code with which a reply acknowledges.
     pub reply_code: Option<Text>,
+    /// Who is on call, if the group notifies a schedule.
+    pub duty: Option<Arc<Duty>>,
     /// The fingerprints of the alerts that are omitted to shorten the message, ascending. A `range`
     /// prints nothing for them, but still visits them, so that every count stays true.
     pub omitted: Vec<u64>,
 }
 
+/// Who is on call in a schedule. A name is empty if there is no such person.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Duty {
+    /// The name of the schedule.
+    pub schedule: Text,
+    /// The person on call.
+    pub person: Text,
+    /// The following person of the rotation.
+    pub next: Text,
+}
+
 impl Changes {
     /// Returns a field of a notification or of an alert.
     pub(super) fn field(&self, value: &Value, name: &str) -> Option<Value> {
+        let duty = || self.duty.as_deref().cloned().unwrap_or_default();
         Some(match (value, name) {
+            (Value::Data(_), "OnCall") => Value::Str(duty().person),
+            (Value::Data(_), "OnCallNext") => Value::Str(duty().next),
+            (Value::Data(_), "OnCallSchedule") => Value::Str(duty().schedule),
             (Value::Data(_), "EscalationStep") => Value::int(self.step.into()),
             (Value::Data(_), "UnacknowledgedFor") => Value::text(self.waited()),
             (Value::Data(_), "ReplyCode") => {

@@ -207,8 +207,7 @@ fn why(run: &Run<Observer>, flush: &Flush) -> String {
     if let Some(window) = labels.find_map(|it| view.config.muting_windows(it, flush.at).next()) {
         return format!("muted by maintenance window {}", window.name);
     }
-    let receiver = run.world.config.receivers.iter().find(|r| r.name == flush.receiver);
-    if receiver.is_some_and(|receiver| receiver.integrations.is_empty()) {
+    if run.world.config.discards(&flush.receiver) {
         return format!("receiver {} has no integrations", flush.receiver);
     }
     let resolved = view.alerts.iter().all(|(_, entry)| entry.alert.is_resolved(run.now.wall));

@@ -1,14 +1,18 @@
-//! The events `ack` and `beat`.
+//! The events `ack`, `beat` and `override`, and the people of expectations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
-    on_call::Heartbeat,
+    on_call::{Heartbeat, OverrideError},
+    time::Timestamp,
     yaml::{Cursor, Value},
 };
 
-use super::{fields, matchers, pairs, span, texts};
-use crate::scenario::{AlertSpec, Scenario, Setup, Step};
+use super::{fields, matchers, moment, pairs, span, texts};
+use crate::scenario::{
+    AlertSpec, Scenario, Setup, Step,
+    time::{duration_text, rfc3339_text, shifted},
+};
 
 /// Reads an acknowledgement: only matchers, or a map with matchers, a name and a duration.
 pub(super) fn acknowledgement(value: &Cursor<'_>) -> Option<Step> {
@@ -37,6 +41,59 @@ pub(super) fn beat(value: &Cursor<'_>, setups: &[Setup]) -> Option<Step> {
     let name = name.unwrap_or_default().to_owned();
     check_heartbeats(value, std::slice::from_ref(&name), setups);
     Some(Step::Beat(name, labels.into_iter().flatten().collect()))
+}
+
+/// Reads an override.
+pub(super) fn schedule_override(
+    value: &Cursor<'_>,
+    begins: Timestamp,
+    setups: &[Setup],
+) -> Option<Step> {
+    let fields = fields(value, &["name", "schedule", "person", "starts", "for", "until"]);
+    let text = |key| fields.get(key).and_then(Cursor::text);
+    let has_end = fields.contains_key("for") != fields.contains_key("until");
+    let (Some(schedule), Some(person), true) = (text("schedule"), text("person"), has_end) else {
+        value.note("an override needs `schedule:`, `person:`, and either `for:` or `until:`");
+        return None;
+    };
+    let all = &setups.last()?.config.extensions().schedules;
+    let known = all.get(schedule).ok_or_else(|| OverrideError::UnknownSchedule(schedule.into()));
+    if let Err(error) = known.and_then(|it| all.check_person(it, person)) {
+        value.note(error.to_string());
+    }
+    let mut body = serde_json::json!({"schedule": schedule, "person": person, "createdBy": "test"});
+    for (key, field) in [("starts", "startsAt"), ("until", "endsAt")] {
+        if let Some(time) = fields.get(key) {
+            body[field] = rfc3339_text(shifted(begins, moment(time, begins)?)).into();
+        }
+    }
+    if let Some(duration) = fields.get("for") {
+        body["duration"] = duration_text(span(duration)?).into();
+    }
+    Some(Step::Override { name: text("name").unwrap_or(person).into(), body })
+}
+
+/// Returns the receiver of a person's channel. `via` is optional if there is only one.
+pub(super) fn channel(
+    person: &Cursor<'_>,
+    via: Option<&Cursor<'_>>,
+    setups: &[Setup],
+) -> Option<String> {
+    let name = person.text().unwrap_or_default();
+    let versions = setups.iter().filter_map(|it| it.config.extensions().schedules.person(name));
+    let channels: BTreeMap<&str, &str> =
+        versions.flat_map(|it| &it.via).map(|(via, it)| (&**via, &**it)).collect();
+    let found = match via.and_then(Cursor::text) {
+        Some(via) => channels.get(via),
+        None => channels.values().next().filter(|_| channels.len() == 1),
+    };
+    if channels.is_empty() {
+        person.note(OverrideError::UnknownPerson(name.into()).to_string());
+    } else if found.is_none() {
+        let known = Vec::from_iter(channels.keys().copied()).join(", ");
+        via.unwrap_or(person).note(format!("set `via:` to a channel of {name:?}: {known}"));
+    }
+    found.map(|it| (*it).to_owned())
 }
 
 /// Returns the heartbeats that a test monitors: those that get a beat, and those that it `lists`.

@@ -30,6 +30,12 @@ fn a_change_of_any_key_is_reported() {
     let samples = serde_json::from_slice(&fs::read(SAMPLES).expect("a file")).expect("JSON");
     let schema = Schema { sections: sections(), samples };
     let join = |main: &Value, more: &Value| {
+        // Receivers refer to schedules, and those to people.
+        let mut more = more.clone();
+        for (key, item) in schema.samples["referenced"].as_object().expect("a map") {
+            let own = more[key].as_array().into_iter().flatten();
+            more[key] = own.chain(item.as_array().expect("a list")).cloned().collect();
+        }
         let text = join_extensions(main.to_string().as_bytes(), "x", more.to_string().as_bytes());
         String::from_utf8(text).expect("UTF-8")
     };

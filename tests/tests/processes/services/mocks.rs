@@ -162,7 +162,7 @@ impl State {
     }
 }
 
-pub(super) fn respond(status: u16, body: Value) -> String {
+pub(crate) fn respond(status: u16, body: Value) -> String {
     let length = body.to_string().len();
     format!("HTTP/1.1 {status} -\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}")
 }
@@ -180,7 +180,7 @@ fn assert_keys(message: &Value, sorted: &[&str]) {
     assert!(message.as_object().expect("an object").keys().eq(sorted), "{message}");
 }
 
-pub(super) fn form(text: &str) -> BTreeMap<String, String> {
+pub(crate) fn form(text: &str) -> BTreeMap<String, String> {
     form_urlencoded::parse(text.as_bytes()).into_owned().collect()
 }
 

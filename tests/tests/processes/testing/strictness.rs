@@ -256,3 +256,34 @@ tests:
   expect: [{at: 30s, receiver: pager, firing: A}, {at: 36s, receiver: pager, firing: [B, C]}]";
     check(CONFIG, &[(file, "")]);
 }
+
+#[test]
+fn a_test_asserts_the_person_and_plays_overrides() {
+    let config = "route: {receiver: duty}
+receivers: [{name: duty}, {name: a, log_configs: [{}]}, {name: b, log_configs: [{}]}]";
+    let extensions = "extensions:
+  people: [{name: ann, via: {push: a}}, {name: bob, via: {push: b}}]
+  schedules: [{name: db, location: Europe/Berlin, fallback: a,
+               rotations: [{from: 2027-01-04 09:00, every: 1w, people: [ann, bob]}]}]
+  receivers: [{name: duty, on_call: {schedule: db, via: push}}]
+  escalations: [{receiver: duty, repeat: 1h}]";
+    let file = |events: &str, person: &str| {
+        format!(
+            "{extensions}\ntests: [{{begins: 2027-01-11T08:00:00Z, events: [{events}{{post: A}}], \
+             expect: [{{at: 30s, person: {person}, firing: A}}]}}]"
+        )
+    };
+    let swap = "{override: {schedule: db, person: ann, for: 1h}}, ";
+    check(
+        config,
+        &[
+            (file("", "bob"), ""),
+            (file("", "ann"), "duty (on call: b)"),
+            (file(swap, "ann, via: push"), ""),
+            (file(&format!("{swap}{{expire: ann}}, "), "bob"), ""),
+            (file("", "eve"), "unknown person"),
+            (file("", "bob, via: fax"), "set `via:`"),
+            (file(&swap.replace(", for: 1h", ""), "ann"), "either `for:` or `until:`"),
+        ],
+    );
+}

@@ -14,8 +14,8 @@ use super::{
     users::{USERS, basic},
 };
 
-const PERMISSIONS: [&str; 8] =
-    ["health", "metrics", "read", "post", "acknowledge", "silence", "reload", "admin"];
+const PERMISSIONS: [&str; 9] =
+    ["health", "metrics", "read", "post", "acknowledge", "silence", "override", "reload", "admin"];
 
 pub(super) const PROXY: &str =
     "proxy: {from: [127.0.0.1], user_header: X-User, groups_header: X-Groups}";
@@ -35,6 +35,8 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET HEAD", "/complete", "read"),
     ("GET HEAD", "/history", "read"),
     ("GET HEAD", "/icon.svg", "read"),
+    ("GET HEAD", "/on-call", "read"),
+    ("POST", "/on-call", "override"),
     ("GET HEAD", "/settings", "read"),
     ("GET", "/sign-in", "basic"),
     ("GET HEAD", "/silences", "read"),
@@ -58,16 +60,22 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET", "/api/v2/alerts/groups", "read"),
     ("GET", "/api/v2/alerts/{fingerprint}/explain", "read"),
     ("GET", "/api/v2/heartbeats", "read"),
-    ("POST", "/api/v2/heartbeats/{name}", "post"),
+    ("GET HEAD POST", "/api/v2/heartbeats/{name}", "post"),
+    ("GET HEAD POST", "/api/v2/heartbeats/{name}/{status}", "post"),
     ("GET", "/api/v2/history", "read"),
     ("GET", "/api/v2/history/files", "admin"),
     ("GET", "/api/v2/history/problems", "read"),
     ("GET", "/api/v2/history/report", "read"),
     ("GET", "/api/v2/maintenance-windows", "read"),
     ("GET", "/api/v2/openapi.yaml", "read"),
+    ("GET", "/api/v2/overrides", "read"),
+    ("POST", "/api/v2/overrides", "override"),
+    ("DELETE", "/api/v2/overrides/{id}", "override"),
     ("GET", "/api/v2/receivers", "read"),
     ("GET", "/api/v2/receivers/health", "read"),
     ("POST", "/api/v2/receivers/test", "admin"),
+    ("GET", "/api/v2/schedules", "read"),
+    ("GET", "/api/v2/schedules/{name}/calendar.ics", "read"),
     ("GET", "/api/v2/silence/{silenceID}", "read"),
     ("DELETE", "/api/v2/silence/{silenceID}", "silence"),
     ("GET", "/api/v2/silences", "read"),
@@ -150,7 +158,8 @@ pub(super) fn every_route_needs_its_permission(name: &'static str) {
             .replace("{silenceID}", "00000000-0000-4000-8000-000000000000")
             .replace("{fingerprint}", "0011223344556677")
             .replace("{id}", "1")
-            .replace("{name}", "x");
+            .replace("{name}", "x")
+            .replace("{status}", "0");
         for method in ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] {
             let line = format!("{method} {target}");
             assert_eq!(status(&program, &line, ""), 401, "{line}");
@@ -173,6 +182,28 @@ pub(super) fn every_route_needs_its_permission(name: &'static str) {
     assert!(program.wait_log("Access denied", TIMEOUT));
     let logged = program.log().iter().filter(|line| line.contains("Access denied")).count();
     assert!((21..=60).contains(&logged), "{logged}");
+}
+
+pub(super) fn overrides_are_audited_under_the_name_of_the_user(name: &'static str) {
+    let test = Test::new(name);
+    let rest = "grants: [{users: [ann], may: [read, override]}]
+receivers: [{name: push, log_configs: [{}]}]
+people: [{name: bob, via: {push: push}}]
+schedules:
+- {name: db, location: UTC, fallback: push,
+  rotations: [{from: 2020-01-01, every: 1w, people: [bob]}]}";
+    let (program, ann) = (start(&test, &[PROXY, rest], "", &[]), user("ann"));
+    assert_eq!(status(&program, "POST /on-call", &format!("{ann}Origin: http://other\r\n")), 403);
+    let body = r#"{"schedule": "db", "person": "bob", "duration": "1h", "createdBy": "forged"}"#;
+    let created = parse(&send(&program, "POST /api/v2/overrides", &ann, body));
+    let id = created["overrideID"].as_str().expect("an ID");
+    assert_eq!(parse(&send(&program, "GET /api/v2/overrides", &ann, ""))[0]["createdBy"], "ann");
+    assert_eq!(status(&program, &format!("DELETE /api/v2/overrides/{id}"), &ann), 200);
+    assert!(program.wait_log("override.end", TIMEOUT));
+    for action in ["override.create", "override.end"] {
+        let (parts, log) = ([action, "user=ann", &format!("{id} db: bob")], program.log());
+        assert!(log.iter().any(|line| parts.iter().all(|it| line.contains(it))), "{log:#?}");
+    }
 }
 
 pub(super) fn only_the_proxy_names_users(name: &'static str) {

@@ -14,7 +14,7 @@ use crate::{
     config::{Config, Receiver},
     engine::{
         context::Context,
-        digest::PREFIX,
+        digest::{PREFIX, is_digest},
         notifier::{Notifier, peer_log::has_outlasted, retention::is_past_retention},
         submission::{NO_FLUSH, Submission, hashes},
     },
@@ -41,7 +41,11 @@ impl Notifier {
             let old = old.remove(&receiver.name).filter(|old| old.receiver == on_failure.receiver);
             let (members, hashes, forwarded) =
                 old.map(|it| (it.members, it.hashes, it.forwarded)).unwrap_or_default();
+            let reachable =
+                |name| config.extensions().schedules.reachable(name).into_iter().cloned().collect();
             let digest = Digest {
+                channels: reachable(&on_failure.receiver),
+                watched: reachable(&receiver.name),
                 group_key: format!("{PREFIX}{}", labels_of(&receiver.name)).into(),
                 receiver: on_failure.receiver.clone(),
                 after: on_failure.after,
@@ -63,7 +67,12 @@ impl Notifier {
     /// Returns the receiver that the digest of a key replaces, if that is still configured.
     pub(in crate::engine) fn replaced_receiver(&self, key: &Key) -> Option<&Arc<str>> {
         let found = self.fallbacks.find(&key.group_key);
-        found.filter(|(_, digest)| digest.receiver == key.receiver).map(|(name, _)| name)
+        found
+            .filter(|(_, digest)| {
+                digest.receiver == key.receiver
+                    || digest.channels.binary_search(&key.receiver).is_ok()
+            })
+            .map(|(name, _)| name)
     }
 
     /// Flushes the digests that are due. Poll afterwards.
@@ -76,54 +85,67 @@ impl Notifier {
             .filter(|(_, it)| it.next_flush.is_some_and(|at| at <= now.instant));
         for name in due.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(failed) = config.receiver(&name) else { continue };
-            let Some(receiver) = config.receiver(&self.fallbacks.0[&name].receiver) else {
-                continue;
-            };
-            let group_key = self.update_digest(cx, failed, receiver);
-            let alerts = self.fallbacks.alerts(cx, &group_key);
-            let flush = Submission {
-                group: None,
-                flush_id: NO_FLUSH,
-                hashes: hashes(&alerts),
-                notification: Arc::new(Notification {
-                    receiver: receiver.name.clone(),
-                    group_key: group_key.clone(),
-                    group_labels: labels_of(&name),
-                    route_labels: Labels::empty(),
-                    alerts,
-                    external_url: self.external_url.clone(),
-                    tick: now.wall,
-                    flush: now.wall.parts().0.unsigned_abs(),
-                }),
-                group_interval: GROUP_INTERVAL,
-                repeat_interval: REPEAT_INTERVAL,
-            };
-            for integration in &receiver.integrations {
-                if flush.notification.alerts.is_empty() {
-                    self.withdraw(cx, None, integration.log_key(&group_key, &receiver.name));
-                } else {
-                    self.submit(cx, &flush, integration);
-                }
+            let (digest, roster) = (&self.fallbacks.0[&name], cx.schedule().roster());
+            let current = roster.selected(&digest.receiver, now.wall).chain([&digest.receiver]);
+            let current: Vec<_> = current.filter_map(|it| config.receiver(it)).collect();
+            let mut former = cx.log.receivers_among(&digest.group_key, &digest.channels);
+            former.retain(|name| current.iter().all(|it| it.name != **name));
+            let former = former.into_iter().filter_map(|it| config.receiver(it));
+            let all: Vec<_> = current.iter().copied().chain(former).collect();
+            let group_key = self.update_digest(cx, failed, &current, &all);
+            all.iter().for_each(|it| self.submit_digest(cx, &name, &group_key, it));
+        }
+    }
+
+    fn submit_digest(
+        &mut self,
+        cx: &mut Context<'_>,
+        failed: &str,
+        group_key: &Arc<str>,
+        receiver: &Receiver,
+    ) {
+        let now = cx.state.now;
+        let alerts = self.fallbacks.alerts(cx, group_key, &receiver.name);
+        let flush = Submission {
+            group: None,
+            flush_id: NO_FLUSH,
+            hashes: hashes(&alerts),
+            notification: Arc::new(Notification {
+                receiver: receiver.name.clone(),
+                group_key: group_key.clone(),
+                group_labels: labels_of(failed),
+                route_labels: Labels::empty(),
+                alerts,
+                external_url: self.external_url.clone(),
+                tick: now.wall,
+                flush: now.wall.parts().0.unsigned_abs(),
+            }),
+            group_interval: GROUP_INTERVAL,
+            repeat_interval: REPEAT_INTERVAL,
+        };
+        for integration in &receiver.integrations {
+            if flush.notification.alerts.is_empty() {
+                self.withdraw(cx, None, integration.log_key(group_key, &receiver.name));
+            } else {
+                self.submit(cx, &flush, integration);
             }
         }
     }
 
-    /// Adds the overdue alerts of `failed` to its digest for `receiver`, removes those that are
-    /// done, and schedules the next flush. Returns the digest's group key.
+    /// Adds the overdue alerts of `failed` to its digest for the `current` receivers, removes those
+    /// that are done at `all`, and schedules the next flush. Returns the digest's group key.
     fn update_digest(
         &mut self,
         cx: &mut Context<'_>,
         failed: &Receiver,
-        receiver: &Receiver,
+        current: &[&Receiver],
+        all: &[&Receiver],
     ) -> Arc<str> {
         let now = cx.state.now;
-        let owed = self.owed_to_all(cx, failed, self.fallbacks.0[&failed.name].after);
+        let owed = self.owed_to_all(cx, failed, &self.fallbacks.0[&failed.name]);
         let digest = self.fallbacks.0.get_mut(&failed.name).expect("it is due");
-        let keys: Vec<Key> = receiver
-            .integrations
-            .iter()
-            .map(|it| it.log_key(&digest.group_key, &receiver.name))
-            .collect();
+        let keys: Vec<Key> =
+            all.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect();
         let mut hashes = BTreeSet::new();
         for key in &keys {
             hashes.extend(cx.log.owed(key));
@@ -181,9 +203,11 @@ impl Notifier {
         let is_active = !digest.members.is_empty() || !owed.is_empty();
         digest.next_flush = earliest(next_due, is_active.then(|| now.instant + FALLBACK_INTERVAL));
         let group_key = digest.group_key.clone();
-        if !joined.is_empty() {
-            keys.iter().for_each(|key| cx.log.add_owed(now.wall, key, &joined));
-            self.fallbacks.on_owed(now.instant, &receiver.name);
+        for receiver in current.iter().filter(|_| !joined.is_empty()) {
+            receiver
+                .log_keys(group_key.clone())
+                .for_each(|key| cx.log.add_owed(now.wall, &key, &joined));
+            self.fallbacks.on_owed(now.instant, cx.state.config, &receiver.name);
         }
         group_key
     }
@@ -193,17 +217,18 @@ impl Notifier {
     fn owed_to_all(
         &self,
         cx: &Context<'_>,
-        receiver: &Receiver,
-        after: Duration,
+        failed: &Receiver,
+        digest: &Digest,
     ) -> BTreeMap<u64, Instant> {
-        let now = cx.state.now;
+        let (now, after) = (cx.state.now, digest.after);
         let send_time = |since| self.position_due_at(cx, since).unwrap_or(now.instant);
         let peer_wait = send_time(now.instant).since(now.instant);
         // After a start, the receiver itself is tried first.
         let first_due = send_time(Instant::default()) + after.min(STARTUP_GRACE);
         let warm_due = cx.state.downtime.warm_up_ends() + after.min(STARTUP_GRACE);
         let mut all = BTreeMap::new();
-        for (key, first) in cx.log.all_pending().filter(|(key, _)| key.receiver == receiver.name) {
+        for (key, first) in cx.log.all_pending() {
+            let Some(receiver) = watched(cx.state.config, failed, digest, key) else { continue };
             let keys =
                 receiver.integrations.iter().map(|it| it.log_key(&key.group_key, &receiver.name));
             let Some(pending) = keys.map(|key| cx.log.pending(&key)).collect::<Option<Vec<_>>>()
@@ -221,4 +246,27 @@ impl Notifier {
         }
         all
     }
+}
+
+/// Returns the receiver of a key, if its pending alerts count as failures of `failed`.
+fn watched<'a>(
+    config: &'a Config,
+    failed: &'a Receiver,
+    digest: &Digest,
+    key: &Key,
+) -> Option<&'a Receiver> {
+    if digest.watched.is_empty() {
+        return (key.receiver == failed.name).then_some(failed);
+    }
+    digest.watched.binary_search(&key.receiver).ok()?;
+    // The person may be on call for other teams too.
+    let leads_there = |name: &Arc<str>| {
+        *name == failed.name || config.extensions().has_step_to(name, &failed.name)
+    };
+    let is_own = is_digest(&key.group_key)
+        || config.tree.iter().any(|route| {
+            let rest = key.group_key.strip_prefix(&*route.key);
+            rest.is_some_and(|it| it.starts_with(':')) && leads_there(&route.receiver)
+        });
+    config.receiver(&key.receiver).filter(|_| is_own)
 }

@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use super::{has_ended, hash_of};
 use crate::{
-    delivery::{Basis, End, Failure, Finished},
+    delivery::{Basis, End, Failure, Finished, Plan},
     engine::{
         context::Context, notification_log::alert_keys, notifier::Notifier, submission::side_plan,
     },
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// How long after an acknowledgement its notices are tried. Their records last four times as long.
-const NOTICE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 /// Maximum characters of an author or a label in a text. The rest is cut off.
 const NAME_CHARS_MAX: usize = 64;
@@ -42,8 +42,18 @@ pub(super) struct Notices {
 }
 
 #[derive(Debug)]
+pub(super) enum Subject {
+    /// The acknowledgement with this ID.
+    Acknowledgement(Arc<str>),
+    Handoff {
+        schedule: Arc<str>,
+        person: Arc<str>,
+    },
+}
+
+#[derive(Debug)]
 struct Notice {
-    acknowledgement: Arc<str>,
+    subject: Subject,
     record: Id,
     /// The integration's data, which names the recipients that an attempt has missed.
     stored: BTreeMap<String, Value>,
@@ -111,9 +121,14 @@ impl Notifier {
             // Services that drop duplicates then drop those of other members too.
             notification.tick = of.starts_at;
             let plan = side_plan(now, notification, Arc::new(integration), timeout);
-            let notice = Notice { acknowledgement: of.id.clone(), record, stored: BTreeMap::new() };
-            self.following.notices.running.insert(self.deliveries.open(now.instant, plan), notice);
+            self.open_notice(plan, Subject::Acknowledgement(of.id.clone()), record);
         }
+    }
+
+    /// Opens the delivery of a notice, which writes `record` when it succeeds.
+    pub(super) fn open_notice(&mut self, plan: Plan, subject: Subject, record: Id) {
+        let notice = Notice { subject, record, stored: BTreeMap::new() };
+        self.following.notices.running.insert(self.deliveries.open(plan.due, plan), notice);
     }
 
     /// Returns the acknowledged alerts that were delivered under each key that wants notices.
@@ -149,20 +164,26 @@ impl Notifier {
         else {
             return;
         };
-        let is_due = !self.is_stopping
-            && cx.state.config.wants_notices(&plan.log_key.receiver)
-            && cx.records.get(&notice.record).is_none()
-            && all.get(&notice.acknowledgement).is_some_and(|it| all.is_active(it, now.wall));
+        let mut news = News::default();
+        let is_current = match &notice.subject {
+            Subject::Acknowledgement(id) => all.get(id).is_some_and(|it| {
+                news.kind = NewsKind::Acknowledgement;
+                news.acknowledged =
+                    it.alerts.iter().map(|hash| (*hash, it.created_by.clone())).collect();
+                cx.state.config.wants_notices(&plan.log_key.receiver) && all.is_active(it, now.wall)
+            }),
+            Subject::Handoff { schedule, person } => {
+                news.kind = NewsKind::Handoff;
+                let roster = cx.schedule().roster();
+                roster.schedules.get(schedule).and_then(|it| roster.on_call(it, now.wall))
+                    == Some(person)
+            }
+        };
+        let is_due = is_current && !self.is_stopping && cx.records.get(&notice.record).is_none();
         let decision = match is_due {
             true => Decision::Notify(Reason::Unknown),
             false => Decision::Skip(SkipReason::NothingFiring),
         };
-        let mut news = News::default();
-        news.kind = NewsKind::Acknowledgement;
-        if let Some(it) = all.get(&notice.acknowledgement) {
-            news.acknowledged =
-                it.alerts.iter().map(|hash| (*hash, it.created_by.clone())).collect();
-        }
         self.deliveries.set_news(id, news);
         let basis = Basis { wall: now.wall, entry: None };
         self.deliveries.decided(now.instant, id, basis, decision, notice.stored.clone());
@@ -197,13 +218,8 @@ impl Notifier {
 
 /// Adds the author and the text of the notice to the annotations of alerts.
 fn annotate(alerts: &[NotificationAlert], of: &Acknowledgement) -> Arc<[NotificationAlert]> {
-    let mut text = format!("{} acknowledged", printable(&of.created_by));
     let first = alerts.iter().map(|it| &it.alert.labels).min_by_key(|it| Severity::of(it));
-    let label = |name| first?.get(name);
-    let name = label("alertname").unwrap_or("an alert");
-    for word in [name].into_iter().chain(label("pod").or_else(|| label("instance"))) {
-        text += &format!(" {}", printable(word));
-    }
+    let mut text = format!("{} acknowledged {}", printable(&of.created_by), short_name(first));
     if alerts.len() > 1 {
         text += &format!(" and {} more", alerts.len() - 1);
     }
@@ -215,6 +231,14 @@ fn annotate(alerts: &[NotificationAlert], of: &Acknowledgement) -> Arc<[Notifica
         copy
     });
     annotated.collect()
+}
+
+/// Returns the name of an alert, and its pod or instance.
+pub(super) fn short_name(labels: Option<&Labels>) -> String {
+    let label = |name| labels?.get(name);
+    let name = label("alertname").unwrap_or("an alert");
+    let words = [name].into_iter().chain(label("pod").or_else(|| label("instance")));
+    words.map(printable).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the start of a name, without control characters.

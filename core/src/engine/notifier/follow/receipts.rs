@@ -133,7 +133,11 @@ impl Notifier {
             cx.log.mark_unconfirmed(now.wall, key, hashes);
         }
         cx.log.add_owed(since, key, hashes);
-        self.fallbacks.on_owed(now.instant.before(now.wall.since(since)), &key.receiver);
+        self.fallbacks.on_owed(
+            now.instant.before(now.wall.since(since)),
+            cx.state.config,
+            &key.receiver,
+        );
     }
 }
 

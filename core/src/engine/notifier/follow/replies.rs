@@ -96,7 +96,11 @@ impl Notifier {
         let alerts: Vec<_> = alerts.into_iter().map(|it| cx.state.alert(it)).collect();
         if !alerts.is_empty() && cx.records.acknowledgements().get(&new_id).is_none() {
             let via = format!("{}/{}", message.key.receiver, integration_id_of(&message.key));
-            let (author, comment) = (author(config, reply), format!("Reply to {via}"));
+            let owner = config.extensions().schedules.owner(&message.key.receiver);
+            let (author, comment) = (
+                owner.map_or_else(|| author(config, reply), |it| it.to_string()),
+                format!("Reply to {via}"),
+            );
             let sets = [matchers(&alerts)].into();
             let draft = AcknowledgementDraft::new(sets, (*author).into(), comment.into(), None);
             let object = describe(&new_id, &draft.matcher_sets);

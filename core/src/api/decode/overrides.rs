@@ -1,0 +1,48 @@
+//! `POST /api/v2/overrides`.
+
+use alloc::{format, sync::Arc};
+
+use super::{
+    ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, time,
+    unknown_field,
+};
+use crate::{api::json::lossy, on_call::OverrideDraft, time::duration::parse_prometheus};
+
+const FIELDS: &str = "createdBy, duration, endsAt, person, schedule, startsAt";
+
+/// Reads a posted override. The engine checks its names and its period.
+pub(in crate::api) fn schedule_override(body: &[u8]) -> Result<OverrideDraft, Refusal> {
+    let text = lossy(body);
+    let draft = read(&mut Parser::new(&text)).map_err(|error| malformed("override", &error))?;
+    match (&*draft.schedule, &*draft.person) {
+        ("", _) => Err(required("schedule")),
+        (_, "") => Err(required("person")),
+        _ => Ok(draft),
+    }
+}
+
+fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
+    let mut draft = OverrideDraft::default();
+    parser.object("value of type models.PostableOverride", |parser, key| {
+        match &*key {
+            "schedule" => draft.schedule = name(parser)?,
+            "person" => draft.person = name(parser)?,
+            "createdBy" => draft.created_by = name(parser)?,
+            "startsAt" => draft.starts_at = time(parser)?.map(|it| it.at),
+            "endsAt" => draft.ends_at = time(parser)?.map(|it| it.at),
+            "duration" => {
+                let duration = parser.text(TEXT)?.map(|it| parse_prometheus(&it)).transpose();
+                draft.duration = duration
+                    .map_err(|error| ParseError(format!("{error}; use a duration such as 2h")))?;
+            }
+            _ => return Err(unknown_field(&key, FIELDS)),
+        }
+        Ok(())
+    })?;
+    expect_end(parser)?;
+    Ok(draft)
+}
+
+fn name(parser: &mut Parser<'_>) -> Result<Arc<str>, ParseError> {
+    Ok(parser.text(TEXT)?.unwrap_or_default().into())
+}

@@ -1,0 +1,96 @@
+//! The queries of schedules, their calendars and their overrides.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use super::{Response, params::Params};
+use crate::{
+    on_call::{OverrideError, parse_shift_time},
+    time::{Timestamp, rfc3339::utc_millis},
+    view::View,
+    wire::json::Json,
+};
+
+/// A query about schedules.
+#[derive(Clone, Debug)]
+pub(super) enum ScheduleQuery {
+    /// The timelines from a time, or from now.
+    Timelines(Option<Timestamp>),
+    Calendar {
+        schedule: String,
+        person: Option<String>,
+    },
+    Overrides {
+        with_expired: bool,
+    },
+}
+
+impl ScheduleQuery {
+    pub(super) fn timelines(params: &Params) -> Result<Self, Response> {
+        // 2200-01-01, which leaves room for the last shift within the range of timestamps.
+        let valid = Timestamp::EPOCH..Timestamp::from_parts(7_258_118_400, 0);
+        let read = |text| {
+            parse_shift_time(text, "UTC").ok().filter(|it| valid.contains(it)).ok_or_else(|| {
+                let text = "at in query must be an RFC 3339 timestamp from 1970 to 2199";
+                Response::error(422, 601, text)
+            })
+        };
+        params.all("at").last().map(read).transpose().map(Self::Timelines)
+    }
+
+    pub(super) fn respond(&self, view: &View, now: Timestamp) -> Response {
+        match self {
+            Self::Timelines(at) => Response::json(200, view.roster().json(at.unwrap_or(now))),
+            Self::Calendar { schedule, person } => calendar(view, now, schedule, person.as_deref())
+                .unwrap_or_else(|error| Response::message(404, &error.to_string())),
+            Self::Overrides { with_expired } => overrides(view, now, *with_expired),
+        }
+    }
+}
+
+fn calendar(
+    view: &View,
+    now: Timestamp,
+    name: &str,
+    person: Option<&str>,
+) -> Result<Response, OverrideError> {
+    let schedules = &view.config.extensions().schedules;
+    let schedule =
+        schedules.get(name).ok_or_else(|| OverrideError::UnknownSchedule(name.into()))?;
+    person.map_or(Ok(()), |it| schedules.check_person(schedule, it))?;
+    let response = Response::empty(200)
+        .header("Content-Type", "text/calendar; charset=utf-8")
+        .header("Content-Disposition", format!("attachment; filename=\"{name}.ics\""))
+        .body(view.roster().calendar(schedule, person, now));
+    Ok(Response { compressible: true, ..response })
+}
+
+fn overrides(view: &View, now: Timestamp, with_expired: bool) -> Response {
+    let all = view.overrides().iter().filter(|it| with_expired || now < it.ends_at);
+    let (mut all, mut json) = (Vec::from_iter(all), Json::default());
+    all.sort_by_key(|it| (it.starts_at, it.created_at));
+    json.list(all, |json, it| {
+        let defect = view.roster().defect(it);
+        let state = match defect {
+            _ if it.ends_at <= now => "expired",
+            Some(_) => "ignored",
+            None if it.is_active(now) => "active",
+            None => "pending",
+        };
+        json.object(|json| {
+            json.text("id", &it.id);
+            json.text("schedule", &it.schedule);
+            json.text("person", &it.person);
+            json.text("startsAt", &utc_millis(it.starts_at));
+            json.text("endsAt", &utc_millis(it.ends_at));
+            json.text("createdBy", &it.created_by);
+            json.text("createdAt", &utc_millis(it.created_at));
+            json.text("state", state);
+            defect.inspect(|it| json.text("warning", &it.to_string()));
+        });
+    });
+    Response::json(200, json.text)
+}

@@ -1,0 +1,184 @@
+//! `people` and `schedules`: who can be on call, and when.
+
+mod resolve;
+mod rotation;
+#[cfg(test)]
+mod tests;
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+
+use super::{maintenance::IntervalNames, name, text::location};
+use crate::{
+    interval::{Location, parse_location},
+    on_call::{OnCallSchedule, Person, Schedules},
+    schema::keys,
+    yaml::{Abort, Cursor, decode::SourceLocation},
+};
+
+/// Maximum number of schedules. A page computes the shifts of each. A configuration with more is
+/// rejected.
+const SCHEDULES_MAX: usize = 1_000;
+
+/// Maximum bytes of a person's name, which overrides and acknowledgements store. A configuration
+/// with a longer one is rejected.
+const PERSON_NAME_BYTES_MAX: usize = 128;
+
+/// Both sections as written, with the locations of their references.
+#[derive(Debug, Default)]
+pub(super) struct Sections {
+    settings: Schedules,
+    pub(super) receivers: Vec<(String, SourceLocation)>,
+    intervals: IntervalNames,
+    /// The people in the rotations of each schedule.
+    members: BTreeMap<Arc<str>, Vec<(String, SourceLocation)>>,
+    /// The `handoff_via` of each schedule that has one.
+    handoffs: BTreeMap<Arc<str>, SourceLocation>,
+}
+
+keys! {
+    /// Somebody who can be on call.
+    pub(super) PersonKeys as "person" {
+        /// Unique name. Replies from the person's channels are recorded under it.
+        "name": "string" => required(),
+        /// The person's channels: a name of your choice, such as `push`, and its receiver.
+        "via": {"string"} => required(),
+    }
+}
+
+keys! {
+    /// Who is on call: the person of the newest override, or else of the last active rotation.
+    pub(super) ScheduleKeys as "schedule" {
+        /// Unique name.
+        "name": "string" => required(),
+        /// IANA time zone of the rotations, such as `Europe/Berlin`. Cannot be `Local`.
+        "location": "string" => required(),
+        /// Name of the receiver that is notified while nobody is on call.
+        "fallback": "string" => required(),
+        /// The rotations. To change the team, append one.
+        "rotations": [rotation::RotationKeys] => required(),
+        /// Channel on which a person gets a list of the open alerts when their shift begins.
+        "handoff_via": "string" => or_derived("no message"),
+    }
+}
+
+impl Sections {
+    pub(super) fn read_person(&mut self, at: &Cursor<'_>) -> Result<(), Abort> {
+        let (mut name, mut via) = (Arc::<str>::default(), BTreeMap::new());
+        let before = at.complaints();
+        at.fields(PersonKeys::NAMES, |key, at| {
+            if key == "name" {
+                name = at.text().unwrap_or_default().into();
+            } else {
+                at.entries(|channel, at| {
+                    via.insert(Arc::from(channel), self.read_receiver(&at));
+                    Ok(())
+                })?;
+            }
+            Ok(())
+        })?;
+        if at.complaints() > before {
+            return Ok(());
+        }
+        if name.trim().is_empty() || via.is_empty() {
+            let text = "a person needs name and via; write {name: NAME, via: {push: RECEIVER}}";
+            return Err(at.fail(text));
+        }
+        if name.len() > PERSON_NAME_BYTES_MAX || name.contains(char::is_control) {
+            return Err(at.fail(format!(
+                "invalid person name {name:?}; use up to {PERSON_NAME_BYTES_MAX} bytes without \
+                 control characters"
+            )));
+        }
+        for receiver in via.values() {
+            let owner = self.settings.owners.entry(receiver.clone());
+            owner.or_insert_with(|| Some(name.clone())).take_if(|it| *it != name);
+        }
+        match self.settings.people.insert(name.clone(), Person { name: name.clone(), via }) {
+            Some(_) => Err(at.fail(format!("person {name:?} is not unique; rename one of them"))),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn read_schedules(&mut self, at: &Cursor<'_>) -> Result<(), Abort> {
+        let mut names = BTreeSet::new();
+        at.items(|_, at| self.read_schedule(&at, &mut names)).map(drop)
+    }
+
+    fn read_schedule(
+        &mut self,
+        at: &Cursor<'_>,
+        names: &mut BTreeSet<Arc<str>>,
+    ) -> Result<(), Abort> {
+        let (mut name, mut zone, mut fallback, mut handoff) = (None, None, None, None);
+        let (mut rotations, mut members) = (Vec::new(), Vec::new());
+        let before = at.complaints();
+        at.fields(ScheduleKeys::NAMES, |key, at| {
+            match key {
+                "name" => name = name::read(&at, "schedule", names)?,
+                "location" => zone = Some(read_zone(&at)?),
+                "fallback" => fallback = Some(self.read_receiver(&at)),
+                "handoff_via" => handoff = at.text().map(|it| (Arc::from(it), location(&at))),
+                _ => {
+                    at.items(|_, at| {
+                        rotations.extend(rotation::read(&at, &mut members, &mut self.intervals)?);
+                        Ok(())
+                    })?;
+                }
+            }
+            Ok(())
+        })?;
+        if at.complaints() > before {
+            return Ok(());
+        }
+        let missing =
+            |key, value: &str| at.fail(format!("missing {key} in schedule; add {key}: {value}"));
+        let name = name.ok_or_else(|| missing("name", "NAME"))?;
+        let zone = zone.ok_or_else(|| missing("location", "ZONE, such as Europe/Berlin or UTC"))?;
+        let fallback = fallback.ok_or_else(|| missing("fallback", "RECEIVER"))?;
+        if rotations.is_empty() {
+            return Err(missing("rotations", &format!("[{}]", rotation::EXAMPLE)));
+        }
+        if names.len() > SCHEDULES_MAX {
+            let text = format!("too many schedules: the limit is {SCHEDULES_MAX}; remove some");
+            return Err(at.fail(text));
+        }
+        let (handoff_via, handoff_at) = handoff.unzip();
+        self.handoffs.extend(handoff_at.map(|it| (name.clone(), it)));
+        self.members.insert(name.clone(), members);
+        let schedule = OnCallSchedule {
+            name: name.clone(),
+            rotations: rotations.into_iter().map(|it| it.in_zone(&zone)).collect(),
+            location: zone,
+            fallback,
+            handoff_via,
+            channels: BTreeSet::new(),
+        };
+        self.settings.schedules.insert(name, schedule);
+        Ok(())
+    }
+
+    fn read_receiver(&mut self, at: &Cursor<'_>) -> Arc<str> {
+        let name = at.text().unwrap_or_default();
+        self.receivers.push((name.into(), location(at)));
+        name.into()
+    }
+}
+
+fn read_zone(at: &Cursor<'_>) -> Result<Location, Abort> {
+    let fix = "write an IANA name such as Europe/Berlin or UTC";
+    match at.text().unwrap_or_default() {
+        "" => Err(at.fail(format!("location is empty; {fix}"))),
+        name @ ("Local" | "localtime") => {
+            Err(at.fail(format!("the time zone {name:?} can differ between hosts; {fix}")))
+        }
+        name => {
+            parse_location(name).map_err(|_| at.fail(format!("unknown time zone {name:?}; {fix}")))
+        }
+    }
+}

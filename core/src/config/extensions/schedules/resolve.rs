@@ -1,0 +1,168 @@
+//! Checks the references between people, schedules, receivers and time intervals.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::ToString as _,
+    sync::Arc,
+    vec::Vec,
+};
+
+use super::Sections;
+use crate::{
+    config::{
+        extensions::maintenance::check_intervals,
+        raw::{self, receiver::Receiver, receiver_options::OptionsByName},
+    },
+    notify::notice,
+    on_call::{OverrideError, Schedules},
+    schema::Warning,
+    yaml::{Problem, decode::SourceLocation},
+};
+
+type Receivers<'a> = BTreeMap<&'a str, &'a Receiver>;
+
+impl Sections {
+    /// Adds the `on_call` keys of the receivers, checks all references, and returns the settings.
+    pub(in crate::config::extensions) fn resolve(
+        &mut self,
+        main: &raw::File,
+        options: &OptionsByName,
+        problems: &mut Vec<Problem>,
+    ) -> Schedules {
+        let mut all = core::mem::take(&mut self.settings);
+        let targets = options.iter().filter_map(|(name, it)| Some((name, it.on_call.as_ref()?)));
+        for (name, (target, at)) in targets.clone() {
+            problems.extend(use_channel(&mut all, &target.schedule, &target.via, at).err());
+            all.targets.insert((**name).into(), target.clone());
+        }
+        for (name, at) in &self.handoffs {
+            let via = all.schedules[name].handoff_via.clone().unwrap_or_default();
+            problems.extend(use_channel(&mut all, name, &via, at).err());
+        }
+        for schedule in all.iter() {
+            for (name, at) in &self.members[&schedule.name] {
+                let error = all.check_person(schedule, name).err();
+                problems.extend(error.map(|it| at.problem("", it.to_string())));
+            }
+        }
+        check_intervals(&self.intervals, main, problems);
+        if all.is_empty() {
+            return all;
+        }
+        let receivers = by_name(main);
+        for (name, (_, at)) in targets {
+            problems.extend(cycle(&all, &receivers, name).map(|last| {
+                let text = format!(
+                    "receiver {name:?} leads back to itself through {last:?}; name another \
+                     receiver in the fallback, via or on_failure that forms the cycle"
+                );
+                at.problem("", text)
+            }));
+        }
+        all
+    }
+
+    /// Returns the warnings about settings with which somebody is not notified.
+    pub(in crate::config::extensions) fn missed(
+        &self,
+        all: &Schedules,
+        main: &raw::File,
+    ) -> Vec<Warning> {
+        let mut found = Vec::new();
+        if self.receivers.is_empty() {
+            return found;
+        }
+        let receivers = by_name(main);
+        let entries = |name: &str| receivers.get(name).map_or(&[][..], |it| &it.entries);
+        for (name, at) in &self.receivers {
+            if entries(name).is_empty() && all.target(name).is_none() {
+                let text = format!(
+                    "receiver {name:?} has no integrations, so it notifies nobody; add one"
+                );
+                found.push(Warning(at.problem("", text)));
+            }
+        }
+        for (name, at) in &self.handoffs {
+            let schedule = &all.schedules[name];
+            let channel = |it: &Arc<str>| all.person(it)?.via.get(schedule.handoff_via.as_ref()?);
+            for name in schedule.members().into_iter().filter_map(channel) {
+                if entries(name).iter().all(|it| notice::settings(&it.kind).is_none()) {
+                    let text = format!(
+                        "receiver {name:?} cannot send a handoff message; use a channel with a \
+                         chat, email, SMS, push or webhook integration"
+                    );
+                    found.push(Warning(at.problem("", text)));
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the warnings about settings that may not mean what they seem to.
+    pub(in crate::config::extensions) fn advice(
+        &self,
+        main: &raw::File,
+        options: &OptionsByName,
+    ) -> Vec<Warning> {
+        let mut found = Vec::new();
+        for (name, at) in &self.intervals {
+            let mut defined = main.mute_time_intervals.iter().chain(&main.time_intervals);
+            if defined.any(|it| it.name == *name && it.specs.iter().any(|it| it.location.is_none()))
+            {
+                let text = format!(
+                    "time interval {name:?} has no location, so it means UTC and not the \
+                     schedule's time zone; add location to it"
+                );
+                found.push(Warning(at.problem("", text)));
+            }
+        }
+        for (name, it) in options.iter().filter(|it| it.1.on_call.is_some()) {
+            if let Some((_, at)) = &it.limit
+                && main.receivers.iter().any(|it| it.name == *name && it.entries.is_empty())
+            {
+                let text = "limit applies only to a receiver's own integrations; move it to the \
+                            receivers of the people";
+                found.push(Warning(at.problem("", text)));
+            }
+        }
+        found
+    }
+}
+
+fn by_name(main: &raw::File) -> Receivers<'_> {
+    main.receivers.iter().map(|it| (&*it.name, it)).collect()
+}
+
+/// Records that the people of a schedule need a channel.
+fn use_channel(
+    all: &mut Schedules,
+    schedule: &Arc<str>,
+    via: &Arc<str>,
+    at: &SourceLocation,
+) -> Result<(), Problem> {
+    let unknown = || at.problem("", OverrideError::UnknownSchedule(schedule.clone()).to_string());
+    let schedule = all.schedules.get_mut(schedule).ok_or_else(unknown)?;
+    if !all.people.values().any(|it| it.via.contains_key(via)) {
+        let text =
+            format!("unknown channel {via:?}; add it to each person's via, or check the spelling");
+        return Err(at.problem("", text));
+    }
+    schedule.channels.insert(via.clone());
+    Ok(())
+}
+
+/// Returns the last receiver on a path from `start` back to it.
+fn cycle<'a>(all: &'a Schedules, receivers: &Receivers<'a>, start: &'a str) -> Option<&'a str> {
+    let (mut seen, mut pending) = (BTreeSet::new(), Vec::from([start]));
+    while let Some(name) = pending.pop() {
+        let fallback = receivers.get(name).and_then(|it| Some(&*it.on_failure.as_ref()?.receiver));
+        for next in all.candidates(name).map(|it| &**it).chain(fallback) {
+            if next == start {
+                return Some(name);
+            }
+            pending.extend(seen.insert(next).then_some(next));
+        }
+    }
+    None
+}

@@ -1,0 +1,166 @@
+//! Starts, stops, moves and shares the counts of escalations.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+
+use super::escalator::Occasion;
+use crate::{
+    alert::{
+        self,
+        firing::{Cause, End, POST_SPREAD},
+    },
+    engine::{
+        pipeline::Flush,
+        state::{Hold, StateRef},
+    },
+    nflog::Notified,
+    on_call::{
+        OnCallStore,
+        escalation::{Count, GroupStart},
+        record::ON_CALL_RETENTION,
+    },
+    time::Timestamp,
+};
+
+/// Ends the count of an alert that fires here, if the log `entries` of its first receiver show that
+/// it has resolved since its last post. The peers have not ended a count that began after that.
+pub(super) fn end_if_resolved(
+    now: Timestamp,
+    records: &mut OnCallStore,
+    source: &Arc<str>,
+    alert: &alert::Entry,
+    entries: &[&Notified],
+) {
+    let hash = alert.nflog_hash;
+    let resolutions =
+        entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
+    let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
+    let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
+    let old = records.count(source, hash).unwrap_or_default();
+    if old.since.is_some() || old.end.is_none_or(|it| it.at < at) {
+        let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(
+            at,
+            at,
+            Cause::Resolved,
+        )));
+        records.write_count(now, source, hash, Count { not_before: at, end, ..Count::default() });
+    }
+}
+
+/// Starts, stops or renews the count of a firing alert.
+pub(super) fn update_count(
+    state: &StateRef<'_>,
+    records: &mut OnCallStore,
+    flush: &Flush<'_>,
+    alert: &alert::Entry,
+    is_muted: bool,
+    occasion: Occasion,
+) {
+    let (now, source) = (state.now.wall, &flush.route.receiver);
+    let find = |records: &OnCallStore| {
+        let (mut own, mut has_others) = <((Count, Timestamp), bool)>::default();
+        for (receiver, count, expires_at) in records.counts(alert.nflog_hash) {
+            if receiver == source {
+                own = (count, expires_at);
+            } else {
+                has_others |= count.since.is_some();
+            }
+        }
+        (own, has_others)
+    };
+    let (mut stored, has_others) = find(records);
+    if has_others {
+        follow_rename(state, records, alert);
+        stored = find(records).0;
+    }
+    let (old, expires_at) = stored;
+    let hold = state.hold(alert);
+    let new = if is_muted || hold == Some(Hold::Muted) {
+        // Another route may notify the same receiver while a time interval mutes this one.
+        let is_active_elsewhere = flush.muted_by.as_ref().is_some_and(|it| !it.is_empty())
+            && alert.routes.iter().map(|it| state.config.tree.route(*it)).any(|route| {
+                route.receiver == *source && state.config.muted_by(route, flush.tick).is_empty()
+            });
+        let muted_at = if is_muted { now } else { state.downtime.period().start };
+        let stops = old.since.is_some_and(|at| is_muted || at < muted_at);
+        (stops && !is_active_elsewhere).then(|| old.muted(muted_at))
+    } else if old.since.is_some() {
+        (expires_at < now + ON_CALL_RETENTION / 2).then_some(old)
+    } else {
+        // A peer has seen this firing end. If it saw an expiry, it may have missed a post.
+        let is_over = old.end.is_some_and(|it| {
+            let is_certain = it.cause != Cause::Expired || alert.restored.is_unconfirmed;
+            it.holds() && is_certain && alert.alert.updated_at < it.at
+        });
+        // A person's first notification needs the count, and is due even for a stale alert.
+        let is_current =
+            !alert.is_stale(now) || state.config.extensions().schedules.target(source).is_some();
+        // Only a flush makes a notification due.
+        let starts = occasion == Occasion::Flush && hold.is_none() && is_current && !is_over;
+        starts.then(|| {
+            let earlier = End::before(&alert.alert, state.downtime.resumed_at());
+            let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));
+            Count { not_before, ..old }.started(flush.tick)
+        })
+    };
+    if let Some(count) = new {
+        records.write_count(now, source, alert.nflog_hash, count);
+    }
+}
+
+/// Moves the running counts of receivers that no longer exist to the alert's current receivers.
+#[cold]
+fn follow_rename(state: &StateRef<'_>, records: &mut OnCallStore, alert: &alert::Entry) {
+    let (now, config, hash) = (state.now.wall, state.config, alert.nflog_hash);
+    let orphans =
+        records.counts(hash).filter(|it| it.1.since.is_some() && config.receiver(it.0).is_none());
+    let orphans: Vec<_> = orphans.map(|it| (it.0.clone(), it.1)).collect();
+    let Some(earliest) = orphans.iter().map(|it| it.1).min_by_key(|it| it.since) else { return };
+    for source in alert.routes.iter().map(|it| &config.tree.route(*it).receiver) {
+        if config.extensions().escalates(source)
+            && records.count(source, hash).is_none_or(|it| it.since.is_none())
+        {
+            records.write_count(now, source, hash, earliest);
+        }
+    }
+    orphans.iter().for_each(|(name, it)| records.write_count(now, name, hash, it.muted(now)));
+}
+
+/// Gives the unattended alerts of a group the earliest start among those that match the same
+/// escalations with `per: group`. An alert that has ended since the last flush still passes it on.
+pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, flush: &Flush<'_>) {
+    let (now, source) = (state.now.wall, &flush.route.receiver);
+    let schedule = state.config.step_schedule(records, now);
+    let shared = schedule.escalations.iter().filter(|it| it.is_per_group && it.receiver == *source);
+    let mut sets = BTreeMap::<Vec<bool>, (Timestamp, Vec<_>)>::new();
+    for entry in flush.alerts.iter().map(|id| state.alert(*id)) {
+        let (alert, hash) = (&entry.alert, entry.nflog_hash);
+        let Some(count) = records.count(source, hash) else { continue };
+        let (since, ended_at) = match (count.since, count.ended_since.zip(count.end)) {
+            (Some(since), _) => (since, alert.is_resolved(now).then_some(alert.ends_at.at)),
+            (None, Some((since, end))) if alert.is_resolved(now) => (since, Some(end.at)),
+            (None, _) => continue,
+        };
+        let own = schedule.start(hash, since);
+        let is_unattended = ended_at.map_or(own <= now, |at| {
+            own < at && flush.tick <= at + flush.route.group_interval + POST_SPREAD
+        });
+        let matches: Vec<_> = shared.clone().map(|it| it.matchers.matches(&alert.labels)).collect();
+        if is_unattended && matches.contains(&true) {
+            let (earliest, firing) = sets.entry(matches).or_insert((own, Vec::new()));
+            *earliest = count.group_start(own).min(*earliest);
+            firing.extend(ended_at.is_none().then_some((hash, count, own)));
+        }
+    }
+    for (since, firing) in sets.into_values() {
+        for (hash, count, own) in firing.into_iter().filter(|it| since < it.1.group_start(it.2)) {
+            // It must win a merge with the version that it replaces.
+            let own = count.group.map_or(own, |it| it.own.max(own));
+            records.write_count(
+                now,
+                source,
+                hash,
+                Count { group: Some(GroupStart { since, own }), ..count },
+            );
+        }
+    }
+}

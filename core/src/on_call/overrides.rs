@@ -1,0 +1,181 @@
+//! Overrides of schedules: their fields, their validation and their index.
+
+use alloc::{collections::BTreeMap, sync::Arc};
+use core::time::Duration;
+
+use thiserror::Error;
+
+use super::Schedules;
+use crate::{nflog::notified::next, time::Timestamp};
+
+/// Maximum overrides that have not ended. Every member stores and gossips them; more are rejected.
+const OVERRIDES_MAX: usize = 1_000;
+
+/// Maximum stored overrides, including ended ones. More are rejected.
+const STORED_OVERRIDES_MAX: usize = 10_000;
+
+/// Maximum days from the creation of an override to its end. A later end is rejected.
+const OVERRIDE_DAYS_MAX: u64 = 400;
+
+/// Maximum length of an override's author. A longer one is rejected.
+const OVERRIDE_AUTHOR_BYTES_MAX: usize = 256;
+
+/// A period in which a person is on call regardless of the rotations.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Override {
+    /// Its ID, a UUID.
+    pub id: Arc<str>,
+    /// The name of the schedule.
+    pub schedule: Arc<str>,
+    /// The name of the person.
+    pub person: Arc<str>,
+    /// Its first instant.
+    pub starts_at: Timestamp,
+    /// When it ends or was ended. One that was ended before its start has no duration.
+    pub ends_at: Timestamp,
+    /// Its author.
+    pub created_by: Arc<str>,
+    /// When it was created. Among overlapping ones the newest wins, and then the greatest ID.
+    pub created_at: Timestamp,
+}
+
+/// An override as it was requested. It needs either `ends_at` or `duration`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OverrideDraft {
+    /// The name of the schedule.
+    pub schedule: Arc<str>,
+    /// The name of the person.
+    pub person: Arc<str>,
+    /// The author.
+    pub created_by: Arc<str>,
+    /// The start. Without one, or with one in the past, the override starts now.
+    pub starts_at: Option<Timestamp>,
+    /// The end.
+    pub ends_at: Option<Timestamp>,
+    /// The time from the requested start to the end.
+    pub duration: Option<Duration>,
+}
+
+/// Why an override is rejected or ignored.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum OverrideError {
+    /// No schedule has this name.
+    #[error("unknown schedule {0:?}; define it under schedules, or check the spelling")]
+    UnknownSchedule(Arc<str>),
+    /// No person has this name.
+    #[error("unknown person {0:?}; define them under people, or check the spelling")]
+    UnknownPerson(Arc<str>),
+    /// This person lacks this channel.
+    #[error("person {0:?} has no channel {1:?}, which the schedule uses; add it to their via")]
+    NoChannel(Arc<str>, Arc<str>),
+    /// The author is missing or too long.
+    #[error("an override needs an author of at most {OVERRIDE_AUTHOR_BYTES_MAX} bytes")]
+    Author,
+    /// It has neither an end nor a duration, or both.
+    #[error("an override needs an end; give either an end time or a duration")]
+    NoEnd,
+    /// Its end is not after its start, or has passed.
+    #[error("the end of an override must be after its start and in the future")]
+    EarlyEnd,
+    /// Its end is too far ahead.
+    #[error("an override must end within {OVERRIDE_DAYS_MAX} days; add a rotation instead")]
+    LateEnd,
+    /// The maximum number of overrides exists.
+    #[error(
+        "too many overrides: the limit is {OVERRIDES_MAX}, or {STORED_OVERRIDES_MAX} with the \
+         ended ones that are still stored; end some, or add a rotation instead"
+    )]
+    TooMany,
+}
+
+/// The overrides of one schedule, by ID.
+type ById = BTreeMap<Arc<str>, Arc<Override>>;
+
+/// All known overrides, including ended ones. Clones are cheap (copy-on-write).
+#[derive(Clone, Debug, Default)]
+pub struct Overrides(Option<Arc<BTreeMap<Arc<str>, ById>>>);
+
+impl Override {
+    /// Returns whether a time is in its period.
+    pub fn is_active(&self, at: Timestamp) -> bool {
+        (self.starts_at..self.ends_at).contains(&at)
+    }
+
+    /// Returns the override as ended now, unless it has ended already.
+    pub(crate) fn ended(&self, now: Timestamp) -> Option<Self> {
+        let starts_at = self.starts_at.min(now);
+        (now < self.ends_at).then(|| Self { starts_at, ends_at: now, ..self.clone() })
+    }
+}
+
+impl OverrideDraft {
+    /// Creates a draft without times.
+    pub fn new(schedule: Arc<str>, person: Arc<str>, created_by: Arc<str>) -> Self {
+        Self { schedule, person, created_by, ..Self::default() }
+    }
+
+    pub(crate) fn accept(
+        &self,
+        now: Timestamp,
+        schedules: &Schedules,
+        known: &Overrides,
+        id: Arc<str>,
+    ) -> Result<Override, OverrideError> {
+        let Self { schedule, person, created_by, .. } = self.clone();
+        let unknown = || OverrideError::UnknownSchedule(schedule.clone());
+        schedules.check_person(schedules.get(&schedule).ok_or_else(unknown)?, &person)?;
+        if created_by.trim().is_empty() || created_by.len() > OVERRIDE_AUTHOR_BYTES_MAX {
+            return Err(OverrideError::Author);
+        }
+        let requested = self.starts_at.unwrap_or(now);
+        let after_duration = self.duration.map(|it| requested + it);
+        let ends_at = self.ends_at.xor(after_duration).ok_or(OverrideError::NoEnd)?;
+        let starts_at = requested.max(now);
+        if ends_at <= starts_at {
+            return Err(OverrideError::EarlyEnd);
+        }
+        if ends_at > now + Duration::from_secs(OVERRIDE_DAYS_MAX * 86_400) {
+            return Err(OverrideError::LateEnd);
+        }
+        if known.iter().filter(|it| now < it.ends_at).count() >= OVERRIDES_MAX
+            || known.iter().count() >= STORED_OVERRIDES_MAX
+        {
+            return Err(OverrideError::TooMany);
+        }
+        // It wins over those that its author could see, even if a faster clock created them.
+        let created_at = known.of(&schedule).map(|it| next(it.created_at)).fold(now, Ord::max);
+        Ok(Override { id, schedule, person, starts_at, ends_at, created_by, created_at })
+    }
+}
+
+impl Overrides {
+    /// Returns all overrides, sorted by schedule and ID.
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<Override>> {
+        self.0.iter().flat_map(|it| it.values()).flat_map(BTreeMap::values)
+    }
+
+    /// Returns the overrides of a schedule, sorted by ID.
+    pub fn of<'a>(&'a self, schedule: &str) -> impl Iterator<Item = &'a Arc<Override>> + use<'a> {
+        self.0.as_ref().and_then(|it| it.get(schedule)).into_iter().flat_map(BTreeMap::values)
+    }
+
+    /// Returns the override with this ID.
+    pub fn get(&self, id: &str) -> Option<&Arc<Override>> {
+        self.0.as_ref()?.values().find_map(|it| it.get(id))
+    }
+
+    pub(crate) fn insert(&mut self, new: Arc<Override>) {
+        let all = Arc::make_mut(self.0.get_or_insert_default());
+        all.entry(new.schedule.clone()).or_default().insert(new.id.clone(), new);
+    }
+
+    pub(super) fn remove(&mut self, id: &str) {
+        Arc::make_mut(self.0.get_or_insert_default()).retain(|_, own| {
+            own.remove(id);
+            !own.is_empty()
+        });
+    }
+}

@@ -1,0 +1,189 @@
+//! The On-call page: who is on call, the shifts of four weeks, and the overrides.
+
+mod form;
+
+use alloc::{format, string::String, sync::Arc, vec::Vec};
+
+use maud::{Markup, html};
+
+use super::{
+    context::{About, Context, link},
+    layout::{self, Head, Tab},
+    rendered::Rendered,
+};
+use crate::{
+    access::Permission,
+    on_call::{OnCallSchedule, Shift, timeline::TIMELINE},
+    time::{
+        Stamp, Timestamp,
+        rfc3339::{parse_rfc3339, write_nanos},
+    },
+};
+
+/// The path of the page, and of its forms.
+pub(crate) const PATH: &str = "/on-call";
+
+/// Maximum shifts listed for each of several schedules. A link leads to all of them.
+const OVERVIEW_SHIFTS_MAX: usize = 6;
+
+/// The query of the page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Choice {
+    schedule: Option<String>,
+    /// The start and the end of the shift to take.
+    shift: Option<(Timestamp, Timestamp)>,
+}
+
+impl Choice {
+    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>) -> Self {
+        let time = |name| Some(parse_rfc3339(&last(name)?).ok()?.at);
+        Self { schedule: last("schedule"), shift: time("start").zip(time("end")) }
+    }
+}
+
+/// Returns the link to one schedule, or to all.
+pub(crate) fn schedule_link(about: About<'_>, name: Option<&str>) -> String {
+    link(about, PATH, name.map(|it| ("schedule", it)).as_slice())
+}
+
+pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
+    let name = choice.schedule.as_deref();
+    let all = cx.view.config.extensions().schedules.iter();
+    let shown: Vec<_> = all.filter(|it| name.is_none_or(|name| *it.name == *name)).collect();
+    let is_unknown = shown.is_empty() && name.is_some();
+    let main = match (&*shown, choice.shift) {
+        ([schedule], Some(shift)) => form::form(cx, schedule, shift),
+        _ => html! {
+            h1 { "On-call" }
+            @for warning in cx.view.roster().warnings(cx.now) {
+                p.warning { "Warning: " (warning) "." }
+            }
+            @if shown.is_empty() {
+                p.empty {
+                    (if is_unknown { "No schedule has this name." } else { "No schedules." })
+                    " Define people and schedules in the extensions file."
+                }
+            }
+            @let limit = if shown.len() == 1 { usize::MAX } else { OVERVIEW_SHIFTS_MAX };
+            @for schedule in &shown { (section(cx, schedule, limit)) }
+            (overrides(cx, name))
+            @if name.is_some() { p { a href=(schedule_link(cx.about, None)) { "All schedules" } } }
+        },
+    };
+    let page = layout::frame(cx, Head::new(Tab::OnCall, "On-call"), &main);
+    Rendered::html(if is_unknown { 404 } else { 200 }, page)
+}
+
+fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
+    let (roster, name) = (cx.view.roster(), &*schedule.name);
+    let (on_call, next) = (roster.on_call(schedule, cx.now), roster.next(schedule, cx.now));
+    let shifts = roster.timeline(schedule, cx.now);
+    html! {
+        section.card.flat.schedule aria-label=(name) {
+            h2.head {
+                bdi { (name) }
+                a.end href=(cx.link(&format!("/api/v2/schedules/{name}/calendar.ics"), &[])) {
+                    "Calendar"
+                }
+            }
+            dl.sums {
+                div { dt { "On call now" } dd { (who(schedule, on_call)) } }
+                div { dt { "Next (backup)" } dd { (who(schedule, next)) } }
+            }
+            (chart(cx, schedule, &shifts))
+            ol.shifts { @for shift in shifts.iter().take(limit) { (row(cx, schedule, shift)) } }
+            @if shifts.len() > limit {
+                p.more {
+                    a href=(schedule_link(cx.about, Some(name))) { "All " (shifts.len()) " shifts" }
+                }
+            }
+        }
+    }
+}
+
+fn who(schedule: &OnCallSchedule, person: Option<&Arc<str>>) -> Markup {
+    html! { @match person {
+        Some(name) => bdi { (name) },
+        None => { bdi { (schedule.fallback) } " (fallback)" },
+    } }
+}
+
+/// Draws one lane per person. Screen readers get the same facts from the list.
+fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Markup {
+    let percent = |at: Timestamp| at.since(cx.now).div_duration_f64(TIMELINE).min(1.0) * 100.0;
+    let mut people = Vec::new();
+    for person in shifts.iter().map(|it| it.person.as_ref()) {
+        if !people.contains(&person) {
+            people.push(person);
+        }
+    }
+    html! {
+        div.weeks aria-hidden="true" {
+            small {
+                span { "Now" }
+                @for week in 1..4 { span { "+" (week * 7) "d" } }
+            }
+            @for person in people {
+                span { (who(schedule, person)) }
+                svg {
+                    @for x in ["25%", "50%", "75%"] { line.grid x1=(x) x2=(x) y2="100%" {} }
+                    @for it in shifts.iter().filter(|it| it.person.as_ref() == person) {
+                        @let (from, until) = (percent(it.starts_at), percent(it.ends_at));
+                        rect.gap[person.is_none()].taken[it.override_id.is_some()]
+                            x=(format!("{from:.2}%")) y="4" height="16" rx="2"
+                            width=(format!("{:.2}%", (until - from).max(0.3))) {}
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn row(cx: Context<'_>, schedule: &OnCallSchedule, shift: &Shift) -> Markup {
+    let [start, end] = [shift.starts_at, shift.ends_at].map(exact);
+    let query = [("schedule", &*schedule.name), ("start", &*start), ("end", &*end)];
+    html! { li {
+        div {
+            b { (who(schedule, shift.person.as_ref())) }
+            @if shift.override_id.is_some() { span.tag.by { "override" } }
+            small { (period(cx, shift.starts_at, shift.ends_at)) }
+        }
+        @if cx.may(Permission::Override) {
+            a.btn href=(cx.link(PATH, &query)) { "Take this shift" }
+        }
+    } }
+}
+
+/// Lists the overrides that have not ended, including those that a newer one hides.
+fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
+    let mut all = Vec::from_iter(cx.view.overrides().iter());
+    all.retain(|it| cx.now < it.ends_at && schedule.is_none_or(|name| *it.schedule == *name));
+    all.sort_by_key(|it| it.starts_at);
+    html! { @if !all.is_empty() {
+        form.card.flat #overrides method="post" action=(schedule_link(cx.about, schedule)) {
+            h2.head { "Overrides" }
+            ul.shifts { @for it in all { li {
+                div {
+                    b { bdi { (it.person) } } " for " bdi { (it.schedule) }
+                    small {
+                        (period(cx, it.starts_at, it.ends_at)) ", by " bdi { (it.created_by) }
+                    }
+                }
+                @if cx.may(Permission::Override) {
+                    button type="submit" name="expire" value=(it.id) { "End override" }
+                }
+            } } }
+        }
+    } }
+}
+
+fn period(cx: Context<'_>, start: Timestamp, end: Timestamp) -> Markup {
+    html! { @if start <= cx.now { "Now" } @else { (cx.time(start)) } " until " (cx.time(end)) }
+}
+
+/// Formats a time without rounding, which would leave a sliver of a shift to its old holder.
+fn exact(at: Timestamp) -> String {
+    let mut text = String::new();
+    write_nanos(&mut text, Stamp::utc(at));
+    text
+}

@@ -1,0 +1,104 @@
+//! The part of the noise report about people: their pages, and how soon they acknowledge.
+
+use alloc::{
+    collections::BTreeMap,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::Report;
+use crate::{
+    config::Config,
+    history::{EventKind, HistoryFilter, RecordedHistory, on_call::AcknowledgementEvent},
+    time::{Timestamp, duration::format_prometheus},
+};
+
+/// The counts of one person.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PersonRow {
+    /// Notifications with a firing alert that were delivered to the person's own channels.
+    pub(super) pages: usize,
+    pub(super) at_night: usize,
+    /// The time from the first page to each of the person's acknowledgements, ascending.
+    pub(super) waits: Vec<Duration>,
+}
+
+/// For each alert, when each person was first paged since it began or was last acknowledged.
+type Unanswered<'a> = BTreeMap<u32, BTreeMap<&'a Arc<str>, Timestamp>>;
+
+impl PersonRow {
+    /// The headings of [`cells`](Self::cells).
+    pub(crate) const HEADINGS: [&str; 4] =
+        ["Pages", "At night", "Acknowledged", "Time to acknowledge"];
+
+    pub(crate) fn cells(&self) -> [String; 4] {
+        let median = self.median_seconds().map(|it| format_prometheus(Duration::from_secs(it)));
+        let [pages, at_night, acknowledged] =
+            [self.pages, self.at_night, self.waits.len()].map(|it| it.to_string());
+        [pages, at_night, acknowledged, median.unwrap_or_else(|| "-".into())]
+    }
+
+    pub(super) fn median_seconds(&self) -> Option<u64> {
+        let last = self.waits.len().checked_sub(1)?;
+        Some(((self.waits[last / 2] + self.waits[last.div_ceil(2)]) / 2).as_secs())
+    }
+}
+
+impl Report {
+    /// Adds the people of a configuration who were paged about an alert that `is_chosen`.
+    pub(crate) fn with_people(
+        mut self,
+        history: &RecordedHistory,
+        config: Option<&Config>,
+        is_chosen: &dyn Fn(u32) -> bool,
+    ) -> Self {
+        let schedules = config.map(|it| &it.extensions().schedules);
+        let Some(schedules) = schedules.filter(|it| it.people().next().is_some()) else {
+            return self;
+        };
+        let (since, until) = self.period;
+        let filter = HistoryFilter { until: Some(until), ..HistoryFilter::default() };
+        let answers = history.acknowledgement_events(&filter).into_iter();
+        let mut answers = answers.filter(|it| !it.is_expiry).peekable();
+        let mut unanswered = Unanswered::new();
+        for event in history.events.iter().filter(|it| it.time() <= until) {
+            let at = event.time();
+            while let Some(answer) = answers.next_if(|it| it.at < at) {
+                self.count_answer(&answer, &mut unanswered);
+            }
+            if let EventKind::Ends { alert, .. } = event.what {
+                unanswered.remove(&alert);
+            }
+            let EventKind::Told(index) = event.what else { continue };
+            let sent = &history.told[index as usize];
+            let person = schedules.owner(&history.text(sent.receiver));
+            let Some(person) = person.filter(|_| sent.error.is_empty()) else { continue };
+            let alerts = history.notified_alerts(sent).iter();
+            let mut firing = alerts.filter(|it| !it.1 && is_chosen(it.0)).peekable();
+            if at >= since && firing.peek().is_some() {
+                let row = self.people.entry(person.clone()).or_default();
+                row.pages += 1;
+                row.at_night += usize::from(self.clock.is_night(at));
+            }
+            for (alert, _) in firing {
+                unanswered.entry(*alert).or_default().entry(person).or_insert(at);
+            }
+        }
+        answers.for_each(|it| self.count_answer(&it, &mut unanswered));
+        self.people.values_mut().for_each(|it| it.waits.sort_unstable());
+        self
+    }
+
+    fn count_answer(&mut self, event: &AcknowledgementEvent, unanswered: &mut Unanswered<'_>) {
+        let answer = &event.acknowledgement;
+        let pages = event.alerts.iter().filter_map(|it| unanswered.remove(it)).flatten();
+        let own = pages.filter(|it| it.0.eq_ignore_ascii_case(&answer.created_by));
+        if let Some((person, at)) = own.min_by_key(|it| it.1)
+            && event.at >= self.period.0
+        {
+            self.people.entry(person.clone()).or_default().waits.push(answer.starts_at.since(at));
+        }
+    }
+}
