@@ -258,7 +258,7 @@ fn a_broken_template_blocks_a_notification_only_in_required_fields() {
     assert!(checked > 60, "only {checked}");
 }
 
-/// Returns the setting that gives `value` to a field of docs/FIELDS.md.
+/// Returns the setting that gives `value` to a field of docs/reference/fields.md.
 fn setting(field: &str, value: &str) -> String {
     match field {
         "actions" | "fields" if value.is_empty() => format!("{field}: []"),
@@ -281,7 +281,7 @@ fn setting(field: &str, value: &str) -> String {
 
 #[test]
 fn every_documented_constraint_is_enforced_with_a_warning() {
-    let manual = include_str!("../../docs/FIELDS.md").replace('`', "");
+    let manual = include_str!("../../docs/reference/fields.md").replace('`', "");
     let section = manual.split("\n## ").find(|it| it.starts_with("Constraints")).unwrap();
     let rows: Vec<&str> = section.lines().filter(|line| line.starts_with("| ")).skip(1).collect();
     assert!(rows.len() > 60, "only {}", rows.len());

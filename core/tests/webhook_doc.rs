@@ -1,4 +1,4 @@
-//! Checks that each example in `docs/WEBHOOK.md` loads and posts the body shown below it.
+//! Checks that each example in `docs/INTEGRATIONS.md` loads and posts the body shown below it.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -21,7 +21,7 @@ fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
 }
 
 fn read(text: &str) -> Config {
-    let origin = Origin { file: "WEBHOOK.md", directory: "" };
+    let origin = Origin { file: "INTEGRATIONS.md", directory: "" };
     let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
@@ -80,7 +80,7 @@ fn post(config: &Config) -> Exchange {
 
 #[test]
 fn examples_post_the_documented_bodies() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/WEBHOOK.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/INTEGRATIONS.md");
     let text = fs::read_to_string(path).unwrap();
     let configs = blocks(&text, "yaml");
     let bodies = blocks(&text, "json");

@@ -1,4 +1,4 @@
-//! Alerts of a large organisation, sharded over clusters by a label (docs/SCALING.md). Each is
+//! Alerts of a large organisation, sharded over clusters by a label (docs/LIMITS.md). Each is
 //! notified once by its own cluster, and the loss of one cluster affects no other.
 
 use campana_sim::{

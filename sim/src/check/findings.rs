@@ -29,8 +29,8 @@ pub struct Violation {
     pub text: String,
 }
 
-/// A documented reason why a notification may be late, missing or sent again. RESULTS.md gives the
-/// rule and the bound of each.
+/// A documented reason why a notification may be late, missing or sent again.
+/// docs/development/SIMULATION.md gives the rule and the bound of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Allowance {
     /// The group's timer has another phase than Alertmanager's.

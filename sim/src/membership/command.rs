@@ -11,8 +11,8 @@ use super::report::{Plan, report};
 
 const USAGE: &str = "usage: campana-sim membership [--nodes N]... [--seeds N] [--jobs N] [--write]";
 
-/// Runs the measurements, and prints the tables or writes them to `sim/MEMBERSHIP.md` in the source
-/// tree. Progress goes to stderr.
+/// Runs the measurements, and prints the tables or writes them to `docs/development/MEMBERSHIP.md`
+/// in the source tree. Progress goes to stderr.
 ///
 /// # Errors
 /// The arguments are invalid, a measurement did not finish, or the output cannot be written.
@@ -39,7 +39,7 @@ pub(crate) fn command(arguments: &[String]) -> Result<(), String> {
     };
     let text = report(&plan, progress, || began.elapsed()).map_err(|error| error.to_string())?;
     if writes {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("MEMBERSHIP.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/development/MEMBERSHIP.md");
         fs::write(&path, text).map_err(|error| format!("{}: {error}", path.display()))
     } else {
         io::stdout().write_all(text.as_bytes()).map_err(|error| error.to_string())

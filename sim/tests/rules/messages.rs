@@ -1,4 +1,4 @@
-//! The default messages and their links (docs/SERVICES.md).
+//! The default messages and their links (docs/INTEGRATIONS.md).
 
 use std::{fmt::Write as _, time::Duration};
 

@@ -3,7 +3,7 @@
 //! Each line of `tests/golden/*.jsonl` has a request and Alertmanager's response. campana's
 //! response must be equal, or the difference must be listed with its reason in [`ACCEPTED`]. Error
 //! messages are not compared, because campana's are more detailed. With `UPDATE_GOLDEN=1` the table
-//! is written to `docs/CONFORMANCE.md`.
+//! is written to `docs/development/CONFORMANCE.md`.
 #![allow(clippy::disallowed_methods, reason = "tests read and write golden files")]
 
 use std::{
@@ -360,7 +360,7 @@ fn results_match_alertmanager_recordings() {
     let shown = wrong.iter().take(20).copied().collect::<Vec<_>>().join("\n\n");
     assert!(wrong.is_empty(), "{} results differ without a reason:\n\n{shown}", wrong.len());
     if env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(directory("../docs/CONFORMANCE.md"), table).expect("written");
+        fs::write(directory("../docs/development/CONFORMANCE.md"), table).expect("written");
     }
 }
 

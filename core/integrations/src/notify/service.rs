@@ -59,8 +59,8 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     #[doc(hidden)]
     const PLACEHOLDER: &'static str = "";
 
-    /// The constraints that the service puts on fields. docs/FIELDS.md lists them with their
-    /// sources, and [`AttemptContext::render`] enforces them.
+    /// The constraints that the service puts on fields. docs/reference/fields.md lists them with
+    /// their sources, and [`AttemptContext::render`] enforces them.
     #[doc(hidden)]
     const CONSTRAINTS: &'static [Rule] = &[];
 

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::notify::integration::{CONSTRAINTS, LISTS};
 
-const MANUAL: &str = include_str!("../../../../../docs/FIELDS.md");
+const MANUAL: &str = include_str!("../../../../../docs/reference/fields.md");
 
 #[test]
 fn every_integration_is_in_the_manual() {
@@ -14,7 +14,10 @@ fn every_integration_is_in_the_manual() {
     assert_eq!(known, LISTS);
     // The default is no constraints, so the manual must confirm that an integration has none.
     for (name, _) in CONSTRAINTS {
-        assert!(MANUAL.contains(&format!("`{name}`")), "docs/FIELDS.md does not mention {name}");
+        assert!(
+            MANUAL.contains(&format!("`{name}`")),
+            "docs/reference/fields.md does not mention {name}"
+        );
     }
 }
 
