@@ -121,13 +121,6 @@ pub enum Event<'a> {
 }
 
 impl Schedule {
-    /// Returns how far a member's wall clock is ahead at a time.
-    pub(crate) fn clock_error(&self, member: usize, at: f64) -> f64 {
-        let clock = self.clocks.get(member).copied().unwrap_or_default();
-        let steps = self.clock_steps.iter().filter(|it| it.1 == member && it.0 <= at);
-        clock.offset + clock.drift * at + steps.map(|it| it.2).sum::<f64>()
-    }
-
     /// Returns the events up to the end of the run, in order.
     pub fn events(&self) -> Vec<(f64, Event<'_>)> {
         let mut events = vec![(self.link.lossy_until, Event::Network)];

@@ -117,6 +117,19 @@ fn new_firings(path: &Path<'_>, found: &mut Findings) {
     }
 }
 
+/// Returns when a repeat is due. Above a limit, that is once per window (rule 11).
+fn repeat_due(path: &Path<'_>, last: f64) -> f64 {
+    let Path { facts, webhook, member, .. } = *path;
+    let due = last + facts.settings.repeat_interval;
+    let Some((count, per)) = facts.schedule.limit(facts.role(webhook)) else { return due };
+    let window =
+        Span::new(due - per, due + facts.tick() + facts.lateness() + 2.0 * facts.cluster.skew);
+    let own = facts.run.attempts.iter().filter(|it| (it.webhook, it.member) == (webhook, member));
+    let counted =
+        own.filter(|it| !it.is_summary && !it.firing.is_empty() && window.contains(it.at));
+    if counted.count() < count { due } else { due.max(last + per) }
+}
+
 fn repeats(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
     let unattended = state
@@ -126,11 +139,8 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
         .minus(&facts.cluster.reloading[member]);
     let all: Vec<_> =
         facts.attempts(webhook, alert).filter(|it| it.response.is_success()).collect();
-    // A repeat above a limit is due once per window (rule 11).
-    let window = facts.schedule.limit(facts.role(webhook)).map_or(0.0, |(_, per)| per);
-    let interval = facts.settings.repeat_interval.max(window);
     for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
-        let from = facts.finished(it) + interval + 2.0 * facts.cluster.skew;
+        let from = repeat_due(path, facts.finished(it)) + 2.0 * facts.cluster.skew;
         let next = all.get(index + 1).map_or(NEVER, |it| it.at);
         let due = Span::new(from, from + facts.tick());
         // A restored alert causes no repeat in a cluster until it is posted again (rule 6).

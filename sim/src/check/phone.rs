@@ -97,7 +97,9 @@ fn receipts(facts: &Facts<'_>, page: &Page, log: &PageLog, case: Case<'_>) {
 /// Returns when a firing has ended on every member. By a clock that is behind, its only resolved
 /// post ends in the future, so the later end of the post before it stays, as in Alertmanager.
 fn latest_end(facts: &Facts<'_>, firing: Span) -> f64 {
-    firing.until + if facts.cluster.skew > 0.0 { 4.0 * Page::RESEND } else { 0.0 }
+    let is_behind =
+        (0..facts.schedule.members).any(|it| facts.schedule.clock_offset(it, firing.until) < 0.0);
+    firing.until + if is_behind { 4.0 * Page::RESEND } else { 0.0 }
 }
 
 /// Returns whether all members, their links and the polls work throughout a period.

@@ -93,7 +93,7 @@ fn effect(
         return [post.at; 4];
     }
     let outages = || cluster.schedule.outages_of(member).filter(|it| it.span.from >= post.at);
-    let lag = |at| skew.min(0.002 - cluster.schedule.clock_error(member, at));
+    let lag = |at| skew.min(0.002 - cluster.schedule.clock_offset(member, at));
     // A clock that is behind takes a resolution for a renewal, and a lost write undoes it.
     let is_effective = |it: &&Update| {
         let mut undone = outages().filter(|outage| outage.span.from >= it.at);
