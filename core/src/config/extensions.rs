@@ -262,6 +262,12 @@ impl File {
         let missed = self.schedules.missed(&settings.schedules, main);
         self.warnings.extend(missed.iter().cloned().chain(self.schedules.advice(main, options)));
         self.missed.extend(missed);
+        self.warnings.extend(escalations::invisible_steps(
+            &settings.escalations,
+            &self.receiver_names,
+            main,
+            &settings.schedules,
+        ));
         settings.step_receivers =
             escalations::step_receivers(&settings.escalations, &settings.schedules);
         settings.original = self.print(printed).into();

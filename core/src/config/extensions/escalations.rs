@@ -11,10 +11,10 @@ use core::time::Duration;
 
 use super::text::location;
 use crate::{
-    config::raw::fields::add_matchers,
+    config::raw::{self, fields::add_matchers},
     label::Matchers,
     on_call::{Escalation, EscalationStep, Schedules},
-    schema::{Context, keys, read_duration},
+    schema::{Context, Warning, keys, read_duration},
     time::duration::format_prometheus,
     yaml::{Abort, Cursor, decode::SourceLocation},
 };
@@ -66,9 +66,8 @@ pub(super) fn read(
             match key {
                 "receiver" => receiver = read_name(&at, &mut names.sources),
                 "repeat" => repeat = read_duration(&at)?,
-"per" => is_per_group = match at.text() { None | Some("alert") => false, Some("group") => true,
-Some(it) => return Err(at.fail(format!("unknown per {it:?}; write alert or group"))) },
-"matchers" => add_matchers(&mut matchers, &at, context)?,
+                "per" => is_per_group = read_per(&at)?,
+                "matchers" => add_matchers(&mut matchers, &at, context)?,
                 _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut names.steps))?,
             }
             Ok(())
@@ -92,6 +91,15 @@ Some(it) => return Err(at.fail(format!("unknown per {it:?}; write alert or group
         Ok(())
     })?;
     Ok(all)
+}
+
+/// Returns whether the count is per group.
+fn read_per(at: &Cursor<'_>) -> Result<bool, Abort> {
+    match at.text() {
+        None | Some("alert") => Ok(false),
+        Some("group") => Ok(true),
+        Some(it) => Err(at.fail(format!("unknown per {it:?}; write alert or group"))),
+    }
 }
 
 fn check_repeat(at: &Cursor<'_>, repeat: Duration, steps: &[EscalationStep]) -> Result<(), Abort> {
@@ -160,6 +168,41 @@ fn add_step(
     }
     steps.push(step);
     Ok(())
+}
+
+/// The services that add a notification to the open incident of its group, and page nobody.
+const INCIDENT_SYSTEMS: [&str; 4] = ["incidentio", "opsgenie", "pagerduty", "victorops"];
+
+/// Warns of escalations with a step that only updates an incident which they have opened before.
+pub(super) fn invisible_steps(
+    all: &[Escalation],
+    names: &Names,
+    main: &raw::File,
+    schedules: &Schedules,
+) -> Vec<Warning> {
+    let kinds = |name: &str| {
+        let receiver = main.receivers.iter().find(|it| *it.name == *name);
+        Vec::from_iter(receiver.into_iter().flat_map(|it| &it.entries).map(|it| &it.kind))
+    };
+    let found = all.iter().zip(&names.sources).filter_map(|(escalation, (_, location))| {
+        let mut earlier = kinds(&escalation.receiver);
+        let step = escalation.steps.iter().find(|step| {
+            let own = kinds(&step.receiver);
+            let is_update = own.iter().all(|it| {
+                INCIDENT_SYSTEMS.contains(&it.name())
+                    && (escalation.repeat.is_some() || earlier.contains(it))
+            });
+            earlier.extend(&own);
+            is_update && !own.is_empty() && schedules.target(&step.receiver).is_none()
+        })?;
+        let text = format!(
+            "notifying receiver {:?} again only updates its open incident, which pages nobody; \
+             use that service's escalation policy, or a step to another service or routing key",
+            step.receiver
+        );
+        Some(Warning(location.problem("", text)))
+    });
+    found.collect()
 }
 
 /// The other receivers that the groups of a receiver can notify.
