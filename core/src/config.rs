@@ -257,10 +257,15 @@ impl Config {
         self.limits.get(receiver).copied()
     }
 
+    /// Returns the integration of a log key.
+    pub(crate) fn integration(&self, key: &nflog::Key) -> Option<&Arc<Integration>> {
+        let mut all = self.receiver(&key.receiver)?.integrations.iter();
+        all.find(|it| *it.name == *key.integration && it.index == key.index)
+    }
+
     /// Returns whether the integration of a log key exists and has `send_resolved`.
     pub(crate) fn sends_resolved(&self, key: &nflog::Key) -> bool {
-        let mut all = self.receiver(&key.receiver).into_iter().flat_map(|it| &it.integrations);
-        all.any(|it| *it.name == *key.integration && it.index == key.index && it.send_resolved)
+        self.integration(key).is_some_and(|it| it.send_resolved)
     }
 
     /// Formats [`untold`](Self::untold) like a [`ConfigError`]: one line per warning, with the file

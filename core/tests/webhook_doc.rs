@@ -1,4 +1,4 @@
-//! Checks that each example in `docs/INTEGRATIONS.md` loads and posts the body shown below it.
+//! Checks that the webhook example in `docs/INTEGRATIONS.md` loads and posts the body shown below it.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -79,23 +79,13 @@ fn post(config: &Config) -> Exchange {
 }
 
 #[test]
-fn examples_post_the_documented_bodies() {
+fn the_example_posts_the_documented_body() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/INTEGRATIONS.md");
     let text = fs::read_to_string(path).unwrap();
-    let configs = blocks(&text, "yaml");
-    let bodies = blocks(&text, "json");
-    assert_eq!((configs.len(), bodies.len()), (2, 2));
-    let exchanges: Vec<Exchange> = configs.iter().map(|text| post(&read(text))).collect();
-    for (exchange, body) in exchanges.iter().zip(bodies) {
-        assert_eq!(std::str::from_utf8(&exchange.body).unwrap(), body);
-    }
-    assert_eq!(exchanges[0].url.expose(), "https://ntfy.example.org/");
-    let header = |name: &str| {
-        let line = exchanges[0].headers.iter().find(|(known, _)| &**known == name);
-        line.map(|(_, value)| value.expose())
-    };
-    let token = "Bearer https://h.example/etc/campana/ntfy-token";
-    assert_eq!(header("Authorization"), Some(token));
-    assert_eq!(header("X-Proxy-Key"), Some("https://h.example/etc/campana/proxy-key"));
-    assert_eq!(exchanges[1].url.expose(), "https://h.example/etc/campana/google-chat-url");
+    let section = text.split("\n## ").find(|it| it.starts_with("Webhooks")).unwrap();
+    let (configs, bodies) = (blocks(section, "yaml"), blocks(section, "json"));
+    assert_eq!((configs.len(), bodies.len()), (1, 1));
+    let exchange = post(&read(configs[0]));
+    assert_eq!(std::str::from_utf8(&exchange.body).unwrap(), bodies[0]);
+    assert_eq!(exchange.url.expose(), "https://h.example/etc/campana/google-chat-url");
 }

@@ -82,6 +82,8 @@ fn seeds_that_have_found_bugs_pass() {
         schedule
     });
     assert!(passing_cases(DELIVERED, schedules) > 0);
+    let limited = Schedule { rota: None, ..generate(Profile::Mixed, 1384) };
+    assert!(passing_cases(DELIVERED, [limited]) > 0);
 }
 
 #[test]

@@ -154,15 +154,19 @@ impl Engine {
                     );
                 }
             }
-            if matches!(transition, Transition::Refired(_)) && self.replication.has_peers() {
-                refired.extend(start.map(|at| (id, at)));
+            if matches!(transition, Transition::Refired(_))
+                && (self.replication.has_peers() || !self.state.config().limits.is_empty())
+            {
+                refired.push((id, start));
             }
             if is_recorded {
                 self.report(now, &Observation::Grouped(id));
             }
         }
         self.state.recycle(known);
-        self.check_refired(now, &refired);
+        if !refired.is_empty() {
+            self.check_refired(now, &refired);
+        }
         Stored { errors, firing, waits }
     }
 
@@ -235,13 +239,21 @@ impl Engine {
     }
 
     /// Forces a notification for alerts that fire again while the log lists them as firing, if an
-    /// unreachable peer may have sent their resolution.
-    fn check_refired(&mut self, now: Now, refired: &[(AlertId, Timestamp)]) {
-        let Some(cluster) = self.replication.cluster() else { return };
-        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
+    /// unreachable peer may have sent their resolution, or if only a limit has held that back.
+    fn check_refired(&mut self, now: Now, refired: &[(AlertId, Option<Timestamp>)]) {
+        let (config, mut records) = (self.state.config(), Vec::new());
         let alerts =
             refired.iter().filter_map(|(id, at)| Some((self.state.alerts().get(*id)?, *at)));
-        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, has_gap);
+        if let Some(cluster) = self.replication.cluster().filter(|_| self.replication.has_peers()) {
+            let has_gap = |_: &_, at| !cluster.have_stayed(now.instant.before(now.wall.since(at)));
+            let alerts = alerts.clone().filter_map(|(alert, start)| Some((alert, start?)));
+            records = self.nflog.mark_earlier_firings(now, config, alerts, has_gap);
+        }
+        if !config.limits.is_empty() {
+            let is_held = |key: &_, _| self.notifier.is_summarized(key);
+            let alerts = alerts.map(|(alert, _)| (alert, Timestamp::MAX));
+            records.extend(self.nflog.mark_earlier_firings(now, config, alerts, is_held));
+        }
         records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
     }
 
@@ -287,7 +299,8 @@ impl Engine {
         let alerts = starts
             .iter()
             .filter_map(|(id, it)| Some((self.state.alerts().get(*id)?, it.starts_at.at)));
-        let records = self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_| true);
+        let records =
+            self.nflog.mark_earlier_firings(now, self.state.config(), alerts, |_, _| true);
         records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
     }
 
@@ -666,8 +679,8 @@ impl Engine {
         Handled::Journaled(result, "the acknowledgement was expired")
     }
 
-    /// Merges a recorded acknowledgement, as if a peer had sent it.
-    pub(crate) fn replay_acknowledgement(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
+    /// Merges a recorded acknowledgement or override, as if a peer had sent it.
+    pub(crate) fn replay_record(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
         self.merge_entry(now, record.0.clone(), record.1.clone(), Source::Stream);
         self.drain(now, Scope::Changes);
     }

@@ -67,8 +67,8 @@ pub(crate) enum Detail {
     Stopping,
     /// An action of a user, or a refusal. Queries skip it, so only admins can read it.
     Audit(AuditRecord),
-    /// A log record was written: an override, an acknowledgement, or a peer's note that one of its
-    /// alerts has resolved. The record has its own format number.
+    /// A log record was written: an acknowledgement, or a peer's note that one of its alerts has
+    /// resolved. The record has its own format number.
     Acknowledgement(nflog::Key, nflog::Entry),
     /// A heartbeat, given by the key of its record, had no beat between these times. Only gaps of
     /// more than half its timeout are recorded.
@@ -78,6 +78,8 @@ pub(crate) enum Detail {
     NewStart,
     /// An acknowledgement stopped covering some of its alerts, or covers them again.
     Coverage(Coverage),
+    /// An override was created or ended. The record has its own format number.
+    Override(nflog::Key, nflog::Entry),
 }
 
 /// A change of the alerts that an acknowledgement covers.

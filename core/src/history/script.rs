@@ -80,8 +80,8 @@ pub(crate) enum Action {
     Reapply,
     /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
     Reloaded(Vec<Arc<str>>, bool),
-    /// As [`Detail::Acknowledgement`].
-    Acknowledge(Box<(nflog::Key, nflog::Entry)>),
+    /// As [`Detail::Acknowledgement`] or [`Detail::Override`].
+    Record(Box<(nflog::Key, nflog::Entry)>),
     /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
     BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
     /// A failure is over, so the notifications that it affects are retried.
@@ -420,9 +420,7 @@ impl<'a> Builder<'a> {
         self.push_now(wall, Action::Restart(Box::new(restart)));
         self.not_before = shifted(wall, self.clock_offset);
         new.into_iter().for_each(|alert| self.push_now(wall, Action::Annotate(alert)));
-        acknowledgements
-            .into_iter()
-            .for_each(|it| self.push_now(wall, Action::Acknowledge(it.into())));
+        acknowledgements.into_iter().for_each(|it| self.push_now(wall, Action::Record(it.into())));
     }
 
     fn event(&mut self, event: &Event) {
@@ -510,8 +508,8 @@ impl<'a> Builder<'a> {
             }
             Detail::Began(at) => return self.began = Some(*at),
             Detail::Reloaded(receivers) => Action::Reloaded(receivers.clone(), self.is_same_config),
-            Detail::Acknowledgement(key, entry) => {
-                Action::Acknowledge((key.clone(), entry.clone()).into())
+            Detail::Acknowledgement(key, entry) | Detail::Override(key, entry) => {
+                Action::Record((key.clone(), entry.clone()).into())
             }
             Detail::BeatGap(key, from, until) => {
                 Action::BeatGap((key.clone(), *from, *until).into())

@@ -68,13 +68,15 @@ fn read_sample(sample: &str) -> OnCallStore {
 }
 
 #[test]
-fn overrides_and_group_counts_in_format_1_are_read_and_expire() {
+fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
     let mut records = read_sample(include_str!("../../testdata/on_call/schedules-format-1.hex"));
     let it = records.overrides().get("id").expect("an override");
     assert_eq!([&*it.schedule, &it.person, &it.created_by], ["db", "bob", "ann"]);
     assert_eq!([it.created_at, it.starts_at, it.ends_at], [0, 10, 20].map(at));
     let count = records.count("chat", 7).expect("a count");
     assert_eq!([5, 6].map(|it| count.group_start(at(it))), [2, 6].map(at));
+    let job = records.get(&Id::Heartbeat("job".into(), None)).map(|it| &it.content);
+    assert_eq!(job, Some(&Content::Heartbeat(Sign::Failed(at(7), Some(at(3))))));
     records.sweep(at(432_000), None, 10);
     assert_eq!(records.overrides().iter().count(), 0);
 }

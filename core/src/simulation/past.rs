@@ -291,7 +291,7 @@ impl Replay {
             // The server knew it, so it would not have made a group for it.
             Action::Repeat(alert) if !node.has_alert(alert) && self.fixed.is_none() => {}
             Action::Repeat(alert) => node.replay_post(*now, alert, times(alert)),
-            Action::Acknowledge(record) => node.replay_acknowledgement(*now, record),
+            Action::Record(record) => node.replay_record(*now, record),
             Action::BeatGap(_) => {}
             Action::Recover(_) if self.is_down => {}
             Action::Recover(failure) => node.replay_recovery(*now, failure),

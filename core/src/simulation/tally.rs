@@ -76,11 +76,7 @@ impl Tally {
         let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();
         let mut routes = Vec::new();
         for (key, entry) in &replay_input.saved.nflog {
-            let Some(receiver) = config.receiver(&key.receiver) else { continue };
-            let mut integrations = receiver.integrations.iter();
-            let found =
-                integrations.find(|it| *it.name == *key.integration && it.index == key.index);
-            let Some(found) = found else { continue };
+            let Some(found) = config.integration(key) else { continue };
             let who = IntegrationId { name: found.name, index: found.index };
             let slot = self.slot((key.receiver.to_string(), who.to_string()));
             for alert in entry.firing.iter().filter_map(|hash| alerts.get(hash)) {

@@ -53,6 +53,7 @@ pub use self::{
     links::unquote_meta,
     markdown::escape_markdown,
     short_link::ShortLink,
+    subject::subject_of,
 };
 pub use self::{
     clock::{Time, Zone},

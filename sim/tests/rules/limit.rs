@@ -71,6 +71,17 @@ fn an_alert_that_fires_again_while_its_resolution_waits_is_notified() {
 }
 
 #[test]
+fn a_member_that_missed_a_summarized_resolution_does_not_page() {
+    let mut test = storm(2, &config("group_interval: 10s", ""));
+    test.post_at(10.0, "B/a", 10.0, DAY);
+    test.until(70.0);
+    test.post(0, "B/a", 10.0, 70.0);
+    test.until(600.0);
+    let counts = Vec::from_iter(test.counts(6).iter().map(|it| (it.1, it.2)));
+    assert_eq!(counts, [(1, 0), (0, 1)]);
+}
+
+#[test]
 fn a_retry_after_a_failed_receipt_is_free_and_no_delivery() {
     let sms = "twilio_configs: [{api_url: 'http://carrier/', account_sid: a, auth_token: t, \
                from: f, to: '+15555550101', message: '{{ .IsSummary }} undelivered'}]";

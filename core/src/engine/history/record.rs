@@ -369,7 +369,7 @@ impl History {
         }
     }
 
-    /// Records an on-call record that was just written, if it is about an acknowledgement.
+    /// Records an on-call record that was just written, if a replay needs it.
     fn record_on_call(
         &mut self,
         cx: &ObserverContext<'_>,
@@ -378,7 +378,10 @@ impl History {
     ) {
         let detail = || Detail::Acknowledgement(key.clone(), entry.clone());
         let (hash, id) = match &changed.id {
-            Id::Acknowledgement(_) | Id::Override(_) => return self.note_detail(cx.now, detail()),
+            Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
+            Id::Override(_) => {
+                return self.note_detail(cx.now, Detail::Override(key.clone(), entry.clone()));
+            }
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..) | Id::Heartbeat(..) | Id::Message(_) | Id::Notice(..) => return,
         };

@@ -49,7 +49,7 @@ impl Refired {
 
 impl NotificationLog {
     /// Marks alerts, each with the start of its new firing, as unconfirmed wherever they were last
-    /// known to fire before that, if the log `may_have_gap` after the time of the entry. Returns
+    /// known to fire before that, in the entries that are selected by key and time. Returns
     /// the records to journal for those that are only collected.
     #[must_use]
     pub(in crate::engine) fn mark_earlier_firings<'a>(
@@ -57,14 +57,14 @@ impl NotificationLog {
         now: Now,
         config: &Config,
         alerts: impl Iterator<Item = (&'a alert::Entry, Timestamp)>,
-        may_have_gap: impl Fn(Timestamp) -> bool,
+        is_selected: impl Fn(&Key, Timestamp) -> bool,
     ) -> Vec<(Key, Entry)> {
         let mut found: BTreeMap<Key, Vec<(u64, Timestamp)>> = BTreeMap::new();
         for (alert, starts_at) in alerts {
             for key in alert_keys(config, alert) {
                 if let Some(entry) = self.get(&key)
                     && let Some(fired_at) = fired_before(entry, alert.nflog_hash, starts_at)
-                    && may_have_gap(entry.timestamp)
+                    && is_selected(&key, entry.timestamp)
                 {
                     // If the sender's clock is ahead, the next delivery must not look earlier.
                     let at = starts_at.min(now.wall.max(fired_at + SAME_WITHIN));

@@ -7,7 +7,7 @@ use super::{
     Abandoned, Notifier, Open, Report,
     draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
-    limit::{self, Admission},
+    limit::Admission,
     news,
     pacing::Pacing,
     peer_log::PeerLog,
@@ -336,9 +336,6 @@ impl Notifier {
             open.resolution_follows |= draft.has_revived;
         }
         cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
-        if open.wait == Some(Wait::Limit) {
-            limit::end_firings(cx, &plan);
-        }
         cx.log.set_follow_up(&plan.log_key, open.follow_up());
         (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
         // A resolution that waits for a summary must not delay an alert within the limit.

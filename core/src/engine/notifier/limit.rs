@@ -6,10 +6,7 @@
 mod content;
 mod summary;
 
-use alloc::{
-    collections::{BTreeMap, VecDeque},
-    vec::Vec,
-};
+use alloc::collections::{BTreeMap, VecDeque};
 
 use self::summary::Summary;
 use super::{
@@ -110,6 +107,11 @@ impl Limits {
 }
 
 impl Notifier {
+    /// Returns whether the next notification under a key is part of a summary.
+    pub(in crate::engine) fn is_summarized(&self, key: &Key) -> bool {
+        self.open.get(key).is_some_and(|it| it.admission == Admission::Summarized)
+    }
+
     /// Applies a limit to a notification that is ready to be sent. Also returns the summary whose
     /// next attempt includes it, if any.
     #[cold]
@@ -159,24 +161,10 @@ impl Notifier {
         let destination = self.deliveries.job_for(plan).destination(now.wall);
         let scope = Scope { key, destination, audience };
         match self.join_summary(now.instant, scope, open.id, (plan, reason)) {
-            None => {
-                end_firings(cx, plan);
-                (Verdict::Wait(Wait::Limit, None), None)
-            }
+            None => (Verdict::Wait(Wait::Limit, None), None),
             summary => (Verdict::Send(reason), summary),
         }
     }
-}
-
-/// Marks the resolutions that wait for a summary as unconfirmed, so that an alert which fires again
-/// meanwhile is notified as it would be without a limit.
-#[cold]
-pub(super) fn end_firings(cx: &mut Context<'_>, plan: &Plan) {
-    let Some(entry) = cx.log.get(&plan.log_key).filter(|_| plan.integration.send_resolved) else {
-        return;
-    };
-    let ended = Vec::from_iter(plan.hashes.resolved.iter().copied().filter(|it| entry.fires(*it)));
-    cx.log.mark_unconfirmed(cx.state.now.wall, &plan.log_key, &ended);
 }
 
 /// Returns whether all new alerts of a notification were in a message that did not arrive.

@@ -60,9 +60,7 @@ impl Pacing {
         let robot_of = |key: &Key| {
             // Peers also send old entries, for example to a member that joins.
             cx.log.get(key)?.notified_at().filter(|at| now.wall < *at + window)?;
-            let mut all = cx.state.config.receiver(&key.receiver)?.integrations.iter();
-            let integration =
-                all.find(|it| (it.name, it.index) == (&*key.integration, key.index))?;
+            let integration = cx.state.config.integration(key)?;
             Some(Job { integration: integration.clone(), ..job.clone() }.rate_limit_scope(now.wall))
         };
         let recent = self.0.iter().rev().take_while(|it| now.instant < it.0 + window);

@@ -16,7 +16,7 @@ pub(super) fn acknowledgements(script: &Script) -> Option<String> {
     let has_any = script
         .steps
         .iter()
-        .any(|it| matches!(&it.action, Action::Acknowledge(it) if !is_override(&it.0)))
+        .any(|it| matches!(&it.action, Action::Record(it) if !is_override(&it.0)))
         || script
             .first
             .saved

@@ -6,6 +6,7 @@ use super::{
     links::FALLBACK_LABEL,
     value::{Alert, Data, Kv, Value},
 };
+use crate::label::Labels;
 
 /// The labels that name the affected object, the most specific first.
 const OBJECTS: [&str; 14] = [
@@ -88,6 +89,11 @@ pub(super) fn names(alerts: &Value) -> String {
         };
     }
     text
+}
+
+/// Returns the `.Subject` of an alert outside of a notification.
+pub fn subject_of(labels: &Labels) -> String {
+    subject(&Kv::new(labels.iter()), None)
 }
 
 fn state(alert: &Alert) -> String {

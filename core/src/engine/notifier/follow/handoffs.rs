@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use super::{
     hash_of, is_acknowledged,
-    notices::{NOTICE_TIMEOUT, Subject, printable, short_name},
+    notices::{NOTICE_TIMEOUT, Subject, printable},
 };
 use crate::{
     alert::{Alert, Mark},
@@ -16,6 +16,7 @@ use crate::{
     notify::{Integration, Notification, NotificationAlert, notice},
     on_call::{OnCallSchedule, record::Id},
     route::Route,
+    template::subject_of,
     time::{Instant, Stamp, Timestamp, earliest_of},
 };
 
@@ -147,7 +148,7 @@ fn open_alerts(cx: &Context<'_>, schedule: &str) -> String {
         (is_acknowledged(cx, it.nflog_hash), Severity::of(&it.alert.labels), it.alert.starts_at.at)
     });
     let names = open.iter().take(LISTED_MAX).map(|it| {
-        let name = short_name(Some(&it.alert.labels));
+        let name = subject_of(&it.alert.labels);
         match cx.records.acknowledgements().active(it.nflog_hash, &it.alert, steps.now) {
             Some(it) => format!("{name} (acknowledged by {})", printable(&it.created_by)),
             None => name,

@@ -24,13 +24,14 @@ use crate::{
         Acknowledgement,
         record::{Content, Id},
     },
+    template::subject_of,
     time::Instant,
 };
 
 /// How long after an acknowledgement its notices are tried. Their records last four times as long.
 pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
-/// Maximum characters of an author or a label in a text. The rest is cut off.
+/// Maximum characters of an author in a text. The rest is cut off.
 const NAME_CHARS_MAX: usize = 64;
 
 /// The notices that wait, and those that are being sent.
@@ -97,9 +98,7 @@ impl Notifier {
         let (now, config) = (cx.state.now, cx.state.config);
         let mut notices = BTreeMap::new();
         for (key, alerts) in self.informed(cx, of) {
-            let mut all =
-                config.receiver(&key.receiver).into_iter().flat_map(|it| &it.integrations);
-            let own = all.find(|it| (it.name, it.index) == (&*key.integration, key.index));
+            let own = config.integration(&key);
             let Some((own, settings)) = own.and_then(|it| Some((it, notice::settings(&it.kind)?)))
             else {
                 continue;
@@ -219,7 +218,8 @@ impl Notifier {
 /// Adds the author and the text of the notice to the annotations of alerts.
 fn annotate(alerts: &[NotificationAlert], of: &Acknowledgement) -> Arc<[NotificationAlert]> {
     let first = alerts.iter().map(|it| &it.alert.labels).min_by_key(|it| Severity::of(it));
-    let mut text = format!("{} acknowledged {}", printable(&of.created_by), short_name(first));
+    let subject = first.map(subject_of).unwrap_or_default();
+    let mut text = format!("{} acknowledged {subject}", printable(&of.created_by));
     if alerts.len() > 1 {
         text += &format!(" and {} more", alerts.len() - 1);
     }
@@ -231,14 +231,6 @@ fn annotate(alerts: &[NotificationAlert], of: &Acknowledgement) -> Arc<[Notifica
         copy
     });
     annotated.collect()
-}
-
-/// Returns the name of an alert, and its pod or instance.
-pub(super) fn short_name(labels: Option<&Labels>) -> String {
-    let label = |name| labels?.get(name);
-    let name = label("alertname").unwrap_or("an alert");
-    let words = [name].into_iter().chain(label("pod").or_else(|| label("instance")));
-    words.map(printable).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the start of a name, without control characters.
