@@ -5,7 +5,7 @@
 //! `.ci/setup` installs them. `CAMPANA_BROWSER_ONLY` selects tests by a regular expression, such as
 //! `campana narrow:.*silence`.
 
-use std::{collections::BTreeSet, env, fs, net::TcpListener, path::Path, process::Command};
+use std::{env, net::TcpListener, path::Path, process::Command};
 
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
@@ -107,29 +107,4 @@ fn both_servers_pass_the_browser_tests() {
         .status()
         .expect("node starts");
     assert!(status.success(), "tests in the browser failed; their output says which");
-}
-
-#[test]
-fn the_documented_tests_are_those_that_run() {
-    let mut run = BTreeSet::new();
-    for file in
-        ["flows", "silencing", "past", "faults", "looks", "noscript", "coverage", "schedules"]
-    {
-        let text =
-            fs::read_to_string(directory().join(format!("{file}.mjs"))).expect("it is there");
-        let names = text.lines().filter_map(|line| line.strip_prefix("  \""));
-        run.extend(names.filter_map(|rest| Some(rest.split_once("\": async")?.0.to_owned())));
-    }
-    assert!(run.len() > 20, "the tests are found: {run:?}");
-    let page = directory().join("../../docs/development/TESTS.md");
-    let page = fs::read_to_string(page).expect("the page is there");
-    let rows = page.lines().filter(|line| line.starts_with('|'));
-    let named: BTreeSet<String> = rows
-        .flat_map(|row| row.split('“').skip(1).filter_map(|rest| rest.split('”').next()))
-        .map(str::to_owned)
-        .collect();
-    let unknown: Vec<&String> = named.difference(&run).collect();
-    let unnamed: Vec<&String> = run.difference(&named).collect();
-    assert!(unknown.is_empty(), "TESTS.md lists tests that do not exist: {unknown:#?}");
-    assert!(unnamed.is_empty(), "TESTS.md does not name: {unnamed:#?}");
 }

@@ -424,29 +424,5 @@ With `UPDATE_GOLDEN=1` it rewrites this file.
 
 /// The fixed section after the generated results.
 const TAIL: &str = "
-## Differences found by randomized tests
-
-These appeared in about 36,000 generated cases, and are not among the cases above.
-
-- Strings are valid UTF-8. An invalid byte, such as `\"\\xff\"` in a template, becomes U+FFFD, so
-  `len`, `index`, `urlquery` and `printf \"%x\"` see three bytes.
-- Memory addresses are not emulated. `%p` of a list or map reports a bad verb, and `printf` shows a
-  placeholder address in the fields of a time that is not in UTC.
-- A failed template blocks a notification only if it renders a destination. Otherwise the
-  [fallback message](TEMPLATES.md) is sent. Alertmanager sends nothing, or a partial message.
-- Times have no `UnmarshalJSON`, `UnmarshalText`, `UnmarshalBinary` or `GobDecode` methods, which
-  would modify the notification's data.
-- `now` and `since` have no monotonic clock reading. `tz` treats a `right/` zone as the plain zone.
-- As in 0.34, `.Names` and `.Values` have the type `template.Strings`, and the root has
-  `RouteLabels`.
-- A null element of a list, such as Slack's `fields`, is printed as `{}`; Alertmanager prints `null`.
-- An explicitly empty Rocket.Chat token and a line break in an email's `hello` are rejected at load
-  time. Alertmanager sends them, and the service rejects them.
-- Keys that end in `_ref` are rejected at load time. Alertmanager rejects them immediately
-  afterwards, when it builds the receiver.
-- Unset email `headers` are not added to the printed configuration; Alertmanager adds the defaults.
-- A YAML line ends only at a line feed, not at U+0085, U+2028 or U+2029. A rendered string inside a
-  structure stays a string if it continues after its first YAML value.
-- An alert is inhibited if any matching source alert may inhibit it. Alertmanager remembers only one
-  source, so a source that is also a target can hide one that is not.
+[Differences from Alertmanager](../DIFFERENCES.md) also has those that randomized tests found.
 ";

@@ -23,8 +23,11 @@ use campana_tests::{
 /// The timeout for an alert to appear in the history on disk.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The generated page about conformance test cases.
-const CONFORMANCE: &str = "CONFORMANCE.md";
+/// The generated page whose commands and flags are those of the benchmark program.
+const BENCHMARKS: &str = "BENCHMARKS.md";
+
+/// The README's way to build and run a binary. The test runs the one that is already built.
+const CARGO_RUN: &str = "cargo run --release --locked --bin ";
 
 /// Commands that the manual shows but that this test does not run.
 const OTHERS: &[&str] = &[
@@ -97,12 +100,12 @@ fn pages() -> Vec<Page> {
         .filter(|path| path.extension().is_some_and(|ending| ending == "md"))
         .collect();
     paths.sort();
-    paths.push(root.join("README.md"));
+    paths.extend(["docs/reference/fields.md", "README.md"].map(|path| root.join(path)));
     let pages = paths.into_iter().map(|path| Page {
         name: path.file_name().expect("a file").to_string_lossy().into_owned(),
         text: fs::read_to_string(&path).expect("it is text"),
     });
-    pages.filter(|page| page.name != CONFORMANCE).collect()
+    pages.filter(|page| page.name != BENCHMARKS).collect()
 }
 
 /// Returns a generated page of `docs/reference`.
@@ -347,6 +350,14 @@ impl World {
         }
     }
 
+    /// Runs `campanactl demo` against a server with the built-in configuration, which it requires.
+    fn try_demo(&self, command: &str) -> Result<(), String> {
+        let directory = tempfile::tempdir().expect("a directory");
+        let server = Launcher::new(&built_program("campana"), &directory).start();
+        let with_url = format!("campanactl --alertmanager.url={}", server.url());
+        self.try_out(&command.replacen("campanactl", &with_url, 1))
+    }
+
     /// Starts a server as the manual does, on free ports.
     fn try_server(&self, line: &str) -> Result<(), String> {
         let campana = built_program("campana");
@@ -381,7 +392,10 @@ fn commands_of_the_manual_run() {
     let mut count = 0;
     for page in pages() {
         for command in page.commands() {
+            let built = command.strip_prefix(CARGO_RUN).map(|rest| rest.replacen(" -- ", " ", 1));
+            let command = built.unwrap_or(command);
             let result = match command.split_whitespace().next() {
+                _ if command.starts_with("campanactl demo") => world.try_demo(&command),
                 Some("campanactl" | "amtool") => world.try_out(&command),
                 Some("campana") => world.try_server(&command),
                 Some(name) if OTHERS.contains(&name) => continue,
