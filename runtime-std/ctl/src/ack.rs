@@ -13,17 +13,18 @@ use crate::{
     silence,
 };
 
-const PATH: &str = "/acknowledgements";
+/// The API path of acknowledgements.
+pub(crate) const PATH: &str = "/acknowledgements";
 
 /// An acknowledgement to post.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct NewAcknowledgement<'a> {
-    matchers: Vec<SilenceMatcher>,
-    comment: &'a str,
-    created_by: String,
+pub(crate) struct NewAcknowledgement<'a> {
+    pub(crate) matchers: Vec<SilenceMatcher>,
+    pub(crate) comment: &'a str,
+    pub(crate) created_by: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    duration: Option<&'a str>,
+    pub(crate) duration: Option<&'a str>,
 }
 
 /// The response to posting an acknowledgement.
@@ -81,7 +82,7 @@ pub(crate) fn expire(session: &Session) -> Result<(), Failure> {
 }
 
 /// Explains the response of a server that does not have the list of acknowledgements.
-fn supported(response: Response) -> Result<Response, Failure> {
+pub(crate) fn supported(response: Response) -> Result<Response, Failure> {
     if response.status != 404 {
         return Ok(response);
     }

@@ -34,18 +34,19 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     print(&format::alerts(session, alerts))
 }
 
+/// An alert to post.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct NewAlert {
+pub(crate) struct NewAlert {
     #[serde(skip_serializing_if = "Pairs::is_empty")]
-    annotations: Pairs,
+    pub(crate) annotations: Pairs,
     #[serde(skip_serializing_if = "Option::is_none")]
-    ends_at: Option<ApiTime>,
+    pub(crate) ends_at: Option<ApiTime>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    starts_at: Option<ApiTime>,
+    pub(crate) starts_at: Option<ApiTime>,
     #[serde(rename = "generatorURL", skip_serializing_if = "String::is_empty")]
-    generator_url: String,
-    labels: Pairs,
+    pub(crate) generator_url: String,
+    pub(crate) labels: Pairs,
 }
 
 /// Posts one alert.

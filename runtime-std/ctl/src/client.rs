@@ -18,6 +18,7 @@ use campana_core::{
     config::{self, Origin},
     label::quote::quote,
     template::escape_query,
+    time::Timestamp,
 };
 use campana_host::{
     client::{self, ConnectionSettings},
@@ -156,8 +157,8 @@ impl Client {
         accepts: &str,
         body: Option<&str>,
     ) -> Result<(u16, Vec<u8>, String), Failure> {
-        // The management endpoints are outside the API.
-        let api = if path.starts_with("/-/") { "" } else { "/api/v2" };
+        // The management endpoints and the metrics are outside the API.
+        let api = if path.starts_with("/-/") || path == "/metrics" { "" } else { "/api/v2" };
         let url = format!("{}{api}{path}", self.address.url);
         let verb = format!("{}{}", &method[..1], method[1..].to_ascii_lowercase());
         let failed = |why: &str| format!("{verb} {}: {why}", quote(&url));
@@ -194,6 +195,20 @@ impl Client {
         let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
         let body = read.map_err(|e| failed(&client::to_send_error(e).message))?;
         Ok((status, body, url))
+    }
+
+    /// Returns the server's URL, without credentials.
+    pub(crate) fn url(&self) -> &str {
+        &self.address.url
+    }
+
+    /// Estimates the server's time from the last response. The `Date` header has whole seconds, so
+    /// the estimate is made a second early, to keep it out of the server's future.
+    pub(crate) fn server_time(&self) -> Timestamp {
+        let ahead = *self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
+        let ahead = ahead.unwrap_or(0).saturating_add(1);
+        let span = Duration::from_secs(ahead.unsigned_abs());
+        if ahead > 0 { now() - span } else { now() + span }
     }
 
     /// Returns how many seconds this host's clock is ahead of the server's, if the skew is large.

@@ -11,6 +11,7 @@ mod client;
 mod complete;
 mod configuration;
 mod date;
+mod demo;
 mod format;
 mod help;
 mod history;
@@ -134,6 +135,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["receiver", "show"] => receiver::show(session),
         ["receiver", "test"] => receiver::test(session),
         ["template", "render"] => render::render(session),
+        ["demo"] => demo::demo(session),
         ["ping"] => ping::ping(session),
         ["whoami"] => whoami::whoami(session),
         ["timeline"] => timeline::timeline(session),

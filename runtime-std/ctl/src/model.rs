@@ -167,7 +167,7 @@ pub(crate) struct NewSilence {
     pub(crate) body: SilenceBody,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SilenceMatcher {
     /// Old servers omit this field.

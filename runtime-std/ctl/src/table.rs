@@ -110,6 +110,19 @@ const ALERT: Command = Command {
     ..Command::new("alert", "Show or post alerts.")
 };
 
+const DEMO: Command = Command {
+    more: "Posts alerts, a silence and an acknowledgement that end after one hour. Running it \
+           again extends them. The alerts have the label source=campanactl-demo.\n\nIt refuses a \
+           server that could notify anybody: the server must be campana with the built-in \
+           configuration, no extensions file and no cluster peers.",
+    examples: &[
+        ("demo", "after starting campana without flags"),
+        ("demo --stop", "before restarting it with real receivers"),
+    ],
+    flags: &[Flag::new("stop", Switch, "false", "End the demo now.")],
+    ..Command::new("demo", "Post sample alerts to try the web UI.")
+};
+
 const SILENCE: Command = Command {
     commands: &[
         Command {
@@ -932,6 +945,7 @@ pub(crate) const PROGRAM: Command = Command {
         REPORT,
         TEMPLATE,
         TIMELINE,
+        DEMO,
         Command {
             examples: &[("whoami", "the user, groups, permissions and scopes")],
             ..Command::new("whoami", "Show your identity and permissions on the server.")

@@ -2,6 +2,7 @@
 //! features that amtool lacks, and the handling of misbehaving servers.
 #![allow(clippy::print_stderr, reason = "the comparison is printed as a table")]
 
+mod demo;
 mod import;
 mod ordinary;
 mod own;

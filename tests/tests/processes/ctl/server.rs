@@ -10,7 +10,7 @@ use std::{
 use super::{Ctl, Workdir};
 
 /// Starts a server that serves one fixed response. Its thread returns the request head.
-fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
+pub(super) fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     let received = thread::spawn(move || {
@@ -26,7 +26,7 @@ fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
     (url, received)
 }
 
-fn http_response(status: &str, headers: &str, body: &str) -> String {
+pub(super) fn http_response(status: &str, headers: &str, body: &str) -> String {
     let length = body.len();
     format!(
         "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\n{headers}\r\n{body}"

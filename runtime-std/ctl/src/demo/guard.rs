@@ -1,0 +1,66 @@
+//! Refuses a server on which the demo could notify anybody.
+
+use campana_core::{cli::Settings, config::default_text, engine::load_config, metrics::Build};
+
+use crate::{
+    client::Client,
+    model::Status,
+    session::{Failure, Session},
+};
+
+/// Succeeds only for a single campana with the built-in configuration. Changes nothing.
+pub(super) fn check(session: &Session, client: &Client) -> Result<(), Failure> {
+    let reason = match objection(client) {
+        Ok(None) => return Ok(()),
+        Ok(Some(reason)) => format!("{reason}, so sample alerts could notify somebody"),
+        Err(error) => format!("the server could not be checked: {error}"),
+    };
+    let (program, url, (name, value)) = (&session.program, client.url(), super::MARKER);
+    let fix = if session.switch("stop") {
+        format!(
+            "Sample alerts end by themselves. To silence them until then:
+
+  {program} silence add {name}={value} -d 2h -c demo --alertmanager.url={url}"
+        )
+    } else {
+        format!(
+            "Start a server without a configuration file, and run the demo there:
+
+  campana --storage.path=demo-data --web.listen-address=127.0.0.1:9193 --cluster.listen-address=
+  {program} demo --alertmanager.url=http://127.0.0.1:9193"
+        )
+    };
+    Err(format!("refusing to use {url} for the demo: {reason}.\nNothing was changed. {fix}"))
+}
+
+fn objection(client: &Client) -> Result<Option<&'static str>, Failure> {
+    let status: Status = client.get("/status")?.json("GET /status")?;
+    if status.version_info.branch != Build::this().tags {
+        return Ok(Some("the server is not campana"));
+    }
+    // Older versions lack acknowledgements, which must not surface after the first write.
+    super::acknowledgements(client)?;
+    // Comparing the whole text covers every output, including those of newer versions.
+    let built_in = load_config(default_text().as_bytes(), &Settings::from_flags(&[])?)
+        .map_err(|error| error.to_string())?;
+    Ok(if status.config.extensions.is_some() {
+        Some("the server has an extensions file")
+    } else if *status.config.original != *built_in.original {
+        Some("the server's configuration is not the built-in default")
+    } else if has_peers(client, &status)? {
+        Some("the server has cluster peers")
+    } else {
+        None
+    })
+}
+
+fn has_peers(client: &Client, status: &Status) -> Result<bool, Failure> {
+    if status.cluster.status == "disabled" {
+        return Ok(false);
+    }
+    // The status lists only the live members, including the server itself.
+    let metrics = client.get("/metrics")?;
+    metrics.check("GET /metrics")?;
+    let none_failed = metrics.body.lines().any(|it| it == "alertmanager_cluster_failed_peers 0");
+    Ok(status.cluster.peers.len() > 1 || !none_failed)
+}
