@@ -4,32 +4,27 @@
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
     net::{SocketAddr, TcpStream},
-    thread,
     time::{Duration, Instant},
 };
 
-/// The response timeout. Alertmanager needs minutes for some requests.
-const TIMEOUT: Duration = Duration::from_secs(900);
+/// The response timeout.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A summary of a response whose body was fully read.
 #[derive(Clone, Copy, Debug)]
-pub struct Response {
+pub(crate) struct Response {
     /// The status code.
-    pub status: u16,
-    /// The body length in bytes.
-    pub length: usize,
+    pub(crate) status: u16,
     /// The time from the first byte of the request to the last byte of the response.
-    pub took: Duration,
+    pub(crate) took: Duration,
 }
 
 /// A connection.
 #[derive(Debug)]
-pub struct Client {
+pub(crate) struct Client {
     stream: BufReader<TcpStream>,
     host: String,
     body: Vec<u8>,
-    /// Whether the chunks of a long response are discarded.
-    discards: bool,
 }
 
 impl Client {
@@ -37,41 +32,28 @@ impl Client {
     ///
     /// # Errors
     /// If the connection fails.
-    pub fn connect(to: SocketAddr) -> io::Result<Self> {
+    pub(crate) fn connect(to: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(to)?;
         stream.set_nodelay(true)?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         stream.set_read_timeout(Some(TIMEOUT))?;
         let stream = BufReader::with_capacity(1 << 17, stream);
-        Ok(Self { stream, host: to.to_string(), body: Vec::new(), discards: false })
-    }
-
-    /// Makes the client discard long responses, because allocating a gigabyte stalls the machine.
-    #[must_use]
-    pub fn discarding(self) -> Self {
-        Self { discards: true, ..self }
+        Ok(Self { stream, host: to.to_string(), body: Vec::new() })
     }
 
     /// Makes a GET request.
     ///
     /// # Errors
     /// If the connection fails or the response is not HTTP.
-    pub fn get(&mut self, path: &str) -> io::Result<Response> {
+    pub(crate) fn get(&mut self, path: &str) -> io::Result<Response> {
         self.send("GET", path, b"")
-    }
-
-    /// Posts JSON.
-    ///
-    /// # Errors
-    /// As [`Self::get`].
-    pub fn post(&mut self, path: &str, body: &[u8]) -> io::Result<Response> {
-        self.send("POST", path, body)
     }
 
     /// Makes a request that must succeed.
     ///
     /// # Errors
     /// As [`Self::get`], or if the status is not 200.
-    pub fn request_ok(
+    pub(crate) fn request_ok(
         &mut self,
         method: &str,
         path: &str,
@@ -80,13 +62,13 @@ impl Client {
         let response = self.send(method, path, body).map_err(|e| format!("{path}: {e}"))?;
         if response.status != 200 {
             let text = String::from_utf8_lossy(&self.body);
-            return Err(format!("{path} was answered {}: {text}", response.status));
+            return Err(format!("{path} returned {}: {text}", response.status));
         }
         Ok(response)
     }
 
     /// Returns the body of the last response.
-    pub fn body(&self) -> &[u8] {
+    pub(crate) fn body(&self) -> &[u8] {
         &self.body
     }
 
@@ -102,7 +84,7 @@ impl Client {
         let began = Instant::now();
         self.stream.get_mut().write_all(&bytes)?;
         let status = self.read_response()?;
-        Ok(Response { status, length: self.body.len(), took: began.elapsed() })
+        Ok(Response { status, took: began.elapsed() })
     }
 
     fn read_response(&mut self) -> io::Result<u16> {
@@ -125,53 +107,24 @@ impl Client {
         }
         self.body.clear();
         if !is_chunked {
-            self.body.resize(length, 0);
-            self.stream.read_exact(&mut self.body)?;
+            self.read_body(length)?;
             return Ok(status);
         }
         loop {
             line.clear();
             self.stream.read_line(&mut line)?;
-            let size = usize::from_str_radix(line.trim(), 16).map_err(|_| bad())?;
-            if self.discards {
-                self.body.clear();
-            }
-            let end = self.body.len();
-            self.body.resize(end + size, 0);
-            self.stream.read_exact(&mut self.body[end..])?;
+            let size = u64::from_str_radix(line.trim(), 16).map_err(|_| bad())?;
+            self.read_body(size)?;
             self.stream.read_line(&mut line)?;
             if size == 0 {
                 return Ok(status);
             }
         }
     }
-}
 
-/// Posts bodies over several concurrent connections and returns the latency of each.
-///
-/// # Errors
-/// If a post fails or is rejected.
-pub fn post_all(
-    to: SocketAddr,
-    path: &str,
-    bodies: &[Vec<u8>],
-    connections: usize,
-) -> Result<Vec<Duration>, String> {
-    let share = bodies.len().div_ceil(connections).max(1);
-    thread::scope(|scope| {
-        let workers: Vec<_> = bodies
-            .chunks(share)
-            .map(|part| scope.spawn(move || post_some(to, path, part)))
-            .collect();
-        let mut took = Vec::new();
-        for worker in workers {
-            took.extend(worker.join().expect("a client does not panic")?);
-        }
-        Ok(took)
-    })
-}
-
-fn post_some(to: SocketAddr, path: &str, bodies: &[Vec<u8>]) -> Result<Vec<Duration>, String> {
-    let mut client = Client::connect(to).map_err(|e| e.to_string())?;
-    bodies.iter().map(|body| Ok(client.request_ok("POST", path, body)?.took)).collect()
+    /// Appends to the body. Zeroing the space first would dominate an unoptimized build's time.
+    fn read_body(&mut self, length: u64) -> io::Result<()> {
+        let read = self.stream.by_ref().take(length).read_to_end(&mut self.body)?;
+        if read as u64 == length { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
+    }
 }

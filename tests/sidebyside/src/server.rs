@@ -2,29 +2,28 @@
 
 use std::{
     fmt, fs,
-    io::{self, Write as _},
-    net::SocketAddr,
     path::Path,
     process::{Command, Stdio},
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
 use nix::{
     time::{clock_getcpuclockid, clock_gettime},
     unistd::Pid,
 };
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tempfile::TempDir;
 
 use super::client::Client;
-use campana_core::persist::CHECKPOINT_FILE;
 use campana_tests::drivers::Program;
 
-/// The timeout for a server to become ready.
-const TIMEOUT: Duration = Duration::from_secs(120);
+/// The timeout for a server to become ready or idle.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A server implementation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Implementation {
     /// Alertmanager.
     Alertmanager,
@@ -32,27 +31,19 @@ pub enum Implementation {
     Campana,
     /// campana on threads.
     CampanaStd,
-    /// campana on smol, linked statically with musl. Only some scenarios measure it.
-    CampanaStatic,
 }
 
 impl Implementation {
     /// The implementations that every scenario measures.
     pub const ALL: [Self; 3] = [Self::Alertmanager, Self::Campana, Self::CampanaStd];
 
-    /// Returns the name in results, which is that of the binary for [`Self::ALL`].
+    /// Returns the name of the binary.
     pub fn name(self) -> &'static str {
         match self {
             Self::Alertmanager => "alertmanager",
             Self::Campana => "campana",
             Self::CampanaStd => "campana-std",
-            Self::CampanaStatic => "campana-static",
         }
-    }
-
-    /// Returns the implementation with this name.
-    pub fn find(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().chain([Self::CampanaStatic]).find(|which| which.name() == name)
     }
 }
 
@@ -64,56 +55,31 @@ impl fmt::Display for Implementation {
 
 /// A running server with its files.
 #[derive(Debug)]
-pub struct Server {
+pub(crate) struct Server {
     /// The implementation.
-    pub which: Implementation,
+    pub(crate) which: Implementation,
     /// The process.
-    pub program: Program,
+    pub(crate) program: Program,
     /// The time from the start of the process until it reported ready.
-    pub ready_after: Duration,
+    pub(crate) ready_after: Duration,
     directory: TempDir,
     path: std::path::PathBuf,
     flags: Vec<String>,
 }
 
 impl Server {
-    /// Starts a server without a cluster and waits until it is ready.
+    /// Starts a server and waits until it is ready. Clustering is off unless a flag enables it.
     ///
     /// # Errors
     /// If the server does not start.
-    pub fn start(
+    pub(crate) fn start(
         which: Implementation,
         path: &Path,
         config: &str,
         flags: &[&str],
     ) -> Result<Self, String> {
-        Self::start_in(which, path, Self::prepare(config, &[])?, flags)
-    }
-
-    /// Creates a server's directory. `log` is an Alertmanager notification log file, or empty.
-    pub(crate) fn prepare(config: &str, log: &[u8]) -> Result<TempDir, String> {
-        let prepare = || -> io::Result<TempDir> {
-            let directory = tempfile::tempdir()?;
-            fs::write(directory.path().join("config.yml"), config)?;
-            if !log.is_empty() {
-                fs::create_dir(directory.path().join("data"))?;
-                let mut file = fs::File::create(directory.path().join("data/nflog"))?;
-                file.write_all(log)?;
-                // Otherwise the kernel would write the file back during a measurement.
-                file.sync_all()?;
-            }
-            Ok(directory)
-        };
-        prepare().map_err(|e| e.to_string())
-    }
-
-    /// As [`Self::start`], in a [prepared](Self::prepare) directory.
-    pub(crate) fn start_in(
-        which: Implementation,
-        path: &Path,
-        directory: TempDir,
-        flags: &[&str],
-    ) -> Result<Self, String> {
+        let directory = tempfile::tempdir().map_err(|e| e.to_string())?;
+        fs::write(directory.path().join("config.yml"), config).map_err(|e| e.to_string())?;
         let mut flags: Vec<String> = flags.iter().map(|&flag| flag.to_owned()).collect();
         if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
             flags.push("--cluster.listen-address=".into());
@@ -130,7 +96,7 @@ impl Server {
     ///
     /// # Errors
     /// As [`Self::start`], or if the server does not exit.
-    pub fn restart(&mut self, is_clean: bool) -> Result<(), String> {
+    pub(crate) fn restart(&mut self, is_clean: bool) -> Result<(), String> {
         if is_clean {
             self.program.stop()?;
         } else {
@@ -140,49 +106,68 @@ impl Server {
         Ok(())
     }
 
-    /// Gives the server idle scheduling priority, to approximate running it on another machine.
-    pub(crate) fn set_idle_priority(&self) -> Result<(), String> {
-        let pid = self.program.id().to_string();
-        let status =
-            Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &pid]).status();
-        let status = status.map_err(|e| format!("chrt: {e} (it comes with util-linux)"))?;
-        if status.success() { Ok(()) } else { Err(format!("chrt: {status}")) }
+    /// Posts bodies over several concurrent connections and returns the latency of each.
+    pub(crate) fn post_all(
+        &self,
+        path: &str,
+        bodies: &[Vec<u8>],
+        connections: usize,
+    ) -> Result<Vec<Duration>, String> {
+        let post = |bodies: &[Vec<u8>]| -> Result<Vec<Duration>, String> {
+            let mut client = self.connect()?;
+            bodies.iter().map(|body| Ok(client.request_ok("POST", path, body)?.took)).collect()
+        };
+        thread::scope(|scope| {
+            let shares = bodies.chunks(bodies.len().div_ceil(connections));
+            let workers: Vec<_> = shares.map(|share| scope.spawn(move || post(share))).collect();
+            let mut latencies = Vec::new();
+            for worker in workers {
+                latencies.extend(worker.join().expect("a client does not panic")?);
+            }
+            Ok(latencies)
+        })
     }
 
-    /// Replaces the configuration file, for the next reload.
-    ///
-    /// # Errors
-    /// If the file cannot be written.
-    pub fn write_config(&self, config: &str) -> Result<(), String> {
-        fs::write(self.directory.path().join("config.yml"), config).map_err(|e| e.to_string())
+    /// Returns the parsed response to a GET request.
+    pub(crate) fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, String> {
+        let mut client = self.connect()?;
+        client.request_ok("GET", path, b"")?;
+        serde_json::from_slice(client.body()).map_err(|e| format!("{path}: {e}"))
     }
 
-    /// Returns when the server last saved its notification log: Alertmanager to `nflog`, campana to
-    /// its checkpoint.
-    pub fn saved_at(&self) -> Option<SystemTime> {
-        let file =
-            if self.which == Implementation::Alertmanager { "nflog" } else { CHECKPOINT_FILE };
-        fs::metadata(self.directory.path().join("data").join(file)).ok()?.modified().ok()
+    /// Returns the sum of a metric's samples.
+    pub(crate) fn metric(&self, name: &str) -> Result<f64, String> {
+        let mut client = self.connect()?;
+        client.request_ok("GET", "/metrics", b"")?;
+        let text = String::from_utf8_lossy(client.body());
+        let lines = text.lines().filter(|line| line.starts_with(name));
+        Ok(lines.filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok()).sum())
     }
 
-    /// Returns the listen address.
-    pub fn address(&self) -> SocketAddr {
-        self.program.address()
+    /// Runs `work`, and also returns the CPU seconds that the server uses until it is idle again.
+    pub(crate) fn cpu_of<T>(
+        &self,
+        work: impl FnOnce() -> Result<T, String>,
+    ) -> Result<(f64, T), String> {
+        let before = self.cpu()?;
+        let outcome = work()?;
+        self.wait_idle()?;
+        Ok((self.cpu()? - before, outcome))
     }
 
     /// Opens a connection to the server.
     ///
     /// # Errors
     /// If the connection fails.
-    pub fn connect(&self) -> Result<Client, String> {
-        Client::connect(self.address()).map_err(|e| e.to_string())
+    pub(crate) fn connect(&self) -> Result<Client, String> {
+        Client::connect(self.program.address()).map_err(|e| e.to_string())
     }
 
     /// Returns the CPU time that the process used so far, in seconds.
     ///
     /// # Errors
     /// If the process has exited.
-    pub fn cpu(&self) -> Result<f64, String> {
+    pub(crate) fn cpu(&self) -> Result<f64, String> {
         // A process's CPU clock has nanosecond resolution, while /proc has only 10 ms.
         let used = clock_getcpuclockid(Pid::from_raw(self.program.id() as i32))
             .and_then(clock_gettime)
@@ -194,7 +179,7 @@ impl Server {
     ///
     /// # Errors
     /// As [`Self::cpu`].
-    pub fn resident(&self) -> Result<f64, String> {
+    pub(crate) fn resident(&self) -> Result<f64, String> {
         self.status("VmRSS:")
     }
 
@@ -202,7 +187,7 @@ impl Server {
     ///
     /// # Errors
     /// As [`Self::cpu`].
-    pub fn peak(&self) -> Result<f64, String> {
+    pub(crate) fn peak(&self) -> Result<f64, String> {
         self.status("VmHWM:")
     }
 
@@ -210,7 +195,7 @@ impl Server {
     ///
     /// # Errors
     /// As [`Self::cpu`].
-    pub fn size(&self) -> Result<f64, String> {
+    pub(crate) fn size(&self) -> Result<f64, String> {
         let path = format!("/proc/{}/exe", self.program.id());
         Ok(fs::metadata(path).map_err(|e| e.to_string())?.len() as f64)
     }
@@ -219,13 +204,13 @@ impl Server {
     ///
     /// # Errors
     /// As [`Self::cpu`].
-    pub fn wait_idle(&self) -> Result<(), String> {
+    pub(crate) fn wait_idle(&self) -> Result<(), String> {
         let end = Instant::now() + TIMEOUT;
         let mut before = self.cpu()?;
         while Instant::now() < end {
-            thread::sleep(Duration::from_millis(400));
+            thread::sleep(Duration::from_millis(200));
             let now = self.cpu()?;
-            if now - before < 0.02 {
+            if now - before < 0.01 {
                 break;
             }
             before = now;

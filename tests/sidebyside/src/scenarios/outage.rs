@@ -1,65 +1,52 @@
 //! A temporary receiver outage.
 
 use std::{
-    collections::BTreeMap,
     thread,
     time::{Duration, Instant},
 };
 
-use campana_tests::{scenario::Behaviour, sink::Sink};
-use serde_json::Value;
+use campana_tests::scenario::Behaviour;
 
-use super::{
-    super::{
-        Bench,
-        client::post_all,
-        load::{self, Groups},
-    },
-    config,
+use super::{ALERTS, Part, Row, Scenario, Schedule, Values, config, duplicates, open_sink};
+use crate::{
+    Subject,
+    load::{self, Groups},
 };
 
-const GROUPS: usize = 50;
-const OUTAGE: Duration = Duration::from_secs(60);
-/// Alertmanager waits for up to ninety seconds between two attempts.
-const TIMEOUT: Duration = Duration::from_secs(200);
+pub(super) const SCENARIO: Scenario = Scenario {
+    name: "outage",
+    title: "Receiver outage",
+    about: "The webhook of 50 groups returns 503 for 20 seconds. All groups must be notified \
+            afterwards. The rounds run concurrently.",
+    rounds: 3,
+    schedule: Schedule::Staggered(Duration::from_millis(200)),
+    parts: &[Part {
+        rows: &[
+            Row::new("Requests during the outage", ""),
+            Row::new("Last delivery after recovery", "s"),
+        ],
+        measure,
+    }],
+};
 
-pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
-    let ends = load::from_now(Duration::from_secs(3 * 3600));
-    let alerts = load::alerts(0, GROUPS, Groups::Each, &ends);
-    bench.each(&format!("{GROUPS} groups"), |bench, which| {
-        let sink = Sink::open().map_err(|e| e.to_string())?;
-        sink.behave(Behaviour::Responds(503));
-        let server = bench.start(which, &config(&sink.url(), "1s", "5m"), &[])?;
-        post_all(server.address(), "/api/v2/alerts", &alerts, 1)?;
-        thread::sleep(OUTAGE);
-        let request_count = sink.count();
-        sink.behave(Behaviour::Responds(200));
-        let back = Instant::now();
-        let notified = loop {
-            let notified = accepted(&sink);
-            if notified.len() == GROUPS || back.elapsed() > TIMEOUT {
-                break notified;
-            }
-            thread::sleep(Duration::from_millis(10));
-        };
-        let last = notified.values().filter_map(|times| times.first()).max();
-        let last = last.map_or(0.0, |at| at.duration_since(back).as_secs_f64());
-        thread::sleep(Duration::from_secs(5));
-        let twice = accepted(&sink).values().filter(|times| times.len() > 1).count();
-        bench.note("requests during the outage", "", which, request_count as f64);
-        bench.note("notified", "groups", which, notified.len() as f64);
-        bench.note("last delivery after recovery", "s", which, last);
-        bench.note("duplicates", "groups", which, twice as f64);
-        Ok(())
-    })
-}
+/// Alertmanager's longest retry backoff.
+const TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Returns the times at which each group was delivered.
-fn accepted(sink: &Sink) -> BTreeMap<String, Vec<Instant>> {
-    let mut notified: BTreeMap<String, Vec<Instant>> = BTreeMap::new();
-    for request in sink.received().into_iter().filter(|it| it.status == 200) {
-        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        notified.entry(body["groupKey"].to_string()).or_default().push(request.at);
+fn measure(subject: &Subject) -> Values {
+    let groups = subject.size(50);
+    let sink = open_sink()?;
+    sink.behave(Behaviour::Responds(503));
+    let server = subject.start(&config(&sink, "1s", "5m"), &[])?;
+    server.post_all(ALERTS, &load::alerts(0..groups, Groups::Each), 1)?;
+    thread::sleep(subject.duration(20));
+    let (requests, recovered) = (sink.count(), Instant::now());
+    sink.behave(Behaviour::Responds(200));
+    while let Err(missing) = duplicates(&sink, groups) {
+        if recovered.elapsed() > TIMEOUT {
+            return Err(missing);
+        }
+        thread::sleep(Duration::from_millis(250));
     }
-    notified
+    let last = sink.last_at().expect("all groups were notified");
+    Ok(vec![requests as f64, (last - recovered).as_secs_f64()])
 }

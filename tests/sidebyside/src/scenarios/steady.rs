@@ -2,173 +2,213 @@
 
 use std::{
     fs,
+    ops::Range,
     process::{Child, Command},
-    thread,
     time::{Duration, Instant, SystemTime},
 };
 
 use campana_tests::sink::Sink;
-use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use super::{
-    super::{
-        Bench, Implementation, Server,
-        load::{self, Groups},
-    },
-    MIB, gossip,
+    ALERTS, MIB, Part, Row, Scenario, Schedule, Values, cluster, config, duplicates, open_sink,
+    sleep_until,
+};
+use crate::{
+    Implementation, Subject,
+    load::{self, Groups},
+    server::Server,
 };
 
-const MINUTE: Duration = Duration::from_secs(60);
+pub(super) const SCENARIO: Scenario = Scenario {
+    name: "steady",
+    title: "Steady state",
+    about: "\
+Two senders post each rule once a minute, like a Prometheus pair.
 
-/// Durations in minutes. The measurement spans two maintenance intervals.
-const WARM_UP: u32 = 2;
-const MEASURED: u32 = 30;
+- **200 alerts** of 20 rules fire on one server. With **changing text**, an annotation differs in
+  every post. campana [stores alerts](DURABILITY.md); Alertmanager does not.
+- A **cluster** of three has 2,000 alerts of 100 rules. Each is replaced after ten minutes and
+  posted as resolved for 15 more. Values are totals of the members; gossip is before compression.
+- With **on-call**, each of those alerts escalates after five minutes. Alertmanager has no
+  escalations and runs the plain cluster workload.
+
+All servers run concurrently, once, with default timers and full churn from the start. After one
+minute of warm-up, 15 minutes are measured and scaled to a day. They contain one snapshot and three
+group intervals, but no four-hourly repeat or half-hourly alert garbage collection. Memory is read
+at the end. `strace` counts the writes of a second instance.",
+    rounds: 1,
+    // Spreads the posts to the clusters, which recur every 300 ms.
+    schedule: Schedule::Staggered(Duration::from_millis(350)),
+    parts: &[
+        Part {
+            rows: &[
+                Row::charted("200 alerts: CPU time per day", "s"),
+                Row::charted("200 alerts: memory", "MiB"),
+                Row::charted("200 alerts: disk writes per day", "MiB"),
+                Row::new("200 alerts: fsyncs per day", ""),
+            ],
+            measure: |subject| single(subject, Kind::Constant).map(Vec::from),
+        },
+        Part {
+            rows: &[
+                Row::new("Changing text: CPU time per day", "s"),
+                Row::new("Changing text: disk writes per day", "MiB"),
+            ],
+            measure: |it| single(it, Kind::Changing).map(|[cpu, _, writes, _]| vec![cpu, writes]),
+        },
+        Part {
+            rows: &[
+                Row::charted("Cluster: CPU time per day", "s"),
+                Row::new("Cluster: memory", "MiB"),
+                Row::charted("Cluster: gossip per day", "MiB"),
+            ],
+            measure: |subject| clustered(subject, false),
+        },
+        Part {
+            rows: &[
+                Row::new("On-call: CPU time per day", "s"),
+                Row::new("On-call: memory", "MiB"),
+                Row::charted("On-call: gossip per day", "MiB"),
+            ],
+            measure: |subject| clustered(subject, subject.which != Implementation::Alertmanager),
+        },
+    ],
+};
+
+/// Durations in minutes. The measurement spans one default maintenance interval.
+const WARM_UP: u32 = 1;
+const MEASURED: u32 = 15;
 const POD_LIFE: u32 = 10;
 const RESOLVED_POSTS: u32 = 15;
+const STEP: u32 = 5;
 
-const ESCALATION: &str = "escalations: [{receiver: team, steps: [{after: 15m, receiver: team}]}]";
+const PER_DAY: f64 = (24 * 60 / MEASURED) as f64;
+/// A post that is later than this is skipped, so that a slow server cannot extend the run.
+const DELAY_MAX: Duration = Duration::from_secs(5);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Workload {
-    Small,
-    /// As `Small`, with an annotation that differs in each post.
-    SmallChanging,
-    Churn,
-    ChurnOnCall,
+fn single(subject: &Subject, kind: Kind) -> Result<[f64; 4], String> {
+    let (sink, workload) = (open_sink()?, Workload::new(subject, kind));
+    let flag = format!("--data.maintenance-interval={}", workload.minutes(MEASURED));
+    let start = || subject.start(&workload.config(&sink), &[&flag]);
+    let servers = [start()?, start()?];
+    let [timed, traced] = &servers;
+    let (before, trace) = workload.send(&servers, || Ok((timed.cpu()?, Trace::attach(traced)?)))?;
+    let (cpu, (bytes, syncs)) = (timed.cpu()? - before, trace.totals()?);
+    duplicates(&sink, workload.rules as usize)?;
+    Ok([cpu * PER_DAY, timed.resident()? / MIB, bytes / MIB * PER_DAY, syncs * PER_DAY])
 }
 
-const WORKLOADS: [(Workload, &str); 4] = [
-    (Workload::Small, "small installation"),
-    (Workload::SmallChanging, "small installation, changing annotation"),
-    (Workload::Churn, "30 minutes of churn"),
-    (Workload::ChurnOnCall, "30 minutes of churn, with on-call"),
-];
-
-/// Values, each with its name and unit.
-type Values = Vec<(&'static str, &'static str, f64)>;
-
-pub(super) fn steady(bench: &mut Bench) -> Result<(), String> {
-    let shared = &*bench;
-    let servers =
-        Implementation::ALL.into_iter().filter(|it| shared.plan.programs.contains_key(it));
-    let runs: Vec<_> = servers.flat_map(|which| WORKLOADS.map(|it| (which, it))).collect();
-    let results: Vec<_> = thread::scope(|scope| {
-        let start = |&(which, (workload, _)): &_| scope.spawn(move || run(shared, which, workload));
-        let threads: Vec<_> = runs.iter().map(start).collect();
-        threads.into_iter().map(|it| it.join().expect("a sender does not panic")).collect()
-    });
-    for ((which, (_, name)), values) in runs.into_iter().zip(results) {
-        for (what, unit, value) in values.map_err(|e| format!("{name}, {which}: {e}"))? {
-            bench.note(&format!("{name}: {what}"), unit, which, value);
-        }
-    }
-    Ok(())
-}
-
-fn run(bench: &Bench, which: Implementation, workload: Workload) -> Result<Values, String> {
-    let sink = Sink::open().map_err(|e| e.to_string())?;
-    let config = super::config(&sink.url(), "30s", "5m").replace("40w", "4h");
-    let values = if workload.has_churn() { churn } else { small }(bench, which, workload, &config)?;
-    if sink.count() < workload.rules() as usize {
-        return Err(format!("only {} notifications were sent", sink.count()));
-    }
-    Ok(values)
-}
-
-fn small(
-    bench: &Bench,
-    which: Implementation,
-    workload: Workload,
-    config: &str,
-) -> Result<Values, String> {
-    let servers = [bench.start(which, config, &[])?, bench.start(which, config, &[])?];
-    let (cpu, trace) =
-        workload.send(&servers, || Ok((servers[0].cpu()?, Trace::attach(&servers[1])?)))?;
-    let ((bytes, syncs), per_day) = (trace.totals()?, f64::from(24 * 60 / MEASURED));
-    Ok(vec![
-        ("CPU per day", "s", (servers[0].cpu()? - cpu) * per_day),
-        ("written per day", "MiB", bytes / MIB * per_day),
-        ("fsyncs per day", "calls", syncs * per_day),
-    ])
-}
-
-fn churn(
-    bench: &Bench,
-    which: Implementation,
-    workload: Workload,
-    config: &str,
-) -> Result<Values, String> {
+fn clustered(subject: &Subject, escalates: bool) -> Values {
+    let (sink, workload) = (open_sink()?, Workload::new(subject, Kind::Churn));
     let extensions = NamedTempFile::new().map_err(|e| e.to_string())?;
-    fs::write(&extensions, ESCALATION).map_err(|e| e.to_string())?;
+    let step = format!("{{after: {}, receiver: team}}", workload.minutes(STEP));
+    fs::write(&extensions, format!("escalations: [{{receiver: team, steps: [{step}]}}]"))
+        .map_err(|e| e.to_string())?;
     let flag = format!("--config.extensions-file={}", extensions.path().display());
-    let escalates = workload == Workload::ChurnOnCall && which != Implementation::Alertmanager;
-    let members = gossip::start(bench, which, config, escalates.then_some(&*flag).as_slice())?;
-    let totals = || Ok::<_, String>((gossip::cpu(&members)?, gossip::sent(&members)?));
+    let flag = escalates.then_some(&*flag);
+    let members = cluster::start(subject, &workload.config(&sink), flag.as_slice())?;
+    let sum = |value: fn(&Server) -> _| members.iter().map(value).sum::<Result<f64, String>>();
+    let totals = || {
+        let gossip = sum(|it| it.metric("alertmanager_cluster_messages_sent_size_total"))?;
+        Ok((sum(Server::cpu)?, gossip / MIB))
+    };
     let (before, after) = (workload.send(&members, totals)?, totals()?);
-    Ok(vec![("total CPU", "s", after.0 - before.0), ("gossip", "MB", (after.1 - before.1) / 1e6)])
+    let memory = sum(Server::resident)? / MIB;
+    duplicates(&sink, workload.rules as usize)?;
+    if escalates && sum(|it| it.metric("campana_escalation_steps_delivered_total"))? == 0.0 {
+        return Err("no escalation step was delivered".into());
+    }
+    Ok(vec![(after.0 - before.0) * PER_DAY, memory, (after.1 - before.1) * PER_DAY])
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Constant,
+    /// An annotation differs in each post.
+    Changing,
+    /// Two pods of each rule are replaced per minute.
+    Churn,
+}
+
+struct Workload {
+    kind: Kind,
+    rules: u32,
+    minute: Duration,
 }
 
 impl Workload {
-    fn has_churn(self) -> bool {
-        matches!(self, Self::Churn | Self::ChurnOnCall)
+    fn new(subject: &Subject, kind: Kind) -> Self {
+        let rules = subject.size(if kind == Kind::Churn { 100 } else { 20 }) as u32;
+        Self { kind, rules, minute: subject.duration(60) }
     }
 
-    fn rules(self) -> u32 {
-        if self.has_churn() { 100 } else { 20 }
+    fn minutes(&self, count: u32) -> String {
+        format!("{}s", (self.minute * count).as_secs())
     }
 
-    /// Posts to all servers until the measurement ends. Calls `begin` after the warm-up.
+    fn config(&self, sink: &Sink) -> String {
+        config(sink, &format!("{}s", self.minute.as_secs() / 2), &self.minutes(5))
+    }
+
+    /// Posts to all servers until the measurement ends. Calls `begin` after the warm-up. Fails if
+    /// the servers missed more than 2% of the posts, which would understate their cost.
     fn send<T>(
-        self,
+        &self,
         servers: &[Server],
         begin: impl FnOnce() -> Result<T, String>,
     ) -> Result<T, String> {
         let mut clients = servers.iter().map(Server::connect).collect::<Result<Vec<_>, _>>()?;
-        let (began, wall, per_minute) = (Instant::now(), SystemTime::now(), 2 * self.rules());
-        let mut post = |number: u32| {
-            thread::sleep((MINUTE * number / per_minute).saturating_sub(began.elapsed()));
-            let body = self.body(wall, number);
-            clients.iter_mut().try_for_each(|client| {
-                match client.post("/api/v2/alerts", body.as_bytes()) {
-                    // Prometheus goes on after a 503, which a slow disk causes.
-                    Ok(response) if [200, 503].contains(&response.status) => Ok(()),
-                    failed => Err(format!("post {number}: {failed:?}")),
+        let (began, wall, per_minute) = (Instant::now(), SystemTime::now(), 2 * self.rules);
+        let mut post = |minutes: Range<u32>| {
+            let mut missed = 0;
+            for number in minutes.start * per_minute..minutes.end * per_minute {
+                let due = began + self.minute * number / per_minute;
+                sleep_until(due);
+                let body = self.body(wall, number);
+                for (client, server) in clients.iter_mut().zip(servers) {
+                    if due.elapsed() > DELAY_MAX {
+                        missed += 1;
+                    } else if client.request_ok("POST", ALERTS, &body).is_err() {
+                        missed += 1;
+                        *client = server.connect()?;
+                    }
                 }
-            })
+            }
+            sleep_until(began + self.minute * minutes.end);
+            Ok::<u32, String>(missed)
         };
-        (0..WARM_UP * per_minute).try_for_each(&mut post)?;
+        post(0..WARM_UP)?;
         let begun = begin()?;
-        (WARM_UP * per_minute..(WARM_UP + MEASURED) * per_minute).try_for_each(post)?;
+        let missed = post(WARM_UP..WARM_UP + MEASURED)?;
+        let posts = MEASURED * per_minute * servers.len() as u32;
+        if missed * 50 > posts {
+            return Err(format!("{missed} of {posts} posts failed or were late"));
+        }
         Ok(begun)
     }
 
     /// Returns a post of one rule. The second sender evaluates it half a minute after the first.
-    fn body(self, began: SystemTime, number: u32) -> String {
-        let rules = self.rules();
-        let (minute, slot) = (number / (2 * rules), number % (2 * rules));
-        let at = |minute| load::at(began + MINUTE * minute + MINUTE * slot / (2 * rules));
-        let alert = |pod: u32, from, until| {
-            let (labels, mut annotations) =
-                load::texts((pod * rules + slot % rules) as usize, Groups::Some(rules as usize));
-            if self == Self::SmallChanging {
-                annotations[0].1 += &format!(" The value is {number}.");
-            }
-            let url =
-                format!("http://prometheus-{}.example:9090/graph?g0.expr=latency", slot / rules);
-            json!({"labels": Value::from_iter(labels), "annotations": Value::from_iter(annotations),
-                "startsAt": at(from), "endsAt": at(until), "generatorURL": url})
+    fn body(&self, began: SystemTime, number: u32) -> Vec<u8> {
+        // The senders have already run for this many minutes, so there is no ramp-up.
+        const AGE: u32 = POD_LIFE + RESOLVED_POSTS;
+        let rules = self.rules;
+        let (minute, slot) = (AGE + number / (2 * rules), number % (2 * rules));
+        let first = began - self.minute * AGE + self.minute * slot / (2 * rules);
+        let value = (self.kind == Kind::Changing).then(|| format!(" The value is {number}."));
+        let value = value.unwrap_or_default();
+        let alert = |pod: u32, from: u32, until: u32| {
+            let n = (pod * rules + slot % rules) as usize;
+            let times = [from, until].map(|minute| load::at(first + self.minute * minute));
+            load::alert(n, Groups::Some(rules as usize), &times, slot / rules, &value)
         };
-        if !self.has_churn() {
-            return Value::from_iter((0..10).map(|pod| alert(pod, 0, minute + 4))).to_string();
+        if self.kind != Kind::Churn {
+            return load::body((0..10).map(|pod| alert(pod, 0, minute + 4)));
         }
-        // Two pods are replaced each minute.
-        let pods = 2 * minute.saturating_sub(RESOLVED_POSTS)..2 * (minute + POD_LIFE);
-        let alerts = pods.map(|pod| {
+        load::body((2 * (minute - RESOLVED_POSTS)..2 * (minute + POD_LIFE)).map(|pod| {
             let end = pod / 2 + 1;
-            alert(pod, end.saturating_sub(POD_LIFE), if end <= minute { end } else { minute + 4 })
-        });
-        Value::from_iter(alerts).to_string()
+            alert(pod, end - POD_LIFE, if end <= minute { end } else { minute + 4 })
+        }))
     }
 }
 
@@ -205,5 +245,25 @@ impl Trace {
 impl Drop for Trace {
     fn drop(&mut self) {
         self.strace.kill().and_then(|()| self.strace.wait()).ok();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    #[test]
+    fn churn_is_the_same_from_the_first_post_to_the_last() {
+        let workload = Workload { kind: Kind::Churn, rules: 100, minute: Duration::from_secs(60) };
+        let began = SystemTime::now();
+        for number in [0, 199, 200, 3199] {
+            let now = load::at(began + Duration::from_millis(300) * number);
+            let alerts: Vec<Value> = serde_json::from_slice(&workload.body(began, number)).unwrap();
+            let new = alerts.iter().filter(|it| it["startsAt"] == now).count();
+            let firing = alerts.iter().filter(|it| it["endsAt"].as_str() > Some(&now)).count();
+            assert_eq!((new, firing, alerts.len()), (2, 20, 50));
+        }
     }
 }
