@@ -3,6 +3,7 @@
 import { assert, inspect, open, screenshot, text } from "./lib.mjs";
 
 const GUEST = "<i>guest</i>";
+const AUTHOR = `"><img src=x onerror=window.owned=1>${"w".repeat(150)}`;
 
 export const schedules = {
   "a shift is taken in two taps, and given back": async (world) => {
@@ -34,14 +35,16 @@ export const schedules = {
     const day = new Date(Date.now() + 3 * 86400e3).toISOString().slice(0, 10);
     await page.fill("#start", `${day}T18:00`);
     await page.fill("#end", `${day}T20:00`);
-    await page.fill("#author", "lead");
+    await page.fill("#author", AUTHOR);
     await page.press("#author", "Enter");
     await page.click("button[value=bob]");
     await page.waitForSelector("#overrides");
+    assert.ok((await text(page, "#overrides")).includes(AUTHOR));
+    await inspect(page);
     const all = await (await fetch(`${world.url}/api/v2/overrides`)).json();
     assert.deepEqual(
       all.map((it) => [it.person, it.createdBy, it.startsAt]),
-      [["bob", "lead", `${day}T${hasScript ? "12:30" : "09:00"}:00.000Z`]],
+      [["bob", AUTHOR, `${day}T${hasScript ? "12:30" : "09:00"}:00.000Z`]],
     );
     await fetch(`${world.url}/api/v2/overrides/${all[0].id}`, { method: "DELETE" });
     await close();

@@ -1,50 +1,76 @@
 // Takes the screenshots in docs/, each from a server that it starts and fills with sample alerts.
 //
-//     node tests/browser/screenshots.mjs target/debug/campana [alerts] [alert] [history]
+//     node tests/browser/screenshots.mjs target/debug/campana [alerts] [alert] [history] [on-call]
 //
-// Without names it takes all three, in about five minutes. CAMPANA_CHROMIUM overrides the browser.
+// Without names it takes all four, in about five minutes. campanactl must be beside the server.
+// CAMPANA_CHROMIUM overrides the browser.
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { assert, LOOKS, launch, open, see } from "./lib.mjs";
-import { postAlerts, postSilence, realistic } from "./seed.mjs";
+import { post, postAlerts, postSilence, realistic } from "./seed.mjs";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const CONFIG = readFileSync(here("config.yml"), "utf8");
 
+const SCHEDULES = `
+people:
+  - {name: ann, via: {push: platform}}
+  - {name: bob, via: {push: platform}}
+  - {name: cat, via: {push: platform}}
+schedules:
+  - name: db
+    location: UTC
+    fallback: on-call
+    rotations: [{from: 2026-01-05T09:00, every: 1w, people: [ann, bob, cat]}]
+`;
+
+// A server without `files` has the built-in configuration, which the demo needs.
 const SHOTS = {
   alerts: {
     look: "light",
-    height: 830,
-    config: CONFIG,
+    height: 838,
     prepare: async (page, url) => {
-      await fill(page, url);
-      await page.click("li.row:has-text('LinkFlapping') summary");
+      await demo(url);
+      await page.goto(url + "/");
+      await page.click("li.row:has-text('PodCrashLooping') summary");
     },
   },
   alert: {
     look: "dark",
-    height: 780,
-    config: CONFIG,
+    height: 712,
     prepare: async (page, url) => {
-      await fill(page, url);
-      const filter = 'filter=alertname="DiskWillFill"&filter=severity="critical"';
-      const [{ fingerprint }] = await (await fetch(`${url}/api/v2/alerts?${filter}`)).json();
-      await page.goto(`${url}/alerts/${fingerprint}?days=7`);
-      await see(page, "database is failing");
+      await demo(url);
+      const [{ fingerprint }] = await (await fetch(`${url}/api/v2/alerts?filter=alertname="HighErrorRate"`)).json();
+      await page.goto(`${url}/alerts/${fingerprint}`);
+      await see(page, "Rolling back");
+    },
+  },
+  "on-call": {
+    look: "light",
+    height: 848,
+    files: { "config.file": CONFIG, "config.extensions-file": SCHEDULES },
+    prepare: async (page, url) => {
+      // The backup covers two days from tomorrow.
+      await page.goto(`${url}/on-call`);
+      const person = await page.locator(".sums dd").last().innerText();
+      const startsAt = `${new Date(Date.now() + 86400e3).toISOString().slice(0, 10)}T09:00:00Z`;
+      await post(url, "/api/v2/overrides", { schedule: "db", person, createdBy: person, startsAt, duration: "48h" });
+      await page.reload();
+      await see(page, "End override");
     },
   },
   history: {
     look: "light",
-    height: 800,
+    height: 706,
     // A short interval, so that a few minutes contain several notifications.
-    config: CONFIG.replace("group_interval: 5m", "group_interval: 10s"),
+    files: { "config.file": CONFIG.replace("group_interval: 5m", "group_interval: 10s") },
     prepare: async (page, url) => {
       // The page's range has a resolution of one minute.
       await sleep(60000 - (Date.now() % 60000));
@@ -56,20 +82,10 @@ const SHOTS = {
   },
 };
 
-// Posts the sample alerts, a silence and an acknowledgement, and opens the alert list.
-async function fill(page, url) {
-  await postSilence(url, [["alertname", "BackupMissing"]], { comment: "The tape robot is being repaired" });
-  await postAlerts(url, realistic());
-  const matchers = [{ name: "alertname", value: "HighErrorRate", isRegex: false }];
-  await fetch(`${url}/api/v2/acknowledgements`, {
-    method: "POST",
-    headers: { "Content-Type": "application/json" },
-    body: JSON.stringify({ matchers, createdBy: "anna" }),
-  });
-  // The banner appears after a receiver has been failing for two minutes.
-  await sleep(125000);
-  await page.goto(url + "/");
-  await page.locator(".trouble").waitFor();
+// Runs `campanactl demo`, and waits for the first notifications.
+async function demo(url) {
+  execFileSync(join(dirname(binary), "campanactl"), ["demo", `--alertmanager.url=${url}`]);
+  await sleep(10000);
 }
 
 // Fires and resolves the sample alerts for some seconds, each with its own period.
@@ -88,12 +104,13 @@ async function flap(url, seconds) {
   }
 }
 
-// Runs `work` with the URL of a new server, and stops the server afterwards.
-async function withServer(binary, config, work) {
+// Runs `work` with the URL of a new server, and stops the server afterwards. `files` maps flags to
+// the contents of their files.
+async function withServer(binary, files, work) {
   const directory = mkdtempSync(join(tmpdir(), "campana-screenshots-"));
-  writeFileSync(join(directory, "config.yml"), config);
+  for (const [flag, text] of Object.entries(files)) writeFileSync(join(directory, flag), text);
   const flags = [
-    `--config.file=${join(directory, "config.yml")}`,
+    ...Object.keys(files).map((flag) => `--${flag}=${join(directory, flag)}`),
     `--storage.path=${join(directory, "data")}`,
     "--web.listen-address=127.0.0.1:0",
     "--cluster.listen-address=",
@@ -118,11 +135,14 @@ async function withServer(binary, config, work) {
 }
 
 const [binary, ...chosen] = process.argv.slice(2);
-assert.ok(binary && chosen.every((name) => name in SHOTS), "usage: screenshots.mjs BINARY [alerts] [alert] [history]");
+assert.ok(
+  binary && chosen.every((name) => name in SHOTS),
+  "usage: screenshots.mjs BINARY [alerts] [alert] [history] [on-call]",
+);
 
 const { browser, close } = await launch(process.env.CAMPANA_CHROMIUM ?? "/usr/bin/chromium-headless-shell");
 const take = (name) =>
-  withServer(binary, SHOTS[name].config, async (url) => {
+  withServer(binary, SHOTS[name].files ?? {}, async (url) => {
     const { look, height, prepare } = SHOTS[name];
     const tab = await open({ browser, look: LOOKS[look] }, { height, timezoneId: "UTC" });
     await prepare(tab.page, url);

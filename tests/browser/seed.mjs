@@ -2,7 +2,7 @@
 
 const minutes = (count) => new Date(Date.now() + count * 60000).toISOString();
 
-async function post(url, path, body) {
+export async function post(url, path, body) {
   const response = await fetch(url + path, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
