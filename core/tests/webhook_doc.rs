@@ -1,4 +1,4 @@
-//! Checks that the webhook example in `docs/INTEGRATIONS.md` loads and posts the body shown below it.
+//! Checks that the webhook example in `docs/INTEGRATIONS.md` posts the body shown below it.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
