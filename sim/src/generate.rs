@@ -29,6 +29,8 @@ pub enum Profile {
     Flushes,
     /// Routing trees on a server that records history; see [`workload`].
     Workload,
+    /// As `Mixed`, but always with an on-call schedule.
+    Schedules,
 }
 
 /// Restrictions on the schedules of all profiles but `Flushes` and `Workload`.
@@ -46,13 +48,14 @@ pub struct Bounds {
 
 impl Profile {
     /// All profiles, with their names on the command line.
-    pub const ALL: [(&str, Self); 6] = [
+    pub const ALL: [(&str, Self); 7] = [
         ("mixed", Self::Mixed),
         ("swarm", Self::Swarm),
         ("delivery", Self::Delivery),
         ("on-call", Self::OnCall),
         ("flushes", Self::Flushes),
         ("workload", Self::Workload),
+        ("schedules", Self::Schedules),
     ];
 }
 
@@ -71,9 +74,10 @@ pub fn generate(profile: Profile, seed: u64) -> Schedule {
 /// Generates the schedule of a seed within bounds.
 pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule {
     match profile {
-        Profile::Mixed => rota::add(
+        Profile::Mixed | Profile::Schedules => rota::add(
             phone::add(random::generate(&random::MIXED, seed, bounds), bounds.duration),
             bounds,
+            if profile == Profile::Mixed { 1.0 / 3.0 } else { 1.0 },
         ),
         Profile::Swarm => random::generate(&random::SWARM, seed, bounds),
         Profile::Delivery => random::generate(&random::DELIVERY, seed, bounds),

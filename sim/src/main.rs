@@ -26,8 +26,8 @@ usage: campana-sim run --seed N [options]      one seed
                                                membership against SWIM and Lifeguard
        campana-sim soak [--short]              90 days, or 6, in which no cost may grow
 
-options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes or workload;
-                            --only is another name for this option
+options: --profile NAME     mixed (the default), swarm, delivery, on-call, flushes, workload or
+                            schedules; --only is another name for this option
          --nodes K          the number of members (random)
          --settings WORD    drawn for random flags, plain for the defaults (drawn)
          --duration TIME    how long alerts and faults begin at most (30m)

@@ -152,7 +152,9 @@ impl Schedule {
         }
         if let Some(rota) = &self.rota {
             for (index, firing) in rota.alerts.iter().enumerate() {
-                for (at, times) in Page::posts(*firing) {
+                // Prometheus repeats a resolution, which a slow clock takes for a future end.
+                let again = [1.0, 2.0].map(|it| (firing.until + it * Page::RESEND, *firing));
+                for (at, times) in Page::posts(*firing).chain(again) {
                     (0..self.members)
                         .for_each(|it| request(it, at, Event::RotaPost(it, index, times)));
                 }

@@ -30,7 +30,7 @@ const DELIVERED: &str = "delivery: a firing alert is delivered";
 #[test]
 fn every_profile_is_deterministic() {
     for ((name, profile), has_default_flags) in
-        Profile::ALL.into_iter().zip([true, false].repeat(3))
+        Profile::ALL.into_iter().zip([true, false].repeat(4))
     {
         let bounds =
             Bounds { members: Some(2), has_default_flags, duration: 300.0, ..Bounds::default() };

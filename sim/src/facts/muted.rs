@@ -4,7 +4,7 @@ use super::{Bounds, Cluster, Facts, Firing, INSTANT, NEVER, PROCESSING};
 use crate::{
     rules,
     run::Receipt,
-    schedule::{OutageKind, Span, Times},
+    schedule::{Alert, OutageKind, Span, Times},
 };
 
 /// Returns when each silence is active at each member.
@@ -52,8 +52,12 @@ pub(super) fn of(
     let mut add = |loaded: Bounds, must: &Times, may: &Times| {
         all.push(Bounds { must: loaded.must.and(must), may: loaded.may.and(may) });
     };
+    // After a window, a heartbeat has the same grace as after a start.
+    let timeout = schedule.settings.heartbeat_timeout.filter(|_| labels.group == Alert::HEARTBEAT);
+    let grace = timeout.map_or(0.0, |it| it.min(rules::HEARTBEAT_GRACE_MAX));
     for config in schedule.reloads.iter().map(|it| &it.1).chain([&schedule.config]) {
-        let window = config.window.filter(|it| it.0.matches(labels)).map(|it| it.1);
+        let window =
+            config.window.filter(|it| it.0.matches(labels)).map(|it| it.1.widened(0.0, grace));
         let times = Times::from_iter(window.into_iter().chain(config.quiet));
         let loaded = cluster
             .with_config(member, |it| (it.window, it.quiet) == (config.window, config.quiet));

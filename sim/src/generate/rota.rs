@@ -6,10 +6,10 @@ use crate::{
     schedule::{Rota, Schedule, Span},
 };
 
-/// Adds a rota to a third of the schedules.
-pub(super) fn add(mut schedule: Schedule, bounds: &Bounds) -> Schedule {
+/// Adds a rota with some probability.
+pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, probability: f64) -> Schedule {
     let rng = &mut SimRng::new(schedule.seed, 4822);
-    if !rng.happens(1.0 / 3.0) {
+    if !rng.happens(probability) {
         return schedule;
     }
     let time = |rng: &mut SimRng| (rng.unit() * bounds.duration.min(schedule.end) * 0.7).floor();

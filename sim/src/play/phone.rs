@@ -8,7 +8,7 @@ pub(super) fn log(fleet: &Fleet, page: usize) -> PageLog {
     let (name, mut log) = (format!("p{page:06}"), PageLog::default());
     for (at, member, words) in &fleet.world.receivers().carrier.sent {
         log.messages.extend((words[0] == name).then_some((*at, *member)));
-        log.notices.extend(words.contains(&format!("{name}.")).then_some(*at));
+        log.notices.extend((words[1] == "acknowledged" && words.contains(&name)).then_some(*at));
     }
     let fallbacks = fleet.notifications("sms-fallback").into_iter();
     let fallbacks = fallbacks.filter(|it| it.firing.contains(&format!("Phone/{name}")));

@@ -3,7 +3,7 @@
 use super::{PHONE_RECEIVERS, PHONE_ROUTE, Role, Schedule, Selector, Span, rota};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
-const BEGINS_AT: f64 = 33_400.0;
+pub(super) const BEGINS_AT: f64 = 33_400.0;
 
 /// The settings that no reload changes. Durations are in seconds.
 #[derive(Clone, Copy, Debug, Default)]

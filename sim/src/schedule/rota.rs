@@ -1,9 +1,6 @@
 //! An on-call schedule of three people, with the alerts that page them.
 
-use campana_core::time::rfc3339::utc_millis;
-
-use super::Span;
-use crate::{Clock, clock::START, scenario::time::shifted};
+use super::{Span, config::BEGINS_AT};
 
 /// The route for alerts with the name `Duty`.
 pub(super) const ROUTE: &str = "  - {receiver: duty, matchers: [alertname=Duty], \
@@ -100,9 +97,10 @@ impl Rota {
         }
         text += "schedules:\n- name: db\n  location: UTC\n  fallback: everyone\n  rotations:\n";
         for (index, from) in self.rotations.iter().enumerate() {
-            let from = utc_millis(shifted(Clock::default().now(START).wall, *from));
+            let at = (BEGINS_AT + from) as u64;
+            let from = format!("2026-01-05T{:02}:{:02}:{:02}", at / 3600, at / 60 % 60, at % 60);
             let people = [0, 1, 2].map(|it| format!("p{}", (index + it) % 3));
-            text += &format!("  - {{from: {}, every: 1h, people: {people:?}}}\n", &from[..19]);
+            text += &format!("  - {{from: {from}, every: 1h, people: {people:?}}}\n");
         }
         text
     }
