@@ -16,9 +16,10 @@ const NATIONAL_DIGITS: RangeInclusive<usize> = 10..=15;
 /// The configuration keys that can have a number in any notation.
 const KEYS: [&str; 4] = ["to", "from", "phone_number", "mention_mobiles"];
 
-/// The configuration keys that select alerts. Clients evaluate them, so they stay unchanged.
-const ROUTING_KEYS: [&str; 5] =
-    ["route", "inhibit_rules", "escalations", "heartbeats", "maintenance_windows"];
+/// The configuration keys that select alerts or people. Clients evaluate them, so they stay
+/// unchanged.
+const ROUTING_KEYS: [&str; 6] =
+    ["route", "inhibit_rules", "escalations", "heartbeats", "maintenance_windows", "schedules"];
 
 /// Returns whether numbers are masked for the sender of a request.
 pub(crate) fn are_masked(actor: Option<&Actor>) -> bool {
@@ -115,6 +116,8 @@ mod tests {
         let list = mask_config(Some(&reader), "  to:\n  - \"+15555550100\"\n  - \"+12\"\n");
         assert_eq!(list, "  to:\n  - '+001'\n  - '+002'\n");
         assert_eq!(mask_config(None, &yaml), yaml);
+        let rotation = "schedules:\n- rotations:\n  - from: 2027-01-04 09:00\n";
+        assert_eq!(mask_config(Some(&reader), rotation), rotation);
         assert_eq!(
             mask_json_errors(
                 r#"[{"error":"+5550100: 503 \"15555550100\"","n":15555550100}]"#,

@@ -44,7 +44,9 @@ pub fn shareable(original: &str) -> Result<String, ShareError> {
     };
     let more = map(&more, |key, value| match key {
         "receivers" => Some(list(value, receiver)),
-        "acknowledgements" | "escalations" | "heartbeats" => Some(value.into()),
+        "acknowledgements" | "escalations" | "heartbeats" | "people" | "schedules" => {
+            Some(value.into())
+        }
         "maintenance_windows" => Some(list(value, window)),
         _ => None,
     });

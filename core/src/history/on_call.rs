@@ -1,4 +1,4 @@
-//! Acknowledgements in history. They are stored as their notification log records, in details.
+//! Acknowledgements and overrides in history, whose details hold their notification log records.
 
 use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
 
@@ -9,7 +9,15 @@ use super::{
     search::contains_words,
     time_json,
 };
-use crate::{alert::firing::Cause, on_call::Acknowledgement, time::Timestamp, wire::json::Json};
+use crate::{
+    alert::firing::Cause,
+    on_call::{
+        Acknowledgement, Override,
+        record::{self, Content},
+    },
+    time::Timestamp,
+    wire::json::Json,
+};
 
 /// The kind of acknowledgement events in queries, in addition to [`KINDS`](super::KINDS).
 pub const ACKNOWLEDGEMENT_KIND: &str = "acknowledgement";
@@ -233,17 +241,32 @@ impl RecordedHistory {
     /// Returns the last version of each acknowledgement, including those that are older than the
     /// files. The files must have been read with [`read`](Self::read).
     pub fn acknowledgements(&self) -> Vec<Acknowledgement> {
+        let all = self.last_records().filter_map(|it| match it {
+            Content::Acknowledgement(it) => Some(Arc::unwrap_or_clone(it)),
+            _ => None,
+        });
+        all.collect()
+    }
+
+    /// As [`acknowledgements`](Self::acknowledgements), for overrides.
+    #[doc(hidden)]
+    pub fn overrides(&self) -> Vec<Arc<Override>> {
+        let all = self.last_records();
+        all.filter_map(|it| if let Content::Override(it) = it { Some(it) } else { None }).collect()
+    }
+
+    fn last_records(&self) -> impl Iterator<Item = Content> {
         let mut all = BTreeMap::new();
-        let mut add = |key, entry| {
-            all.extend(Acknowledgement::from_entry(key, entry).map(|it| (it.id.clone(), it)));
-        };
+        let mut add = |key, entry| all.extend(record::Id::decode(key).map(|id| (id, entry)));
         for (_, detail) in self.details() {
             match detail {
-                Detail::Acknowledgement(key, entry) => add(key, entry),
+                Detail::Acknowledgement(key, entry) | Detail::Override(key, entry) => {
+                    add(key, entry)
+                }
                 Detail::State(state) => state.nflog.iter().for_each(|(key, entry)| add(key, entry)),
                 _ => {}
             }
         }
-        all.into_values().collect()
+        all.into_iter().map(|(id, entry)| record::Record::decode(&id, entry).content)
     }
 }

@@ -29,6 +29,14 @@ impl<'a> Roster<'a> {
                 json.text("fallback", &schedule.fallback);
                 self.on_call(schedule, at).inspect(|it| json.text("onCall", it));
                 self.next(schedule, at).inspect(|it| json.text("next", it));
+                json.key("receivers");
+                let own = self.schedules.targets.iter().filter(|it| it.1.schedule == schedule.name);
+                json.list(own, |json, (name, _)| {
+                    json.object(|json| {
+                        json.text("name", name);
+                        self.selected(name, at).next().inspect(|it| json.text("selects", it));
+                    });
+                });
                 json.key("shifts");
                 json.list(self.timeline(schedule, at), write);
             });

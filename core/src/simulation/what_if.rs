@@ -199,6 +199,7 @@ impl Job {
         }
         notes.extend(untested_routes(&self.config, &self.sides[1].1));
         notes.extend(on_call::untested_steps(&self.config, &self.sides[1].1));
+        notes.extend(on_call::projected_rounds(&self.config, self.tail.unwrap_or_default()));
         notes.extend(on_call::acknowledgements(&self.script));
         notes.extend(on_call::untested_windows(&self.config, &self.script));
         let unknown_heartbeats = Vec::from_iter(self.heartbeats.unknown.iter().cloned());
@@ -247,7 +248,8 @@ fn untested_routes(config: &Config, tally: &Tally) -> Option<String> {
         config.tree.matches(&labels.0, &mut ids);
         let has_delivered = |id: &&RouteId| {
             let receiver = &*config.tree.route(**id).receiver;
-            episode.received.iter().any(|(slot, _)| tally.slots[*slot].0.0 == receiver)
+            let schedules = &config.extensions().schedules;
+            episode.received.iter().any(|it| schedules.leads_to(receiver, &tally.slots[it.0].0.0))
         };
         tested.extend(ids.iter().filter(has_delivered).copied());
     }

@@ -5,6 +5,7 @@ mod files;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -15,7 +16,7 @@ use campana_core::{
         EventKind, Gap, GapCause, HistoryFilter, RecordedHistory, ReplayInput, Step, replay_input,
     },
     label::{Labels, Matcher, Op},
-    on_call::Acknowledgement,
+    on_call::{Acknowledgement, Override},
     route::GroupBy,
     silence::Silence,
     simulation::past::read_recorded_config,
@@ -55,11 +56,15 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
     let mut incident = Incident::new(&replay_input, &query, &config, &crashes)?;
     incident.acknowledge(&history.acknowledgements());
+    incident.add_overrides(history.overrides());
     // A receiver may exist only after a reload. An invalid file is reported when the test is run.
     if let Ok(tested) = read_recorded_config(&files.joined(), &replay_input.flags) {
         incident.events.retain(|(_, event)| match event {
             IncidentEvent::Fails(name) | IncidentEvent::Works(name) => {
                 tested.receiver(name).is_some()
+            }
+            IncidentEvent::Overridden(it) => {
+                tested.roster(&Default::default()).defect(it).is_none()
             }
             _ => true,
         });
@@ -127,6 +132,7 @@ enum IncidentEvent {
     Resolves(Labels),
     /// An alert is acknowledged until this time.
     Acknowledged(Labels, Timestamp),
+    Overridden(Arc<Override>),
     Silenced(Box<Silence>),
     Fails(String),
     Works(String),
@@ -281,6 +287,14 @@ impl Incident {
                     .push((at.max(it.starts_at), IncidentEvent::Acknowledged(labels, it.ends_at)));
             }
         }
+        self.events.sort_by_key(|(at, _)| *at);
+    }
+
+    /// Adds an event for each override that applies during the incident.
+    fn add_overrides(&mut self, mut all: Vec<Arc<Override>>) {
+        all.retain(|it| it.starts_at <= self.ends && self.begins < it.ends_at);
+        self.events
+            .extend(all.into_iter().map(|it| (it.created_at, IncidentEvent::Overridden(it))));
         self.events.sort_by_key(|(at, _)| *at);
     }
 
@@ -446,6 +460,21 @@ impl Incident {
                             ("for", duration(self.offset(*until) - offset)),
                         ]),
                     )
+                }
+                IncidentEvent::Overridden(it) => {
+                    let (starts, until) =
+                        (self.offset(it.starts_at).max(offset), self.offset(it.ends_at));
+                    if until <= starts {
+                        continue;
+                    }
+                    let fields = vec![
+                        ("name", Out::text(&it.id)),
+                        ("schedule", Out::text(&it.schedule)),
+                        ("person", Out::text(&it.person)),
+                        ("starts", duration(starts)),
+                        ("until", duration(until)),
+                    ];
+                    ("override", map(fields))
                 }
                 IncidentEvent::Silenced(silence) => {
                     let id = &*silence.id.0;

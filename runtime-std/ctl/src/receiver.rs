@@ -15,6 +15,7 @@ use campana_core::{
     api,
     config::Config,
     label::Labels,
+    on_call::Overrides,
     time::{Timestamp, duration::format_prometheus, rfc3339::parse_api},
 };
 use campana_host::trust;
@@ -24,6 +25,7 @@ use crate::{
     client::{Client, Query},
     configuration,
     model::to_json,
+    schedule,
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
@@ -169,6 +171,21 @@ impl Tester {
         }
     }
 
+    /// Returns the receivers that the `on_call` key of a receiver selects now.
+    fn selected(&self, name: &str) -> Result<Vec<String>, Failure> {
+        match self {
+            Self::Server(client) => schedule::selected(client, name),
+            Self::Local(config) => {
+                let overrides = Overrides::default();
+                Ok(config
+                    .roster(&overrides)
+                    .selected(name, now())
+                    .map(|it| it.to_string())
+                    .collect())
+            }
+        }
+    }
+
     /// Tests every receiver. If a test cannot be run, that error is the receiver's result.
     fn test_all(
         &self,
@@ -253,7 +270,12 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             .values()
             .split_first()
             .ok_or_else(|| "no receiver specified; pass its name, or --all".to_owned())?;
-        BTreeMap::from([(name.clone(), tester.test(name, labels)?)])
+        let mut results = BTreeMap::from([(name.clone(), tester.test(name, labels)?)]);
+        for channel in tester.selected(name)? {
+            results.retain(|_, it| !it.is_empty());
+            results.insert(channel.clone(), tester.test(&channel, labels)?);
+        }
+        results
     };
     print(&if session.output_format() == OutputFormat::Json {
         to_json(&results) + "\n"

@@ -27,7 +27,14 @@ struct Schedule {
     fallback: String,
     on_call: Option<String>,
     next: Option<String>,
+    receivers: Vec<Selection>,
     shifts: Vec<Shift>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Selection {
+    name: String,
+    selects: String,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -150,6 +157,16 @@ pub(crate) fn end(session: &Session) -> Result<(), Failure> {
     })
 }
 
+/// Returns the receivers that the `on_call` key of a receiver selects on a server now.
+pub(crate) fn selected(client: &Client, receiver: &str) -> Result<Vec<String>, Failure> {
+    let response = client.get("/schedules")?;
+    let schedules: Vec<Schedule> =
+        if response.status == 404 { Vec::new() } else { response.json("GET /schedules")? };
+    let all = Vec::from_iter(schedules.iter().flat_map(|it| &it.receivers));
+    let select = |name: &str| Some(all.iter().find(|it| it.name == name)?.selects.clone());
+    Ok(std::iter::successors(select(receiver), |it| select(it)).take(all.len()).collect())
+}
+
 fn fetch(client: &Client, at: Option<Timestamp>) -> Result<Vec<Schedule>, Failure> {
     let mut query = Query::default();
     at.inspect(|at| query.push("at", &utc_millis(*at)));
@@ -178,7 +195,7 @@ fn time(session: &Session, flag: &str, schedule: &Schedule) -> Result<Option<Tim
 }
 
 fn describe(schedule: &Schedule) -> String {
-    let Schedule { name, location, fallback, on_call, next, shifts } = schedule;
+    let Schedule { name, location, fallback, on_call, next, shifts, .. } = schedule;
     let who = |it: &Option<String>| it.clone().unwrap_or_else(|| format!("{fallback} (fallback)"));
     let mut text = row(&[format!("Schedule {name} ({location})")])
         + &row(&[format!("On call: {}", who(on_call))])

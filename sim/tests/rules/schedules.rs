@@ -194,6 +194,18 @@ fn a_failing_channel_falls_back_and_its_retries_end_with_the_shift() {
 }
 
 #[test]
+fn a_fallback_follows_handoffs_and_overrides_at_once() {
+    let chat = "- {name: chat, webhook_configs: [{url: 'http://chat/'}], \
+                on_failure: {receiver: duty, after: 30s}}";
+    let mut test =
+        paged(1, &[("route: {receiver: duty", "route: {receiver: chat"), ("- {name: duty}", chat)]);
+    test.set("chat", responds(500, None, 0.0));
+    test.assert_pages(320.0, "31 ann, 300 bob");
+    test.take_over(0, "dee", "1h");
+    test.assert_pages(330.0, "31 ann, 300 bob, 320 dee");
+}
+
+#[test]
 fn the_end_of_the_warm_up_pages() {
     let mut test = team(1, &[("route:", &format!("{INHIBIT}\nroute:"))]);
     test.replace_at(0.0, 0);

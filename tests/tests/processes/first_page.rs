@@ -6,7 +6,7 @@
 //! cargo test -p campana-tests --test processes first_page -- --ignored --nocapture
 //! ```
 //!
-//! It prints the figures for `docs/BENCHMARKS.md`, and fails if the page is too slow or too large.
+//! It prints the figures, and fails if the page is too slow or too large.
 #![allow(clippy::print_stdout, reason = "the tables are what it is for")]
 
 use std::{

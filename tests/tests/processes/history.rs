@@ -255,7 +255,7 @@ impl World for Files {
 
 /// A week of 5,000 alerts a day, each of which is posted every minute for half an hour.
 #[test]
-#[ignore = "measures the size of a week of history, and writes it for docs/BENCHMARKS.md"]
+#[ignore = "measures the size of a week of history"]
 #[allow(clippy::print_stdout, reason = "it measures")]
 fn measurement_of_a_week_of_history() {
     const DAYS: u64 = 7;

@@ -17,6 +17,8 @@ campana_tests::on_both! {
     bad_overrides_are_refused_with_the_fix,
     what_if_a_dry_run_and_a_reload_list_the_shifts_that_change_hands,
     the_report_counts_the_pages_of_each_person,
+    a_receiver_test_pages_the_person_on_call,
+    bundles_and_generated_tests_have_schedules_and_overrides,
     an_independent_parser_reads_the_calendar: "needs the Python module icalendar",
 }
 
@@ -196,6 +198,36 @@ fn the_report_counts_the_pages_of_each_person(executable: &Path) {
         assert_eq!(team.json(&format!("report --timezone=ZZZ{zone}"))["people"], json!([row]));
     }
     assert!(team.call("GET", "/history?range=day", "", 200).contains("Pages per person"));
+}
+
+fn a_receiver_test_pages_the_person_on_call(executable: &Path) {
+    let team = Team::start(executable);
+    team.ctl("schedule override db bob -d 1h").success();
+    let files = " --config.file=main.yml --config.extensions-file=extensions.yml";
+    for (flags, channel) in [("", "b"), (files, "a")] {
+        let results = team.json(&format!("receiver test duty{flags}"));
+        assert_eq!(results.as_object().map(|it| it.len()), Some(1), "{results}");
+        assert_eq!(results[channel][0]["firing"]["delivered"], true, "{results}");
+    }
+}
+
+fn bundles_and_generated_tests_have_schedules_and_overrides(executable: &Path) {
+    let team = Team::start(executable);
+    team.ctl("schedule override db bob -d 1h").success();
+    team.host.post(&[alert("Down")]);
+    wait("bob is paged", &[], SETTLE_TIMEOUT, || team.ctl("history").out.contains("b log[0]"));
+    let test = team.ctl("history test").success();
+    assert!(test.contains("receiver: b\n") && !test.contains("receiver: a\n"), "{test}");
+
+    team.ctl("bundle shared").success();
+    let file = team.directory.path().join("extensions.yml");
+    let text = fs::read_to_string(&file).expect("it exists");
+    fs::write(&file, text + "escalations: [{receiver: duty, repeat: 5m}]").expect("it is writable");
+    let text = team
+        .ctl("what-if main.yml --config.extensions-file=extensions.yml --history=shared")
+        .text();
+    assert!(text.contains("after the last record, in which escalations repeat"), "{text}");
+    assert!(!text.contains("routes that delivered no alert"), "{text}");
 }
 
 fn an_independent_parser_reads_the_calendar(executable: &Path) {

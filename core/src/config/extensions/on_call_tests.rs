@@ -83,16 +83,16 @@ fn bad_maintenance_windows_are_refused_with_file_line_and_fix() {
 
 #[test]
 fn a_step_that_only_updates_an_incident_causes_a_warning() {
-    let receivers = "receivers: [{name: chat, pagerduty_configs: [{routing_key: a}]}, \
+    let receivers = "receivers: [{name: pager, pagerduty_configs: [{routing_key: a}]}, \
                      {name: same, pagerduty_configs: [{routing_key: a}]}, \
                      {name: other, pagerduty_configs: [{routing_key: b}]}]";
     for (rest, invisible) in [
         ("steps: [{after: 5m, receiver: other}]", None),
         ("steps: [{after: 5m, receiver: same}]", Some("same")),
         ("steps: [{after: 5m, receiver: other}, {after: 9m, receiver: other}]", Some("other")),
-        ("repeat: 20m", Some("chat")),
+        ("repeat: 20m", Some("pager")),
     ] {
-        let config = load_with(&format!("{receivers}\nescalations: [{{receiver: chat, {rest}}}]"));
+        let config = load_with(&format!("{receivers}\nescalations: [{{receiver: pager, {rest}}}]"));
         let config = config.expect("it is valid");
         let mut all = config.warnings.iter().map(|it| config.warning_text("main.yml", it));
         let found = all.find(|it| it.starts_with("more.yml:2:") && it.contains("open incident"));

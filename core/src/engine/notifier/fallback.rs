@@ -91,6 +91,12 @@ impl Fallbacks {
         })
     }
 
+    /// Flushes the digests that go to a person on call at once, since that may be somebody else.
+    pub(super) fn on_override(&mut self, now: Instant) {
+        let own = self.0.values_mut().filter(|it| !it.channels.is_empty());
+        own.for_each(|it| it.next_flush = Some(now));
+    }
+
     /// Flushes the digest of a key at once, if it is one.
     pub(super) fn hasten(&mut self, now: Instant, key: &Key) {
         for digest in self.0.values_mut().filter(|it| it.group_key == key.group_key) {

@@ -107,7 +107,10 @@ impl Notifier {
                     self.following.wake_at(now.instant);
                 }
             }
-            (Id::Override(_), ..) => self.check_handoffs(now.instant, cx.state.config),
+            (Id::Override(_), ..) => {
+                self.fallbacks.on_override(now.instant);
+                self.check_handoffs(now.instant, cx.state.config);
+            }
             (_, None, Content::Acknowledgement(new)) => {
                 self.schedule_notices(cx, new, changed.is_shared);
                 if !cx.records.messages().is_empty() {

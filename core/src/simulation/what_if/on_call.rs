@@ -1,6 +1,7 @@
 //! The notes of a what-if about acknowledgements, escalations and maintenance windows.
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
+use core::time::Duration;
 
 use super::listed;
 use crate::{
@@ -8,6 +9,7 @@ use crate::{
     history::script::{Action, Script},
     on_call::record::Id,
     simulation::tally::Tally,
+    time::duration::format_prometheus,
 };
 
 /// Returns a note if people acknowledged alerts, since they might have reacted differently.
@@ -26,6 +28,15 @@ pub(super) fn acknowledgements(script: &Script) -> Option<String> {
     let text = "both runs have the recorded acknowledgements, with their times and durations; \
                 with other notifications, people might have acknowledged later or not at all";
     has_any.then(|| text.into())
+}
+
+/// Returns a note if escalations repeat during the `tail` after the last record.
+pub(super) fn projected_rounds(config: &Config, tail: Duration) -> Option<String> {
+    let mut periods = config.extensions().escalations.iter().filter_map(|it| it.repeat);
+    periods.any(|it| it < tail).then(|| {
+        let tail = format_prometheus(Duration::from_secs(tail.as_secs()));
+        format!("the counts include {tail} after the last record, in which escalations repeat")
+    })
 }
 
 /// Returns a note on the escalation steps whose receivers got none of their alerts in a run.

@@ -201,7 +201,10 @@ impl Notifier {
         let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);
         let next_due = waiting.min().map(|due| due.max(not_before));
         let is_active = !digest.members.is_empty() || !owed.is_empty();
-        digest.next_flush = earliest(next_due, is_active.then(|| now.instant + FALLBACK_INTERVAL));
+        let handoff = cx.schedule().roster().next_selection(&digest.receiver, now.wall);
+        let pause =
+            handoff.map_or(FALLBACK_INTERVAL, |at| at.since(now.wall).min(FALLBACK_INTERVAL));
+        digest.next_flush = earliest(next_due, is_active.then(|| now.instant + pause));
         let group_key = digest.group_key.clone();
         for receiver in current.iter().filter(|_| !joined.is_empty()) {
             receiver
