@@ -4,7 +4,7 @@ use super::Findings;
 use crate::{
     facts::Facts,
     rules,
-    schedule::{Attempt, Span},
+    schedule::{Attempt, Layout, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -24,10 +24,16 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                 found,
             );
 
-            // Retries are free.
+            // Retries are free. The attempts to a wrong address are not recorded.
+            let lost = facts
+                .cluster
+                .with_config(member, |it| webhook == 0 && it.layout == Layout::WrongAddress);
             let is_first = |it: &Attempt| {
-                !own.clone()
-                    .any(|old| old.at < it.at && old.group == it.group && !facts.is_confirmed(old))
+                let last = own.clone().rfind(|old| old.at < it.at && old.group == it.group);
+                !lost.may.overlaps(Span::new(last.map_or(0.0, |it| it.at), it.at))
+                    && !own.clone().any(|old| {
+                        old.at < it.at && old.group == it.group && !facts.is_confirmed(old)
+                    })
             };
             let firing =
                 own.clone().filter(|it| !it.is_summary && !it.reason.ends_with("resolved"));

@@ -75,14 +75,7 @@ fn receipts(facts: &Facts<'_>, page: &Page, log: &PageLog, case: Case<'_>) {
     }
     let count = log.messages.iter().filter(|it| first.contains(it.0)).count();
     if page.status != "undelivered" {
-        // Once another page has failed, each digest has all alerts that are pending at that moment.
-        let (mut pages, latency) = (facts.schedule.pages.iter(), facts.schedule.latency);
-        let has_failed =
-            pages.any(|it| it.status == "undelivered" && it.firings[0].from < first.from);
-        let is_pending =
-            |at| log.messages.first().is_some_and(|it| at <= it.0 + 2.0 * latency + PROCESSING);
-        let mut fallbacks = log.fallbacks.iter().filter(|at| first.contains(**at));
-        let is_once = count <= 1 && fallbacks.next().is_none_or(|at| has_failed && is_pending(*at));
+        let is_once = count <= 1 && !log.fallbacks.iter().any(|at| first.contains(*at));
         return case("receipts: nothing is sent again without a failure", first.until, is_once);
     }
     let flushes = (first.length() / FLUSH).ceil() as usize + facts.schedule.reloads.len();

@@ -102,21 +102,19 @@ fn on_duty(facts: &Facts<'_>, rota: &Rota, message: &RotaMessage, found: &mut Fi
 }
 
 fn resolutions(facts: &Facts<'_>, rota: &Rota, alert: usize, found: &mut Findings) {
-    let span = rota.alerts[alert].widened(0.0, page_time(facts));
-    if span.until > facts.schedule.end
-        || !is_calm(facts, span)
-        || rota.unreachable.is_some_and(|it| it.1.overlaps(span))
-    {
-        return;
-    }
+    let firing = rota.alerts[alert];
     for receiver in Rota::receivers() {
-        let mut own =
-            facts.run.rota.iter().filter(|it| it.receiver == receiver && span.contains(it.at));
-        if own.any(|it| it.firing.contains(&alert)) {
+        let mut own = facts.run.rota.iter().filter(|it| it.receiver == receiver);
+        let Some(page) = own.find(|it| it.firing.contains(&alert)) else { continue };
+        // A short alert may be delivered after its end.
+        let span = Span::new(firing.from, firing.until.max(page.at) + page_time(facts));
+        if span.until <= facts.schedule.end
+            && is_calm(facts, span)
+            && !rota.unreachable.is_some_and(|it| it.1.overlaps(span))
+        {
             let name = "schedules: everybody who was paged gets the resolution";
-            found.case(name, span.until, own.any(|it| it.resolved.contains(&alert)), || {
-                format!("d{alert} to {receiver}: {rota:?}")
-            });
+            let holds = own.any(|it| span.contains(it.at) && it.resolved.contains(&alert));
+            found.case(name, span.until, holds, || format!("d{alert} to {receiver}: {rota:?}"));
         }
     }
 }

@@ -215,19 +215,29 @@ fn a_stored_sample_is_read_and_replayed() {
 
 #[test]
 fn a_replay_follows_overrides() {
-    let more = "people: [{name: a, via: {x: a}}, {name: b, via: {x: phone}}]
+    let config = "route: {receiver: chat, group_by: [alertname], group_wait: 10s}
+receivers: [{name: chat}]
+--- # campana extensions file: more.yml
+people: [{name: a, via: {x: a}}, {name: b, via: {x: b}}]
 schedules: [{name: s, location: UTC, fallback: a,
              rotations: [{from: 2020-01-01, every: 1w, people: [a]}]}]
 receivers:
 - {name: chat, on_call: {schedule: s, via: x}}
-- {name: a, webhook_configs: [{url: 'http://a/'}]}";
-    let spec = HostSpec { keeps_history: true, ..HostSpec::new(format!("{CONFIG}{more}")) };
+- {name: a, webhook_configs: [{url: 'http://a0/'}]}
+- {name: b, webhook_configs: [{url: 'http://b0/'}]}";
+    let spec = HostSpec { keeps_history: true, ..HostSpec::new(config.to_owned()) };
     let mut fleet = Fleet::standalone(1, spec).expect("it starts");
-    request(&mut fleet, 0, "POST", "/api/v2/alerts", r#"[{"labels": {"alertname": "B"}}]"#);
+    request(
+        &mut fleet,
+        0,
+        "POST",
+        "/api/v2/alerts",
+        r#"[{"labels": {"alertname": "B", "instance": "i"}}]"#,
+    );
     fleet.run(30.0);
     let body = r#"{"schedule": "s", "person": "b", "createdBy": "b", "duration": "1m"}"#;
     request(&mut fleet, 0, "POST", "/api/v2/overrides", body);
     fleet.run(400.0);
-    assert_eq!(["a", "phone"].map(|it| fleet.notifications(it).len()), [3, 2]);
-    check_history(1, &mut fleet);
+    assert_eq!(["a0", "b0"].map(|it| fleet.notifications(it).len()), [3, 2]);
+    assert_eq!(check_history(1, &mut fleet), 5);
 }

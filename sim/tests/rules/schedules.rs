@@ -206,6 +206,20 @@ fn a_fallback_follows_handoffs_and_overrides_at_once() {
 }
 
 #[test]
+fn an_undelivered_alert_that_has_resolved_goes_to_the_successor() {
+    for members in [1, 3] {
+        let mut test = team(members, &[]);
+        test.set("ann", responds(500, None, 0.0));
+        test.post_at(100.0, "A/a", 100.0, 200.0);
+        test.until(300.5);
+        test.set("ann", responds(200, None, 0.0));
+        test.until(HOUR);
+        assert_eq!(test.alerts("ann"), [""; 0]);
+        assert_eq!(test.alerts("bob"), ["+A/a", "-A/a"]);
+    }
+}
+
+#[test]
 fn the_end_of_the_warm_up_pages() {
     let mut test = team(1, &[("route:", &format!("{INHIBIT}\nroute:"))]);
     test.replace_at(0.0, 0);

@@ -431,6 +431,9 @@ impl Notifier {
         }
         if draft.keeps_resolved {
             cx.state.groups.hold(plan.flight);
+            if let Some(group) = open.group.filter(|_| on_call.is_off_duty && draft.has_revived) {
+                self.hand_over(cx, group, plan, &mut draft);
+            }
         }
         for &id in &draft.disputed {
             // If it is posted as resolved again, it is resolved after all.

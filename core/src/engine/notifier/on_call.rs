@@ -2,7 +2,11 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::{Notifier, Report, follow::receipts};
+use super::{
+    Notifier, Report,
+    draft::{self, Draft},
+    follow::receipts,
+};
 use crate::{
     alert,
     decision_log::Note,
@@ -37,6 +41,8 @@ pub(super) struct OnCall {
     pub(super) waiting: Vec<u64>,
     /// Whether a step is overdue, but waits for the peers' state or for a post of its alert.
     pub(super) is_postponed: bool,
+    /// Whether the receiver is the channel of a person who is no longer on call.
+    pub(super) is_off_duty: bool,
     /// Whether one of the quiet alerts is not acknowledged.
     has_unacknowledged: bool,
 }
@@ -52,6 +58,43 @@ impl OnCall {
 }
 
 impl Notifier {
+    /// Moves the undelivered alerts that have resolved from a person whose shift has ended to the
+    /// successor. Firing alerts get there as steps.
+    #[cold]
+    pub(super) fn hand_over(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: GroupId,
+        plan: &mut Plan,
+        draft: &mut Draft,
+    ) {
+        let (now, config, key) = (cx.state.now, cx.state.config, &plan.log_key);
+        let Some((group, pending)) = cx.state.groups.get(id).zip(cx.log.pending(key)) else {
+            return;
+        };
+        let (schedule, roster) = (cx.schedule(), cx.schedule().roster());
+        let mut duties = schedule.on_call_receivers(&config.tree.route(group.route).receiver);
+        duties.retain(|it| roster.selected(it, pending.since).any(|it| *it == key.receiver));
+        let successors = duties.iter().flat_map(|it| roster.selected(it, now.wall));
+        let successors = successors.filter_map(|it| config.receiver(it));
+        let keys = Vec::from_iter(successors.flat_map(|it| it.log_keys(key.group_key.clone())));
+        if keys.is_empty() {
+            return;
+        }
+        let (since, moved) = (pending.since, core::mem::take(&mut draft.owed));
+        for key in keys {
+            let entry = cx.log.get(&key).filter(|it| it.timestamp >= since);
+            let lacks =
+                |hash: &u64| entry.is_none_or(|it| !it.fires(*hash) && !has(&it.resolved, *hash));
+            let lacking = Vec::from_iter(moved.iter().copied().filter(lacks));
+            cx.log.add_owed(now.wall, &key, &lacking);
+            self.fallbacks.on_owed(now.instant, config, &key.receiver);
+        }
+        draft::change(plan, &moved, &[]);
+        draft.has_revived = false;
+        cx.state.groups.schedule_flush(id, now.instant);
+    }
+
     #[inline]
     pub(super) fn on_call(&self, cx: &Context<'_>, group: Option<GroupId>, plan: &Plan) -> OnCall {
         if on_call::is_in_use(cx.records, cx.state.config) {
@@ -82,6 +125,7 @@ impl Notifier {
                 }
                 None => self.fallbacks.is_off_duty(cx, key),
             };
+        found.is_off_duty = is_off_duty;
         for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
             let (hash, stored) = (copy.hash, || cx.state.find(copy).map(|id| cx.state.alert(id)));
             let is_acknowledged =

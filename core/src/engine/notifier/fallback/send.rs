@@ -32,6 +32,10 @@ use crate::{
 /// batched into the next digest.
 pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
 
+/// How long after this member's turn an alert waits if its receiver is known to be down. Its first
+/// attempt may still succeed.
+const FIRST_ATTEMPT_TIME: Duration = Duration::from_secs(2);
+
 impl Notifier {
     /// Applies the `on_failure` settings of a configuration.
     pub(in crate::engine) fn configure_fallbacks(&mut self, now: Instant, config: &Config) {
@@ -142,7 +146,7 @@ impl Notifier {
         all: &[&Receiver],
     ) -> Arc<str> {
         let now = cx.state.now;
-        let owed = self.owed_to_all(cx, failed, &self.fallbacks.0[&failed.name]);
+        let mut owed = self.owed_to_all(cx, failed, &self.fallbacks.0[&failed.name]);
         let digest = self.fallbacks.0.get_mut(&failed.name).expect("it is due");
         let keys: Vec<Key> =
             all.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect();
@@ -161,7 +165,11 @@ impl Notifier {
         let is_overdue = |due: &Instant| *due <= now.instant;
         let is_down = cx.health.is_failing(&failed.name)
             && (!hashes.is_empty() || owed.values().any(is_overdue));
-        let overdue = |hash: &u64| owed.get(hash).is_some_and(|due| is_down || is_overdue(due));
+        if is_down {
+            let saved = digest.after.saturating_sub(FIRST_ATTEMPT_TIME);
+            owed.values_mut().for_each(|due| *due = due.before(saved));
+        }
+        let overdue = |hash: &u64| owed.get(hash).is_some_and(is_overdue);
         let (mut joined, mut expired) = (Vec::new(), Vec::new());
         digest.members.clear();
         if !hashes.is_empty() || owed.keys().any(overdue) {
