@@ -222,7 +222,8 @@ fn bundles_and_generated_tests_have_schedules_and_overrides(executable: &Path) {
     team.ctl("bundle shared").success();
     let file = team.directory.path().join("extensions.yml");
     let text = fs::read_to_string(&file).expect("it exists");
-    fs::write(&file, text + "escalations: [{receiver: duty, repeat: 5m}]").expect("it is writable");
+    let more = "escalations: [{receiver: duty, steps: [{after: 30s, receiver: c}], repeat: 40s}]";
+    fs::write(&file, text + more).expect("it is writable");
     let text = team
         .ctl("what-if main.yml --config.extensions-file=extensions.yml --history=shared")
         .text();
