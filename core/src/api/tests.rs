@@ -161,6 +161,15 @@ fn posts_are_refused_with_alertmanagers_bodies() {
 }
 
 #[test]
+fn a_server_on_the_released_node_refuses_newer_requests() {
+    for status in ["start", "fail", "137"] {
+        assert_eq!(get(&format!("/api/v2/heartbeats/job/{status}")).status, 501, "{status}");
+    }
+    let beat = site().handle(&head("GET", "/api/v2/heartbeats/job/0", &[]), b"");
+    assert!(matches!(beat.action, Action::Call(_)));
+}
+
+#[test]
 fn assets_are_resent_only_if_changed() {
     let asset = crate::ui::asset("app.js").expect("it is there");
     let whole = page::asset(asset);

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 campana_tests::on_both! {
     a_beat_survives_a_kill_and_a_window_mutes_the_alert,
-    cron_jobs_beat_and_fail_with_get_and_head,
+    a_get_is_a_beat_unless_it_comes_from_another_site,
     amtool_lists_the_alert_that_a_window_mutes: "needs amtool",
 }
 
@@ -111,35 +111,31 @@ fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
     assert_eq!(get(&host, "/api/v2/heartbeats")[0], before);
 }
 
-fn cron_jobs_beat_and_fail_with_get_and_head(executable: &Path) {
+/// Requests each path with curl and its flags, and checks the status and the heartbeat's state.
+pub(crate) fn assert_curl_steps(executable: &Path, steps: &[(&str, &[&str], &str, &str)]) {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("extensions.yml");
     fs::write(&path, "heartbeats: [{name: job, timeout: 1h}]").expect("it is writable");
     let flags = [format!("--config.extensions-file={}", path.display())];
     let host = Host::start(executable, MAIN, &flags).expect("it starts");
-    let steps: [(&str, &[&str], &str, &str); 14] = [
-        ("job", &["-HSec-Fetch-Site: cross-site"], "403", "new"),
-        ("job/fail", &["-HReferer: http://other.example/"], "403", "new"),
-        ("job", &["-AMozilla/5.0", "-HAccept-Language: en"], "403", "new"),
-        ("job/start", &[], "200", "new"),
-        ("jobs/start", &[], "404", "new"),
-        ("job/done", &[], "404", "new"),
-        ("job", &[], "200", "up"),
-        ("job/fail", &[], "200", "missing"),
-        ("job/start", &[], "200", "missing"),
-        ("job/0", &["-AMozilla/5.0 PowerShell/7"], "200", "up"),
-        ("job/137", &["-doutput"], "200", "missing"),
-        ("job", &["--head"], "200", "up"),
-        ("job/1", &["--head"], "200", "missing"),
-        ("job", &["-HSec-Fetch-Site: none"], "200", "up"),
-    ];
-    for (path, flags, status, state) in steps {
+    for &(path, flags, status, state) in steps {
         let mut curl = Command::new("curl");
         curl.args(["-s", "--noproxy", "*", "--retry", "5", "-w", "%{stderr}%{http_code}"]);
         curl.args(flags).arg(format!("{}/api/v2/heartbeats/{path}", host.program().url()));
         assert_eq!(Output::of(&mut curl).err, status, "{path} {flags:?}");
         assert_eq!(get(&host, "/api/v2/heartbeats")[0]["state"], state, "{path} {flags:?}");
     }
+}
+
+fn a_get_is_a_beat_unless_it_comes_from_another_site(executable: &Path) {
+    assert_curl_steps(
+        executable,
+        &[
+            ("job", &["-HSec-Fetch-Site: cross-site"], "403", "new"),
+            ("job", &["-AMozilla/5.0", "-HAccept-Language: en"], "403", "new"),
+            ("job", &[], "200", "up"),
+        ],
+    );
 }
 
 #[test]

@@ -19,6 +19,7 @@ mod http_client;
 mod incident;
 mod input;
 mod interop;
+mod job_status;
 mod local_zone;
 mod mail;
 mod manual;
