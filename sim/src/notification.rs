@@ -16,6 +16,8 @@ pub struct Received {
     pub from: HostId,
     /// The path of the URL; mails have none.
     pub path: String,
+    /// The query of the URL, without the `?`.
+    pub query: String,
     /// The body.
     pub body: Arc<[u8]>,
     /// The response status; 0 if there is no response.

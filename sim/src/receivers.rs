@@ -130,7 +130,8 @@ impl Receivers {
             ),
         };
         let path = path_of(exchange.url.expose()).to_owned();
-        let received = Received { at, from, path, body: exchange.body.clone(), status };
+        let query = exchange.url.expose().split_once('?').unwrap_or_default().1.to_owned();
+        let received = Received { at, from, path, query, body: exchange.body.clone(), status };
         self.received.entry(name.to_owned()).or_default().push(received);
         reaction
     }
@@ -157,8 +158,8 @@ impl Receivers {
                 (code, Reaction::After(after, submission.result), submission.content)
             }
         };
-        let path = String::new();
-        let received = Received { at, from, path, body: body.into(), status };
+        let (path, query) = Default::default();
+        let received = Received { at, from, path, query, body: body.into(), status };
         self.received.entry(name).or_default().push(received);
         reaction
     }

@@ -32,6 +32,8 @@ pub struct News {
     pub reply_code: Option<Arc<str>>,
     /// Who is on call, if the group notifies a schedule.
     pub duty: Option<Arc<Duty>>,
+    /// Whether the receiver is a channel of one of the `people`.
+    pub is_for_person: bool,
 }
 
 /// The kind of a message.

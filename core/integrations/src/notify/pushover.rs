@@ -7,6 +7,7 @@ use alloc::{
 };
 
 use super::{
+    Notification,
     constraint::{
         Constraint::{Chars, OneOf, Range, RequiredOr},
         Rule,
@@ -18,6 +19,7 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret, outcome::fail},
+    hash::sha256_hex,
     nflog::Value,
     schema::{Context, GoDurationString, Url, schema},
     yaml::{Abort, Cursor},
@@ -28,11 +30,13 @@ const API: &str = "https://api.pushover.net/1/messages.json";
 const CANCEL: &str = "https://api.pushover.net/1/receipts/cancel_by_tag/";
 /// The emergency priority, at which a message repeats until it is acknowledged.
 const EMERGENCY: &str = "2";
-/// The notification log key that records that an emergency message may still be repeating.
+const DEFAULT_PRIORITY: &str = r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#;
+/// The notification log key with the tag of the emergency messages that may still be repeating.
 const EMERGENCY_ACTIVE: &str = "rings";
 /// Pushover's limits for the title and the message. They also size a fallback message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
+const TAG_LENGTH: usize = 32;
 const SECOND: i64 = 1_000_000_000;
 
 schema! {
@@ -65,8 +69,7 @@ schema! {
         /// Name of the notification sound.
         pub sound: String => templated(),
         /// Priority, from -2 (lowest) to 2 (emergency).
-        pub priority: String =
-            r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#.to_string() => templated(),
+        pub priority: String = DEFAULT_PRIORITY.to_string() => templated(),
         /// Interval at which Pushover repeats an emergency notification until it is acknowledged.
         /// Whole seconds.
         pub retry: GoDurationString = GoDurationString(60 * SECOND),
@@ -123,18 +126,21 @@ impl Service for PushoverConfig {
         let mut render = context.render(0);
         // The same values as the default template.
         let urgency = if context.is_firing() { EMERGENCY } else { "0" };
-        let priority = render.optional("priority", &self.priority, urgency);
+        // A partial recovery must not wake a person, whose shift may have ended.
+        let is_quiet = context.is_good_news_for_person() && self.priority == DEFAULT_PRIORITY;
+        let priority = if is_quiet { "0" } else { &self.priority };
+        let priority = render.optional("priority", priority, urgency);
         let is_emergency = priority == EMERGENCY;
+        let tag = &tag(context)[..];
         // Cancel the emergency once it resolves. If that fails, still send the resolved message.
         let should_cancel = context.stored(EMERGENCY_ACTIVE).is_some() && !context.is_firing();
         if let Some(response) = context.answers.get(usize::from(should_cancel)) {
             let outcome = context.judge_json(response, "status", &0.into());
-            let marker = is_emergency.then(|| (EMERGENCY_ACTIVE.to_string(), Value::Int(1)));
+            let marker = is_emergency.then(|| (EMERGENCY_ACTIVE.into(), Value::Str(tag.into())));
             let has_changed = outcome == Outcome::Delivered && (is_emergency || should_cancel);
             let store = has_changed.then(|| marker.into_iter().collect());
             return Ok(NextAction::Done(outcome, SavedState { store, ..SavedState::default() }));
         }
-        let tag = &context.key_hash()[..32];
         let form = FieldFormat::line(Markup::Plain, TITLE_MAX);
         let title = render.message("title", &self.title, &form);
         let markup = if self.html { Markup::Html } else { Markup::Plain };
@@ -179,5 +185,17 @@ impl Service for PushoverConfig {
         let mut request = Request::new("POST", Url::new(API).extended("", &query));
         request.content_type = "text/plain";
         Ok(request.secret(&*user).secret(&*token).into())
+    }
+}
+
+/// Returns the tag by which the emergency messages of a group are canceled. A tag is valid for all
+/// users of an application, so each receiver has its own.
+fn tag(context: &AttemptContext<'_>) -> String {
+    let Notification { receiver, group_key, .. } = &*context.job.notification;
+    match context.stored(EMERGENCY_ACTIVE) {
+        Some(Value::Str(tag)) if tag.len() == TAG_LENGTH => tag.clone(),
+        // Earlier versions store a number, and have one tag for all receivers.
+        Some(_) => context.key_hash()[..TAG_LENGTH].into(),
+        None => sha256_hex(&format!("{receiver}\n{group_key}"))[..TAG_LENGTH].into(),
     }
 }

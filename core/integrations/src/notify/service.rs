@@ -231,6 +231,11 @@ impl<'a> AttemptContext<'a> {
             && !self.news.is_recovery(self.job.sent_alerts(), self.job.reason)
     }
 
+    /// Returns whether the notification is for a person's own channel and asks for no reaction.
+    pub(super) fn is_good_news_for_person(&self) -> bool {
+        self.news.is_for_person && !self.needs_attention()
+    }
+
     /// Returns whether the message mentions people, if the settings name any.
     pub(super) fn mentions(&self, names_any: bool) -> bool {
         self.needs_attention() && !(names_any && self.diagnostics.drops("mentions"))

@@ -36,7 +36,8 @@ pub(super) fn collect(
     }
     if on_call::is_in_use(cx.records, cx.state.config) {
         let may_be_step = open.is_step || audience.is_some();
-        let has_schedules = !cx.state.config.extensions().schedules.is_empty();
+        let schedules = &cx.state.config.extensions().schedules;
+        let has_schedules = !schedules.is_empty();
         let group = open
             .group
             .filter(|id| (may_be_step || has_schedules) && cx.has_group(*id, &plan.log_key));
@@ -45,6 +46,7 @@ pub(super) fn collect(
         add_on_call(cx, plan, source.filter(|_| may_be_step), &mut news);
         if has_schedules {
             news.duty = duty(cx, plan, source).map(Arc::new);
+            news.is_for_person = schedules.owners.contains_key(&plan.log_key.receiver);
         }
     }
     news

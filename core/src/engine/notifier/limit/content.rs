@@ -32,6 +32,7 @@ pub(super) fn merge<'a>(
                 new.push(copy.hash);
             }
         }
+        news.is_for_person = own.is_for_person;
         news.step = news.step.max(own.step);
         news.unacknowledged_for = news.unacknowledged_for.max(own.unacknowledged_for);
         news.acknowledged.extend_from_slice(&own.acknowledged);
