@@ -14,7 +14,7 @@ use core::time::Duration;
 
 use crate::{
     config::Config,
-    history::{Episode, EventKind, Gap, HistoryFilter, RecordedHistory},
+    history::{Episode, Event, EventKind, Gap, HistoryFilter, NotificationRecord, RecordedHistory},
     silence::Silence,
     time::{Timestamp, civil::Civil, zone::LocalZone},
 };
@@ -180,7 +180,7 @@ impl Report {
         let before = needed_since(since, until);
         let bytes_left = Some(if history.is_limited { ROWS_BYTES_MAX } else { usize::MAX });
         let mut rows = Rows { all: BTreeMap::new(), bytes_left };
-        let mut has_peers = false;
+        let (mut has_peers, lost) = (false, lost_notifications(history));
         for event in history.events.iter().filter(|it| (before..=until).contains(&it.time())) {
             let EventKind::Told(index) = event.what else { continue };
             let notification = &history.told[index as usize];
@@ -189,7 +189,8 @@ impl Report {
             let names: BTreeSet<&str> =
                 chosen.map(|(alert, _)| alertname(history, *alert)).collect();
             let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
-            if names.is_empty() && !alerts.is_empty() || !is_current && !is_delivered {
+            let is_other = names.is_empty() && !alerts.is_empty();
+            if is_other || !is_current && !is_delivered || lost.contains(&index) {
                 continue;
             }
             has_peers |= notification.is_by_peer();
@@ -255,6 +256,32 @@ impl Report {
         let needed = self.period.1.since(self.period.0) / 10 * 9;
         self.covered.iter().all(|covered| *covered >= needed)
     }
+}
+
+/// Returns the indexes of the accepted notifications that a receipt has shown to reach nobody. The
+/// record of such a receipt has no attempt, and its duration goes back to the message.
+fn lost_notifications(history: &RecordedHistory) -> BTreeSet<u32> {
+    let mut lost = BTreeSet::new();
+    let notification = |event: &Event| match event.what {
+        EventKind::Told(index) => Some((index, &history.told[index as usize])),
+        _ => None,
+    };
+    let target = |it: &NotificationRecord| {
+        [it.receiver, it.integration, it.group_key].map(|text| history.text(text))
+    };
+    for (position, event) in history.events.iter().enumerate() {
+        let Some((_, receipt)) = notification(event) else { continue };
+        if receipt.attempts == 0 && !receipt.error.is_empty() && receipt.took_us > 0 {
+            let sent_at = event.at.saturating_sub_unsigned(receipt.took_us + 1);
+            let earlier = &history.events[..position];
+            let since = &earlier[earlier.partition_point(|it| it.at < sent_at)..];
+            let message = since.iter().filter_map(notification).find(|(index, it)| {
+                it.error.is_empty() && !lost.contains(index) && target(it) == target(receipt)
+            });
+            lost.extend(message.map(|it| it.0));
+        }
+    }
+    lost
 }
 
 fn count_episodes<'a>(

@@ -1,6 +1,6 @@
 //! Schedules, and escalations that do not give up (docs/SCHEDULES.md, docs/ON-CALL.md).
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde_json::{Value, json};
 
@@ -127,6 +127,51 @@ fn the_predecessor_gets_neither_repeats_nor_new_alerts() {
     let mut test = paged(1, &[("70s}", "70s, repeat_interval: 5m}")]);
     test.post_at(400.0, "A/b", 400.0, DAY);
     test.assert_pages(600.0, "1 ann, 300 bob, 421 bob +A/b");
+}
+
+#[test]
+fn good_news_neither_rings_a_person_nor_cancels_the_emergency_of_another() {
+    let pushover = ["ann", "bob"].map(|it| {
+        let settings = format!("user_key: {it}, token: t, title: a, message: m");
+        (
+            format!("webhook_configs: [{{url: 'http://{it}/'}}]"),
+            format!("pushover_configs: [{{{settings}}}]"),
+        )
+    });
+    let mut test = team(1, &pushover.each_ref().map(|(old, new)| (&**old, &**new)));
+    test.post_at(0.0, "A/a", 0.0, 320.0);
+    test.post_at(0.0, "A/b", 0.0, 400.0);
+    test.post_at(380.0, "A/c", 380.0, DAY);
+    test.until(450.0);
+    let mut owners = BTreeMap::new();
+    let requests = test.fleet.world.receivers().received("api.pushover.net").iter().map(|it| {
+        let value = |name| it.query.split('&').find_map(|it| it.strip_prefix(name));
+        if let Some((_, tag)) = it.path.split_once("cancel_by_tag/") {
+            return format!("cancel {}", owners[&tag[..32]]);
+        }
+        let user = value("user=").expect("a user");
+        owners.extend(value("tags=").map(|tag| (tag, user)));
+        format!("{user} {}", value("priority=").expect("a priority"))
+    });
+    let mut requests = Vec::from_iter(requests);
+    requests[2..].sort();
+    assert_eq!(requests, ["ann 2", "bob 2", "ann 0", "ann 0", "bob 0", "bob 2", "cancel ann"]);
+}
+
+#[test]
+fn the_report_counts_neither_a_lost_sms_nor_a_recovery_as_a_page() {
+    let sms = "twilio_configs: [{api_url: 'http://carrier', account_sid: a, auth_token: t, \
+        from: f, to: ['+11'], message: 'x undelivered'}]";
+    let mut test = paged(1, &[("webhook_configs: [{url: 'http://ann/'}]", sms)]);
+    test.post_at(0.0, "A/b", 0.0, 320.0);
+    test.until(400.0);
+    let (_, report) = test.send(0, "GET", "/api/v2/history/report", "");
+    let column = |table: &str, keys: [&str; 2]| {
+        let rows = report[table].as_array().expect("rows").iter();
+        Vec::from_iter(rows.map(|row| keys.map(|it| row[it].to_string()).join(" ")))
+    };
+    assert_eq!(column("people", ["person", "pages"]), [r#""bob" 1"#]);
+    assert_eq!(column("receivers", ["receiver", "notifications"]), [r#""bob" 2"#, r#""ann" 0"#]);
 }
 
 #[test]

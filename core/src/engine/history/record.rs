@@ -80,9 +80,12 @@ impl History {
         observation: &Observation<'_>,
     ) {
         match observation {
-            Observation::Abandoned(it) => self.record_failure(cx, &it.key, &it.alerts, it.error()),
+            Observation::Abandoned(it) => {
+                self.record_failure(cx, &it.key, &it.alerts, it.error(), Duration::ZERO)
+            }
             Observation::Undelivered(it) => {
-                self.record_failure(cx, &it.key, &it.alerts, it.error.clone())
+                let age = it.lost_at.map(|at| cx.now.wall.since(at)).unwrap_or_default();
+                self.record_failure(cx, &it.key, &it.alerts, it.error.clone(), age)
             }
             Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
             // A replay applies the limit itself, so this wait is not an outage.
@@ -314,13 +317,15 @@ impl History {
         self.note(cx.now, NoteKind::Notification(report.into()));
     }
 
-    /// Records abandoned or undelivered alerts as a failed notification.
+    /// Records abandoned or undelivered alerts as a failed notification. `took` is the age of a
+    /// message that has reached nobody, by which reports find its record.
     fn record_failure(
         &mut self,
         cx: &ObserverContext<'_>,
         key: &nflog::Key,
         alerts: &[NotificationAlert],
         error: String,
+        took: Duration,
     ) {
         let report = Report {
             receiver: key.receiver.clone(),
@@ -329,7 +334,7 @@ impl History {
             reason: "",
             error,
             attempts: 0,
-            took: Duration::ZERO,
+            took,
             alerts: alerts
                 .iter()
                 .map(|it| NotificationAlert { resolved: false, ..it.clone() })

@@ -8,17 +8,19 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::Report;
+use super::{Report, lost_notifications};
 use crate::{
     config::Config,
     history::{EventKind, HistoryFilter, RecordedHistory, on_call::AcknowledgementEvent},
+    nflog::Reason,
     time::{Timestamp, duration::format_prometheus},
 };
 
 /// The counts of one person.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PersonRow {
-    /// Notifications with a firing alert that were delivered to the person's own channels.
+    /// Notifications with a firing alert that were delivered to the person's own channels, without
+    /// partial recoveries.
     pub(super) pages: usize,
     pub(super) at_night: usize,
     /// The time from the first page to each of the person's acknowledgements, ascending.
@@ -62,7 +64,7 @@ impl Report {
         let filter = HistoryFilter { until: Some(until), ..HistoryFilter::default() };
         let answers = history.acknowledgement_events(&filter).into_iter();
         let mut answers = answers.filter(|it| !it.is_expiry).peekable();
-        let mut unanswered = Unanswered::new();
+        let (mut unanswered, lost) = (Unanswered::new(), lost_notifications(history));
         for event in history.events.iter().filter(|it| it.time() <= until) {
             let at = event.time();
             while let Some(answer) = answers.next_if(|it| it.at < at) {
@@ -74,7 +76,10 @@ impl Report {
             let EventKind::Told(index) = event.what else { continue };
             let sent = &history.told[index as usize];
             let person = schedules.owner(&history.text(sent.receiver));
-            let Some(person) = person.filter(|_| sent.error.is_empty()) else { continue };
+            let is_page = sent.error.is_empty()
+                && !lost.contains(&index)
+                && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str();
+            let Some(person) = person.filter(|_| is_page) else { continue };
             let alerts = history.notified_alerts(sent).iter();
             let mut firing = alerts.filter(|it| !it.1 && is_chosen(it.0)).peekable();
             if at >= since && firing.peek().is_some() {
