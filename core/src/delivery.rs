@@ -58,8 +58,9 @@ use crate::{
     timer::Timers,
 };
 
-/// A decision that is this old when a slot becomes free is asked for again.
-const DECISION_AGE_MAX: Duration = Duration::from_secs(1);
+/// A decision that is this old when a slot becomes free is asked for again. An alert may have
+/// changed meanwhile, and must not be reported as resolved while it fires.
+const DECISION_AGE_MAX: Duration = Duration::from_millis(100);
 
 /// All deliveries of a node.
 #[derive(Debug)]

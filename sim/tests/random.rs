@@ -84,7 +84,8 @@ fn seeds_that_have_found_bugs_pass() {
     assert!(passing_cases(DELIVERED, schedules) > 0);
     let limited = Schedule { rota: None, ..generate(Profile::Mixed, 1384) };
     let with_rota = [1753, 3016, 4038].map(|it| generate(Profile::Schedules, it));
-    assert!(passing_cases(DELIVERED, with_rota.into_iter().chain([limited])) > 0);
+    let storms = [913, 1794].map(|it| generate(Profile::Delivery, it));
+    assert!(passing_cases(DELIVERED, with_rota.into_iter().chain(storms).chain([limited])) > 0);
 }
 
 #[test]
