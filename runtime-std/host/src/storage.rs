@@ -68,6 +68,10 @@ pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
     events.iter().for_each(|event| log.write(event));
     fs::create_dir_all(to).map_err(|e| failed(format!("create {to}: {e}")))?;
     for (part, name, entries, bytes) in persist::export(&saved, *settings.data_retention()) {
+        // Alertmanager may have run on an earlier export, and have newer state than campana.
+        if let Some(old) = fs::read(Path::new(to).join(name)).ok().filter(|it| *it != bytes) {
+            files::save(to, &format!("{name}.replaced"), &old).map_err(failed)?;
+        }
         files::save(to, name, &bytes).map_err(failed)?;
         log.write(&Event::Exported { part, file: format!("{to}/{name}"), entries });
     }

@@ -86,7 +86,12 @@ fn moves(campana: &Path) {
 
     // Export the state and return to Alertmanager.
     let export = ["--storage.path=data", "--storage.export=home"];
-    Output::of(Command::new(campana).current_dir(&directory).args(export)).success();
+    fs::create_dir(&home).expect("it is new");
+    fs::write(home.join("silences"), "newer").expect("it is writable");
+    for _ in 0..2 {
+        Output::of(Command::new(campana).current_dir(&directory).args(export)).success();
+        assert_eq!(fs::read(home.join("silences.replaced")).expect("a copy"), b"newer");
+    }
     let program = alertmanager.path("--storage.path", &home).start();
     assert_eq!(silences(&program), after);
     post(&program, "/api/v2/alerts", ALERTS);
