@@ -188,7 +188,9 @@ fn explain(
             let rule = config.inhibit_rules.iter().position(|rule| rule.target.matches(labels));
             let rule = rule.map(|index| format!(" (inhibit_rules[{index}] targets it)"));
             let (rule, receiver) = (rule.unwrap_or_default(), &route.receiver);
-            format!("it is muted{rule}, or resolves before {receiver} would be notified")
+            let is_for_person = config.extensions().schedules.target(receiver).is_some();
+            let other = if is_for_person { "is acknowledged or resolves" } else { "resolves" };
+            format!("it is muted{rule}, or {other} before {receiver} would be notified")
         } else {
             let wait = format_prometheus(route.group_wait);
             format!("{} notifies {} after {wait}", route.key, route.receiver)

@@ -168,6 +168,10 @@ fn describe(config: &Config, part: &Part) -> String {
         Part::Step(index, step) => {
             let escalation = &config.extensions().escalations[*index];
             let (from, to) = (&escalation.receiver, &escalation.steps[*step].receiver);
+            // `repeat` is stored as a last step.
+            if escalation.repeat.is_some() && step + 1 == escalation.steps.len() {
+                return format!("escalations[{index}].repeat: {from}");
+            }
             format!("escalations[{index}].steps[{step}]: {from} to {to}")
         }
         Part::Heartbeat(name) => format!("heartbeat {name}"),

@@ -137,6 +137,8 @@ fn bad_overrides_are_refused_with_the_fix(executable: &Path) {
     for (body, fix) in [
         (r#"{"schedule": "db", "person": "bob", "createdBy": "bob"}"#, "needs an end"),
         (r#"{"end": "2027-01-01"}"#, "valid fields: createdBy"),
+        (r#"{"endsAt": "2027-01-12 10:00"}"#, "with an offset, such as"),
+        (r#"{"endsAt": "2027-01-12 10:00:00+01:00"}"#, "schedule in body is required"),
     ] {
         assert!(team.call("POST", "/api/v2/overrides", body, 400).contains(fix));
     }

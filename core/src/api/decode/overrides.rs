@@ -3,10 +3,13 @@
 use alloc::{format, sync::Arc};
 
 use super::{
-    ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, time,
-    unknown_field,
+    ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, unknown_field,
 };
-use crate::{api::json::lossy, on_call::OverrideDraft, time::duration::parse_prometheus};
+use crate::{
+    api::json::lossy,
+    on_call::OverrideDraft,
+    time::{Timestamp, duration::parse_prometheus},
+};
 
 const FIELDS: &str = "createdBy, duration, endsAt, person, schedule, startsAt";
 
@@ -28,8 +31,8 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
             "schedule" => draft.schedule = name(parser)?,
             "person" => draft.person = name(parser)?,
             "createdBy" => draft.created_by = name(parser)?,
-            "startsAt" => draft.starts_at = time(parser)?.map(|it| it.at),
-            "endsAt" => draft.ends_at = time(parser)?.map(|it| it.at),
+            "startsAt" => draft.starts_at = time(parser)?,
+            "endsAt" => draft.ends_at = time(parser)?,
             "duration" => {
                 let duration = parser.text(TEXT)?.map(|it| parse_prometheus(&it)).transpose();
                 draft.duration = duration
@@ -41,6 +44,12 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
     })?;
     expect_end(parser)?;
     Ok(draft)
+}
+
+fn time(parser: &mut Parser<'_>) -> Result<Option<Timestamp>, ParseError> {
+    let fix = "write a time with an offset, such as 2027-01-04T09:00:00+01:00";
+    let stamp = super::time(parser).map_err(|error| ParseError(format!("{}; {fix}", error.0)))?;
+    Ok(stamp.map(|it| it.at))
 }
 
 fn name(parser: &mut Parser<'_>) -> Result<Arc<str>, ParseError> {

@@ -73,6 +73,18 @@ fn steps_follow_acknowledgements_and_reloads() {
 }
 
 #[test]
+fn coverage_names_a_repeat_as_the_file_does() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = "
+config: {route: {receiver: chat}, receivers: [{name: chat, log_configs: [{}]}]}
+extensions: {escalations: [{receiver: chat, repeat: 1h}]}
+tests: [{name: a, events: [{post: A}], expect: [{receiver: chat, firing: A}], until: 5m}]";
+    fs::write(directory.path().join("t.yml"), file).expect("the directory is writable");
+    let (_, out) = test(directory.path(), &["t.yml", "--coverage"]);
+    assert!(out.contains(":\n  escalations[0].repeat: chat\n"), "{out}");
+}
+
+#[test]
 fn only_the_heartbeats_of_a_test_go_missing() {
     let tests = "
 - name: a beat is late
