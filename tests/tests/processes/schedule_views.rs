@@ -138,7 +138,11 @@ fn bad_overrides_are_refused_with_the_fix(executable: &Path) {
         (r#"{"schedule": "db", "person": "bob", "createdBy": "bob"}"#, "needs an end"),
         (r#"{"end": "2027-01-01"}"#, "valid fields: createdBy"),
         (r#"{"endsAt": "2027-01-12 10:00"}"#, "with an offset, such as"),
-        (r#"{"endsAt": "2027-01-12 10:00:00+01:00"}"#, "schedule in body is required"),
+        (
+            r#"{"schedule": "db", "person": "bob", "createdBy": "bob",
+                "endsAt": "2020-01-12 10:00:00Z"}"#,
+            "in the future",
+        ),
     ] {
         assert!(team.call("POST", "/api/v2/overrides", body, 400).contains(fix));
     }
