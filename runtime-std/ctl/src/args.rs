@@ -10,34 +10,44 @@ use crate::{
     session::{Failure, Session, now},
 };
 
+/// What a command does with its matchers.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose {
+    /// A mistake shows as an empty result.
+    Query,
+    /// A mistake succeeds and mutes nothing, so a script gets the warning too.
+    Mute,
+}
+
 /// Returns the arguments of a query or a silence as strings with one matcher each.
 ///
 /// Only the first may be an alert name, or matchers in braces. A string that has an operator but is
 /// not a valid matcher is rejected: it is a typo, not an unusual alert name.
-pub(crate) fn matcher_texts(session: &Session) -> Result<Vec<String>, Failure> {
+pub(crate) fn matcher_texts(session: &Session, purpose: Purpose) -> Result<Vec<String>, Failure> {
     let Some((first, rest)) = session.values().split_first() else { return Ok(Vec::new()) };
-    let mut texts = first_texts(session, first)?;
+    let mut texts = first_texts(session, first, purpose)?;
     texts.extend(rest.iter().cloned());
     Ok(texts)
 }
 
 /// As [`matcher_texts`], for matchers that the server parses; warnings are printed here.
 pub(crate) fn filters(session: &Session) -> Result<Vec<String>, Failure> {
-    let texts = matcher_texts(session)?;
+    let texts = matcher_texts(session, Purpose::Query)?;
     // Rejecting an invalid matcher is left to the server, which may use other rules.
     texts.iter().for_each(|text| drop(session.matcher(text)));
     Ok(texts)
 }
 
-fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
+fn first_texts(session: &Session, first: &str, purpose: Purpose) -> Result<Vec<String>, Failure> {
     session.check_lookalikes(first)?;
     let Err(error) = parse::matcher(session.mode, first) else {
         return Ok(vec![first.to_owned()]);
     };
     let name = format!("alertname={}", quote(first));
+    let warning = format!("{} is interpreted as an alert name: {name}", quote(first));
     if session.is_amtool() {
         if first.contains(['=', '{', '}', '"', '~', '!', ',', ':']) {
-            session.hint(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
+            session.hint(warning);
         }
         return Ok(vec![name]);
     }
@@ -55,7 +65,10 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
         ));
     }
     if first.contains(['{', '}', '"', '~', '!', ',', ':']) {
-        session.hint(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
+        match purpose {
+            Purpose::Query => session.hint(warning),
+            Purpose::Mute => session.warn(warning),
+        }
     }
     Ok(vec![name])
 }

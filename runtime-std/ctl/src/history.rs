@@ -83,7 +83,7 @@ pub(crate) fn read_history(
 
 /// Builds the history query from the flags and arguments.
 pub(crate) fn query(session: &Session) -> Result<HistoryFilter, Failure> {
-    let texts = args::matcher_texts(session)?;
+    let texts = args::matcher_texts(session, args::Purpose::Query)?;
     let matchers = texts.iter().map(|text| session.matcher(text)).collect::<Result<_, _>>()?;
     // Commands for which a receiver makes no sense do not have this flag.
     let receiver = session.line.given.get("receiver").and_then(|values| values.last());

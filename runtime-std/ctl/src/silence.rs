@@ -97,7 +97,7 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
 /// Returns the arguments as the matchers of a silence or an acknowledgement.
 pub(crate) fn matchers(session: &Session) -> Result<Vec<SilenceMatcher>, Failure> {
     let mut matchers = Vec::new();
-    for text in args::matcher_texts(session)? {
+    for text in args::matcher_texts(session, args::Purpose::Mute)? {
         let matcher = session.matcher(&text)?;
         matchers.push(SilenceMatcher {
             is_equal: matcher.op().is_positive(),

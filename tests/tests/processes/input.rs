@@ -17,6 +17,7 @@ campana_tests::on_both! {
     an_invisible_character_in_a_web_or_gossip_file_is_named,
     text_after_imported_silences_is_ignored_with_a_warning,
     hints_that_amtool_lacks_need_a_terminal,
+    muting_a_name_that_looks_like_a_matcher_warns_in_scripts_too,
     own_endpoints_reject_what_they_would_ignore,
 }
 
@@ -222,6 +223,19 @@ fn hints_that_amtool_lacks_need_a_terminal(executable: &Path) {
         let client = Ctl::of(name, &directory).server(&program.url());
         assert_eq!(client.run(&args).err, "", "{args:?}");
         assert!(client.run_on_terminal(&args).contains(hint), "{args:?}");
+    }
+}
+
+fn muting_a_name_that_looks_like_a_matcher_warns_in_scripts_too(executable: &Path) {
+    let (program, directory) = start(executable, &[]).expect("it starts");
+    let campanactl = campana_tests::drivers::built_program("campanactl");
+    let client = Ctl::of(&campanactl, &directory).server(&program.url());
+    client.run(&["alert", "add", "alertname=job:up"]).success();
+    for command in ["ack", "silence"] {
+        let output = client.run(&[command, "add", "--author=me", "--comment=why", "job:up"]);
+        let warning = r#""job:up" is interpreted as an alert name: alertname="job:up""#;
+        assert!(output.err.contains(warning), "{command}: {}", output.err);
+        output.success();
     }
 }
 
