@@ -2,6 +2,7 @@
 
 use std::{
     path::Path,
+    sync::{Mutex, PoisonError},
     thread,
     time::{Duration, Instant},
 };
@@ -19,6 +20,10 @@ use crate::host::Host;
 /// room between events. An event can be early only by the time that reading the clocks takes.
 pub const TOLERANCE: Tolerance = Tolerance { early: 0.05, late: 0.4 };
 
+/// Servers start one at a time. A start or a reload costs much CPU time, and scenarios that start
+/// together also reload together, which makes all of them late.
+static STARTING: Mutex<()> = Mutex::new(());
+
 /// Runs a scenario against a binary.
 ///
 /// # Errors
@@ -28,7 +33,9 @@ pub fn run(scenario: &Scenario, executable: &Path, oracle: bool) -> Result<(), S
     let exact = super::EXACT.iter().filter(|_| is_campana).copied();
     let flags: Vec<String> =
         exact.map(str::to_owned).chain(scenario.flags.iter().cloned()).collect();
+    let turn = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
     let mut target = Process(Host::start(executable, &scenario.config, &flags)?);
+    drop(turn);
     play(scenario, &mut target, oracle, TOLERANCE)
         .map_err(|timeline| format!("{}\nlog:\n{}\n", show(&timeline), target.0.log().join("\n")))
 }

@@ -225,9 +225,17 @@ impl Drop for Program {
 /// If the binary cannot be built.
 pub fn built_program(name: &str) -> PathBuf {
     static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
-    let directory = DIRECTORY.get_or_init(|| match env::var_os("CAMPANA_BIN") {
-        Some(directory) => path::absolute(directory).expect("CAMPANA_BIN is not empty"),
-        None => build(),
+    let directory = DIRECTORY.get_or_init(|| {
+        let directory = match env::var_os("CAMPANA_BIN") {
+            Some(directory) => path::absolute(directory).expect("CAMPANA_BIN is not empty"),
+            None => build(),
+        };
+        // The kernel would otherwise write a build's output while the tests run, and stall the
+        // servers' own reads and writes.
+        if let Ok(directory) = std::fs::File::open(&directory) {
+            rustix::fs::syncfs(directory).ok();
+        }
+        directory
     });
     let path = directory.join(name);
     assert!(path.is_file(), "there is no {}", path.display());
