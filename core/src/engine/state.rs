@@ -151,10 +151,15 @@ impl State {
         self.downtime.track_expiry(now, times.1.at);
         let update = self.alerts.post(known, posted, times, now)?;
         self.downtime.count_expiry(now, &update);
-        if let (Transition::Renewed, Some(start)) =
-            (update.transition, firing::posted_start(posted))
-        {
-            self.downtime.on_renewed(now, &update, posted.fingerprint, start);
+        match (update.transition, firing::posted_start(posted)) {
+            (Transition::Renewed, Some(start)) => {
+                self.downtime.on_renewed(now, &update, posted.fingerprint, start);
+            }
+            (Transition::Resolved(_), _) => {
+                let hash = self.alerts.get(update.id).expect("it was just posted").nflog_hash;
+                self.downtime.on_resolved(now, hash, update.before);
+            }
+            _ => {}
         }
         Ok(update)
     }

@@ -26,6 +26,53 @@ fn a_new_member_does_not_resolve_a_group_whose_other_alerts_it_has_not_got_yet()
     assert_eq!(test.alerts("pager"), ["+A/a +A/b", "+A/b -A/a"]);
 }
 
+/// Gives both members new disks by second 20, while `A/a` and `A/b` fire. Only the log lists them.
+fn cluster_that_has_lost_its_alerts() -> Test {
+    let mut test = Test::new(2, &config("group_interval: 10s", ""), &[]);
+    ["A/a", "A/b"].iter().for_each(|it| test.post_at(0.0, it, 0.0, DAY));
+    test.replace_at(10.0, 1);
+    test.replace_at(20.0, 0);
+    test
+}
+
+#[test]
+fn a_new_member_waits_for_missing_alerts_until_the_last_post_of_the_others_expires() {
+    // The end in the last firing post, whether a resolution follows, and when it is delivered.
+    for (end, is_posted, delivered) in
+        [(55.0, false, 60), (55.0, true, 55), (45.0, true, 50), (280.0, true, 95)]
+    {
+        let mut test = cluster_that_has_lost_its_alerts();
+        test.post_at(40.0, "A/a", 0.0, end);
+        if is_posted {
+            test.post_at(42.0, "A/a", 0.0, 42.0);
+            test.post_at(44.0, "A/a", 0.0, 42.0);
+        }
+        test.until(400.0);
+        test.assert_delivered("pager", &[(1, "+A/a +A/b"), (delivered, "-A/a")]);
+    }
+}
+
+#[test]
+fn a_new_member_waits_for_missing_alerts_as_long_as_the_slowest_sender_needs() {
+    let mut test = cluster_that_has_lost_its_alerts();
+    test.post_at(40.0, "A/a", 0.0, 48.0);
+    test.post_at(41.0, "A/c", 0.0, 41.0);
+    test.post_at(90.0, "A/b", 0.0, DAY);
+    test.until(400.0);
+    assert_eq!(test.alerts("pager"), ["+A/a +A/b", "+A/b -A/a -A/c"]);
+}
+
+#[test]
+fn a_post_from_before_a_restart_does_not_shorten_the_wait_for_missing_alerts() {
+    let mut test = cluster_that_has_lost_its_alerts();
+    test.post_at(30.0, "A/a", 0.0, 38.0);
+    [1, 0].into_iter().for_each(|member| test.stop_at(33.0, member));
+    [0, 1].into_iter().for_each(|member| test.start_at(34.0, member));
+    test.post_at(90.0, "A/b", 0.0, DAY);
+    test.until(400.0);
+    assert_eq!(test.alerts("pager"), ["+A/a +A/b", "+A/b -A/a"]);
+}
+
 #[test]
 fn a_group_without_resolved_notifications_closes_on_every_member() {
     for members in [1, 3] {

@@ -257,12 +257,14 @@ impl Rules<'_> {
         let is_unknown =
             |hash: &u64| !has(&members, *hash) && !self.cx.log.has_departed(&plan.log_key, *hash);
         // The senders post an older resolution and the firing alerts in any order.
-        let mut starts = plan.notification.alerts.iter().map(|it| it.alert.starts_at.at);
+        let alerts = plan.notification.alerts.iter();
+        let older = alerts.filter(|it| it.alert.starts_at.at < state.downtime.started_at());
+        let until = older.map(|it| state.downtime.resent_by(state.now, it.hash, &it.alert)).max();
         let awaits = self.peers.is_some()
-            && starts.any(|at| at < state.downtime.started_at())
+            && until > Some(state.now.instant)
             && entry.firing.iter().any(is_unknown);
         if awaits {
-            draft.warm_until(warm_up_ends);
+            draft.warms_until = earliest(draft.warms_until, until);
         }
         awaits
     }

@@ -12,7 +12,7 @@ use super::expiries::{Expiries, second_after};
 use crate::{
     alert::{
         Alert, Entry, Restored, Store,
-        firing::{End, RESENT_VALIDITY_MAX, Update},
+        firing::{self, End, LastPost, RESENT_VALIDITY_MAX, Update},
     },
     cow::Snapshot,
     hash::Fingerprint,
@@ -58,6 +58,9 @@ pub(in crate::engine) struct Downtime {
     /// The restored alerts that were posted with a new start, until it is known whether a peer ran
     /// in between. `None` in a replay, whose history has the result.
     new_starts: Option<BTreeMap<AlertId, NewStart>>,
+    /// The last firing posts of resolved alerts that would have expired during the warm-up, by
+    /// their hash in the notification log.
+    last_firing_posts: BTreeMap<u64, LastPost>,
 }
 
 /// A restored alert that begins a new firing if, at some time after its last post, no member ran.
@@ -91,6 +94,7 @@ impl Downtime {
             stopping_at: None,
             awaits_posts_until: now.instant + warm_up,
             new_starts: Some(BTreeMap::new()),
+            last_firing_posts: BTreeMap::new(),
         }
     }
 
@@ -275,6 +279,32 @@ impl Downtime {
         } else if all.get(&update.id).is_some_and(|it| starts_at.at <= it.end.at) {
             // The other sender of a pair has seen it fire throughout.
             all.remove(&update.id);
+        }
+    }
+
+    /// Keeps the post that a resolution has replaced, for [`resent_by`](Self::resent_by).
+    pub(super) fn on_resolved(&mut self, now: Timestamp, hash: u64, before: LastPost) {
+        let warm_up_ends = self.started_at + self.warm_up;
+        if now >= warm_up_ends {
+            self.last_firing_posts.clear();
+        } else if before.at < before.ends_at && before.ends_at < warm_up_ends {
+            self.last_firing_posts.insert(hash, before);
+        }
+    }
+
+    /// Returns by when the sender of a resolved alert has posted its other alerts to this process:
+    /// when the last firing post expires, and at the end of the warm-up at the latest.
+    pub(in crate::engine) fn resent_by(&self, now: Now, hash: u64, alert: &Alert) -> Instant {
+        let last_post = if firing::is_posted_resolved(alert) {
+            self.last_firing_posts.get(&hash).map(|it| (it.at, it.ends_at))
+        } else {
+            Some((alert.updated_at, alert.ends_at.at))
+        };
+        match last_post {
+            Some((at, end)) if at >= self.resumed_at() => {
+                self.warm_up_ends.min(now.instant + end.since(now.wall))
+            }
+            _ => self.warm_up_ends,
         }
     }
 
