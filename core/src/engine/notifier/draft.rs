@@ -244,10 +244,9 @@ impl Rules<'_> {
 
     /// Returns whether the receiver has firing alerts that may not have been posted here yet.
     fn awaits_unknown(&self, plan: &Plan, draft: &mut Draft) -> bool {
-        let (state, warm_up_ends) = (&self.cx.state, self.cx.state.downtime.warm_up_ends());
-        let Some((entry, group)) =
-            self.entry.zip(self.group).filter(|_| state.now.instant < warm_up_ends)
-        else {
+        let state = &self.cx.state;
+        let may_wait = self.peers.is_some() && state.now.instant < state.downtime.warm_up_ends();
+        let Some((entry, group)) = self.entry.zip(self.group).filter(|_| may_wait) else {
             return false;
         };
         // A resolved alert that a peer has as firing is unknown in its new firing.
@@ -260,11 +259,10 @@ impl Rules<'_> {
         let alerts = plan.notification.alerts.iter();
         let older = alerts.filter(|it| it.alert.starts_at.at < state.downtime.started_at());
         let until = older.map(|it| state.downtime.resent_by(state.now, it.hash, &it.alert)).max();
-        let awaits = self.peers.is_some()
-            && until > Some(state.now.instant)
-            && entry.firing.iter().any(is_unknown);
+        let Some(until) = until.filter(|it| state.now.instant < *it) else { return false };
+        let awaits = entry.firing.iter().any(is_unknown);
         if awaits {
-            draft.warms_until = earliest(draft.warms_until, until);
+            draft.warm_until(until);
         }
         awaits
     }
