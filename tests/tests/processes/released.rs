@@ -1,13 +1,22 @@
 //! Data written by released versions loads completely and causes no duplicate notifications.
 
-use std::{fs, path::Path, process::Command, thread, time::Duration};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+    time::Duration,
+};
 
+use campana_core::yaml::{self, Node};
 use campana_tests::drivers::{Ctl, Launcher, Output, Program};
 use serde_json::Value;
 
 campana_tests::on_both! {
     data_of_released_versions_loads_completely,
     released_on_call_records_load_completely,
+    released_overrides_load_completely,
 }
 
 /// How long to wait for unexpected notifications from restored groups.
@@ -30,30 +39,40 @@ fn holds(response: &Value, expected: &Value) -> bool {
     }
 }
 
-fn data_of_released_versions_loads_completely(executable: &Path) {
+/// Returns the directories of the releases that have a sample, which are at least `count`.
+fn releases_with(sample: &str, count: usize) -> Vec<PathBuf> {
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released");
-    let mut checked = 0;
-    for version in fs::read_dir(&released).expect("samples are there").flatten() {
-        for end in ["clean", "crashed"] {
-            let sample = version.path().join(format!("{end}.tar.gz"));
-            if sample.is_file() {
-                checked += 1;
-                open(executable, &sample, &version.path().join(format!("{end}.json")));
-            }
+    let all = fs::read_dir(released).expect("samples are there").flatten().map(|it| it.path());
+    let releases: Vec<PathBuf> = all.filter(|it| it.join(sample).is_file()).collect();
+    assert!(releases.len() >= count, "only {releases:?} have {sample}");
+    releases
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).expect("it is there")).expect("JSON")
+}
+
+fn get(program: &Program, name: &str) -> Value {
+    let response = program.request("GET", &format!("/api/v2/{name}"), b"").expect("a response");
+    serde_json::from_slice(&response.body).expect("JSON")
+}
+
+fn data_of_released_versions_loads_completely(executable: &Path) {
+    for end in ["clean", "crashed"] {
+        let sample = format!("{end}.tar.gz");
+        for release in releases_with(&sample, 4) {
+            open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
         }
     }
-    assert!(checked >= 6, "samples are missing");
 }
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    ["9b38a3d", "a01af93"].into_iter().for_each(export);
+    releases_with("sample.campana", 3).iter().for_each(|release| export(release));
 }
 
-fn export(release: &str) {
-    let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released").join(release);
-    let mut command =
-        Ctl::new(&release).command(&["history", "export", "--history=sample.campana"]);
+fn export(release: &Path) {
+    let mut command = Ctl::new(release).command(&["history", "export", "--history=sample.campana"]);
     command.env_clear().args(["--since=2026-01-01T00:00:00Z", "--until=2027-01-01T00:00:00Z"]);
     let events = |text: &[u8]| -> Value {
         let values = serde_json::Deserializer::from_slice(text).into_iter::<Value>();
@@ -64,22 +83,73 @@ fn export(release: &str) {
     assert!(holds(&exported, &expected), "{exported:#}");
 }
 
+#[test]
+fn the_api_keeps_its_released_operations_and_fields() {
+    let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/api"));
+    for release in releases_with("openapi.yaml", 1) {
+        let released = api_items(&release);
+        assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
+        assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
+    }
+}
+
+/// Returns the path of every key, parameter and listed value in a directory's OpenAPI file.
+fn api_items(directory: &Path) -> BTreeSet<String> {
+    fn collect(node: &Node, path: &str, items: &mut BTreeSet<String>) {
+        items.insert(path.to_owned());
+        for (key, value) in node.entries() {
+            collect(value, &format!("{path}/{}", key.text().expect("a text")), items);
+        }
+        if let yaml::Value::List(list) = &node.value {
+            for item in list {
+                let is_name = |it: &&(Node, Node)| matches!(it.0.text(), Some("name" | "$ref"));
+                let name = item.entries().iter().find(is_name).map_or(item, |it| &it.1);
+                collect(item, &format!("{path}/{}", name.text().unwrap_or_default()), items);
+            }
+        }
+    }
+    let text = fs::read_to_string(directory.join("openapi.yaml")).expect("it is there");
+    let mut items = BTreeSet::new();
+    collect(&yaml::load(&text).expect("YAML").expect("a document"), "", &mut items);
+    items
+}
+
+const WITH_EXTENSIONS: [&str; 2] =
+    ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
+
 fn released_on_call_records_load_completely(executable: &Path) {
-    let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released/a01af93/on-call.tar.gz");
-    let flags = ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
-    let (program, _directory) = start(executable, &sample, &flags);
-    let recorded: Value =
-        serde_json::from_str(include_str!("../../data/released/a01af93/on-call.json"))
-            .expect("JSON");
-    for name in ["acknowledgements", "heartbeats"] {
-        let response = program.request("GET", &format!("/api/v2/{name}"), b"").expect("a response");
-        let response: Value = serde_json::from_slice(&response.body).expect("JSON");
-        assert!(holds(&response, &recorded[name]), "{response:#}");
+    for release in releases_with("on-call.tar.gz", 2) {
+        let sample = release.join("on-call.tar.gz");
+        let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
+        let recorded = read_json(&release.join("on-call.json"));
+        for name in ["acknowledgements", "heartbeats"] {
+            let response = get(&program, name);
+            assert!(holds(&response, &recorded[name]), "{}: {response:#}", sample.display());
+        }
+        assert_nothing_is_sent(&program, &sample);
+    }
+}
+
+/// The sample has an override, an alert that has paged its person, and a failed heartbeat.
+fn released_overrides_load_completely(executable: &Path) {
+    for release in releases_with("schedules.tar.gz", 1) {
+        let sample = release.join("schedules.tar.gz");
+        let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
+        let recorded = read_json(&release.join("schedules.json"));
+        let overrides = get(&program, "overrides");
+        assert!(holds(&overrides, &recorded["overrides"]), "{overrides:#}");
+        assert_nothing_is_sent(&program, &sample);
+        let alerts = get(&program, "alerts");
+        let alerts = alerts.as_array().expect("a list").iter();
+        let mut names: Vec<&str> =
+            alerts.filter_map(|it| it["labels"]["alertname"].as_str()).collect();
+        names.sort_unstable();
+        assert_eq!(Value::from(names), recorded["alerts"]);
     }
 }
 
 fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
     assert!(unpack.status().expect("there is tar").success());
@@ -89,13 +159,9 @@ fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile
 
 fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let (program, _directory) = start(executable, sample, &["--config.file=c.yml"]);
-    let recorded: Value =
-        serde_json::from_slice(&fs::read(recorded).expect("it is there")).expect("JSON");
-    for (path, name, id) in
-        [("/api/v2/alerts", "alerts", "fingerprint"), ("/api/v2/silences", "silences", "id")]
-    {
-        let response = program.request("GET", path, b"").expect("a response");
-        let mut response: Value = serde_json::from_slice(&response.body).expect("JSON");
+    let recorded = read_json(recorded);
+    for (name, id) in [("alerts", "fingerprint"), ("silences", "id")] {
+        let mut response = get(&program, name);
         let mut expected = recorded[name].clone();
         for list in [&mut response, &mut expected] {
             let list = list.as_array_mut().expect("a list");
@@ -107,13 +173,15 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     program.request("GET", "/metrics", b"").expect("a response");
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
-    let released = [
-        include_str!("../../data/released/9b38a3d/metrics"),
-        include_str!("../../data/released/a01af93/metrics"),
-    ];
-    for name in released.into_iter().flat_map(str::lines) {
+    let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
+    let released: String = releases_with("metrics", 3).iter().map(read).collect();
+    for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
+    assert_nothing_is_sent(&program, sample);
+}
+
+fn assert_nothing_is_sent(program: &Program, sample: &Path) {
     thread::sleep(SPAN);
     let notified = program.log().into_iter().find(|line| line.contains("msg=notification"));
     assert_eq!(notified, None, "{}: a duplicate was sent", sample.display());
