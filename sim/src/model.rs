@@ -7,7 +7,7 @@
 //! the primary receiver, and ignores the [`Layout`](crate::schedule::Layout) of a configuration.
 //!
 //! The model shares no constant and no logic with campana, so that the two can disagree.
-//! `tests/tests/model.rs` compares it with the real Alertmanager.
+//! `tests/scenarios/model.rs` compares it with the real Alertmanager.
 
 mod flush;
 mod state;

@@ -28,7 +28,7 @@ if (SCREENSHOTS) mkdirSync(SCREENSHOTS, { recursive: true });
 const WIDE = { width: 1200, height: 900 };
 const NARROW = { width: 375, height: 740 };
 
-// The theme and viewport variants. Every flow runs in the first three.
+// The theme and viewport variants.
 export const LOOKS = {
   light: { colorScheme: "light", viewport: WIDE },
   dark: { colorScheme: "dark", viewport: WIDE },

@@ -1,9 +1,10 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
-// The variable holds JSON: [{"name", "look", "url", "prefixed", "big", "clustered"}]. `url` is a
-// dedicated server for each binary and variant (`look`). The others may be shared: one under a path
-// prefix, one with very many alerts, and one with a peer. The argument is a regular expression that
-// selects tests by `BINARY VARIANT: TITLE`.
+// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "clustered"}]. `url`
+// is a dedicated server for each binary and variant (`look`). The others may be shared: one under a
+// path prefix, one with very many alerts, and one with a peer. Without `flows`, only the appearance
+// of the pages is checked. The argument is a regular expression that selects tests by
+// `BINARY VARIANT: TITLE`.
 
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
@@ -16,20 +17,10 @@ import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
-// The tests of each variant: all flows in the first three, and the page checks in all.
 const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage, ...schedules };
 const unscripted = { ...noscript, ...formCoverage, ...schedules };
-const TESTS = {
-  light: scripted,
-  dark: scripted,
-  narrow: scripted,
-  "dark-narrow": looks,
-  noscript: unscripted,
-  "noscript-narrow": unscripted,
-};
-// The number of servers tested concurrently; tests mostly wait. The six that run all flows come
-// first, so that none of them waits for another.
-const CONCURRENCY = 8;
+// The number of servers tested concurrently; tests mostly wait.
+const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;
 
 const wanted = new RegExp(process.argv[2] ?? "");
@@ -54,9 +45,10 @@ async function withTimeout(work) {
   }
 }
 
-async function play({ name, look, url, prefixed, big, clustered }) {
+async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered }) {
+  const tests = LOOKS[look].javaScriptEnabled === false ? unscripted : hasFlows ? scripted : looks;
   const where = (title) => `${name} ${look}: ${title}`;
-  const chosen = Object.entries(TESTS[look]).filter(([title]) => wanted.test(where(title)));
+  const chosen = Object.entries(tests).filter(([title]) => wanted.test(where(title)));
   if (!chosen.length) return;
   const silences = await seed(url);
   const prefixedSilences = await shared(prefixed, () => seed(prefixed));
@@ -79,24 +71,12 @@ async function play({ name, look, url, prefixed, big, clustered }) {
   for (const [title, test] of chosen) {
     const began = Date.now();
     played += 1;
-    const attempt = async () => {
+    try {
       await withTimeout(test(world));
       console.log(`ok      ${where(title)} (${((Date.now() - began) / 1000).toFixed(1)} s)`);
-    };
-    try {
-      await attempt();
     } catch (error) {
-      // Retry once after a timeout, which a busy machine can cause. A real failure will repeat.
-      const isLate = error.name === "TimeoutError" && !process.env.CAMPANA_BROWSER_ONCE;
-      const describe = (error) => `FAILED  ${where(title)}\n${String(error.stack).replace(/^/gm, "        ")}`;
-      console.log(isLate ? `${describe(error)}\nAGAIN   ${where(title)}` : describe(error));
-      const last = isLate
-        ? await attempt().then(
-            () => null,
-            (error) => error,
-          )
-        : error;
-      if (last) failures.push(describe(last));
+      failures.push(`FAILED  ${where(title)}\n${String(error.stack).replace(/^/gm, "        ")}`);
+      console.log(failures.at(-1));
     }
   }
 }

@@ -65,7 +65,7 @@ fn retry_after_is_honoured(s: Scenario) -> Scenario {
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
-        .at(1.15)
+        .at(1.01)
         .sink("default", Responds(200))
         .expect("default", between(3.0, 3.1), firing(["A"]))
         .ours()

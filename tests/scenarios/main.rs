@@ -1,27 +1,30 @@
 //! Every scenario on every driver, as one test each: `sim::name`, `campana::name`,
 //! `campana-std::name`, `oracle::name`. `backoff::name` simulates a scenario with failing receivers
-//! with many seeds.
+//! with many seeds. All of these tests mostly sleep, and so do those of [`scripted`] and [`model`].
 //!
 //! The oracle is the real Alertmanager; its tests run only with `--ignored` or `--include-ignored`.
 
 mod api;
+mod corrections;
 mod failures;
 mod grouping;
 mod inhibition;
 mod intervals;
 mod limits;
+mod model;
 mod reload;
 mod resolving;
 mod restart;
 mod routing;
+mod scripted;
 mod silences;
 mod timing;
 
 use std::{ops::Range, process::ExitCode};
 
 use campana_tests::{
-    drivers::{EXACT, built_program, process},
-    scenario::{Scenario, check::Tolerance, simulated},
+    drivers::{built_program, process},
+    scenario::{Scenario, simulated},
     trials,
 };
 use libtest_mimic::{Failed, Trial};
@@ -39,6 +42,7 @@ const BACKOFF_SEEDS: Range<u64> = 2..102;
 fn all() -> Vec<Scenario> {
     let files = [
         api::all(),
+        corrections::all(),
         failures::all(),
         grouping::all(),
         inhibition::all(),
@@ -54,26 +58,24 @@ fn all() -> Vec<Scenario> {
     files.into_iter().flatten().collect()
 }
 
-fn with_exact_timing(scenario: &Scenario) -> Scenario {
+fn with_timing_flags(scenario: &Scenario) -> Scenario {
     let mut scenario = scenario.clone();
-    scenario.flags.splice(..0, EXACT.map(str::to_owned));
+    scenario.flags = process::flags(&scenario);
     scenario
 }
 
 /// Checks that a scenario holds whatever the retry backoff, which is random on a real server.
 fn play_with_any_backoff(scenario: &Scenario) -> Result<(), Failed> {
-    let tolerances = [Tolerance::NONE, process::TOLERANCE];
-    simulated::run_with_seeds(&with_exact_timing(scenario), BACKOFF_SEEDS, &tolerances)?;
+    simulated::run_with_seeds(&with_timing_flags(scenario), BACKOFF_SEEDS)?;
     Ok(())
 }
 
 fn main() -> ExitCode {
     let arguments = trials::arguments();
-    let mut tests = Vec::new();
-    for scenario in all().iter().map(with_exact_timing) {
-        let name = format!("sim::{}", scenario.name);
-        tests.push(Trial::test(name, move || Ok(simulated::run(&scenario)?)));
-    }
+    // The longest tests start first, and those that compute start last.
+    let mut tests =
+        vec![trials::on_oracle(&arguments, "model", None, model::predicts_alertmanager)];
+    tests.extend(scripted::trials(&arguments));
     for program in ["campana", "campana-std"] {
         for scenario in all() {
             let (name, reason) = (format!("{program}::{}", scenario.name), scenario.simulated_only);
@@ -90,6 +92,10 @@ fn main() -> ExitCode {
         tests.push(trials::on_oracle(&arguments, &name, differs, move |alertmanager| {
             Ok(process::run(&scenario, alertmanager, true)?)
         }));
+    }
+    for scenario in all().iter().map(with_timing_flags) {
+        let name = format!("sim::{}", scenario.name);
+        tests.push(Trial::test(name, move || Ok(simulated::run(&scenario)?)));
     }
     for scenario in failures::all().into_iter().filter(|it| it.simulated_only.is_none()) {
         let name = format!("backoff::{}", scenario.name);

@@ -39,6 +39,7 @@ fn a_reload_of_the_same_file_changes_nothing(s: Scenario) -> Scenario {
 
 fn a_reload_keeps_the_ticks(s: Scenario) -> Scenario {
     s.config(CONFIG)
+        .flag("--dispatch.warm-up=0s")
         .at(0.0)
         .post([alert("A").label("i", "1")])
         .expect("default", at(1.0), firing(["A 1"]))

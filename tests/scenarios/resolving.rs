@@ -1,6 +1,8 @@
 //! Resolution of alerts.
 
-use campana_tests::scenario::{Scenario, alert, at, firing, resolved};
+use std::time::Duration;
+
+use campana_tests::scenario::{Behaviour, Scenario, alert, at, firing, resolved};
 use serde_json::json;
 
 pub(crate) fn all() -> Vec<Scenario> {
@@ -13,6 +15,9 @@ pub(crate) fn all() -> Vec<Scenario> {
         a_refresh_restarts_resolve_timeout,
         refiring_after_a_resolution_is_a_first_notification,
         refiring_between_two_flushes_is_not_notified,
+        refiring_while_the_resolution_is_in_flight_is_notified,
+        a_member_without_peers_notifies_such_a_refiring,
+        a_cluster_notifies_such_a_refiring_once,
         a_resolution_is_not_notified_without_send_resolved,
     ]
 }
@@ -106,6 +111,37 @@ fn refiring_between_two_flushes_is_not_notified(s: Scenario) -> Scenario {
         .at(2.2)
         .post([alert("A")])
         .until(5.5)
+}
+
+fn refiring_while_the_resolution_is_in_flight_is_notified(s: Scenario) -> Scenario {
+    s.config(CONFIG)
+        .flag("--dispatch.warm-up=0s")
+        // By then a member of a cluster has settled.
+        .at(3.0)
+        .post([alert("A")])
+        .expect("default", at(4.0), firing(["A"]))
+        .at(4.6)
+        .sink("default", Behaviour::RespondsAfter(Duration::from_secs(3)))
+        .resolve([alert("A")])
+        .expect("default", at(6.0), resolved(["A"]))
+        // The only post of the new firing comes before the receiver has responded.
+        .at(6.6)
+        .post([alert("A")])
+        .expect("default", at(9.0), firing(["A"]))
+        .until(14.0)
+}
+
+fn a_member_without_peers_notifies_such_a_refiring(s: Scenario) -> Scenario {
+    refiring_while_the_resolution_is_in_flight_is_notified(s)
+        .flag("--cluster.listen-address=127.0.0.1:0")
+        .flag("--cluster.settle-timeout=1s")
+}
+
+fn a_cluster_notifies_such_a_refiring_once(mut s: Scenario) -> Scenario {
+    s.members = 2;
+    refiring_while_the_resolution_is_in_flight_is_notified(s)
+        .until(120.0)
+        .simulated_only("it has two members")
 }
 
 fn a_resolution_is_not_notified_without_send_resolved(s: Scenario) -> Scenario {

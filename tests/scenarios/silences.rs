@@ -105,6 +105,7 @@ fn a_silence_matches_by_expression_and_negation(s: Scenario) -> Scenario {
 
 fn refiring_after_a_silenced_resolution_is_notified(s: Scenario) -> Scenario {
     s.config(CONFIG)
+        .flag("--dispatch.warm-up=0s")
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))

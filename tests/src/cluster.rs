@@ -85,7 +85,7 @@ impl Member {
     /// If the member does not start.
     pub fn start_as(setup: Setup<'_>, peers: &[&Self], flags: &[&str]) -> Self {
         let Setup { executable, name, gossip, .. } = setup;
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = crate::tempdir();
         let sink = Sink::open().expect("a free port");
         let config = setup.config.replace("{{sink}}", &sink.url());
         let mut all = vec![

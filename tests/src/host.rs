@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeMap,
     fmt::Write as _,
-    fs, io,
+    fs,
     path::Path,
     thread,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
@@ -23,10 +23,8 @@ use crate::{
 const POLL: Duration = Duration::from_millis(20);
 /// The maximum number of log lines that a failure prints.
 const LOG_SHOWN_MAX: usize = 200;
-/// A file system in memory.
-const MEMORY: &str = "/dev/shm";
-/// On a smaller volume, a server would reduce the limits of its journal and history.
-const MEMORY_FREE_MIN: u64 = 4 << 30;
+/// The timeout of [`Host::wait_until`], which allows for a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A server process with its own directory and webhook sinks.
 #[derive(Debug)]
@@ -47,7 +45,7 @@ impl Host {
     /// # Errors
     /// The reason why the server did not start, with its log.
     pub fn start(executable: &Path, config: &str, flags: &[String]) -> Result<Self, String> {
-        let directory = directory().map_err(|error| error.to_string())?;
+        let directory = crate::tempdir();
         let mut sinks = BTreeMap::new();
         write_config(directory.path(), &mut sinks, config)?;
         let launcher = Launcher::new(executable, &directory).flags(flags);
@@ -187,6 +185,19 @@ impl Host {
         }
     }
 
+    /// Waits until a condition holds.
+    ///
+    /// # Panics
+    /// On timeout.
+    #[track_caller]
+    pub fn wait_until(&self, holds: impl Fn() -> bool) {
+        let end = Instant::now() + TIMEOUT;
+        while !holds() {
+            assert!(Instant::now() < end, "timed out after {TIMEOUT:?}:\n{}", self.shown());
+            thread::sleep(POLL);
+        }
+    }
+
     /// Asserts that a sink's notifications remain exactly `expected` for a duration.
     ///
     /// # Panics
@@ -221,13 +232,6 @@ impl Host {
         let response = self.program.request("POST", path, body.as_bytes()).expect("a response");
         assert_eq!(response.status, 200, "{path}: {}", response.text());
     }
-}
-
-/// Creates a directory, in memory if there is room. Tests check when notifications arrive, and
-/// a disk that other tests or a build keep busy stalls a write for longer than they tolerate.
-fn directory() -> io::Result<TempDir> {
-    let free = rustix::fs::statvfs(MEMORY).map_or(0, |it| it.f_bavail.saturating_mul(it.f_frsize));
-    if free >= MEMORY_FREE_MIN { tempfile::tempdir_in(MEMORY) } else { tempfile::tempdir() }
 }
 
 /// Writes a configuration, and opens a sink for each of its placeholders.

@@ -12,6 +12,7 @@ pub mod drivers;
 pub mod host;
 pub mod http;
 pub mod mail_sink;
+pub mod mock;
 pub mod nginx;
 pub mod probe;
 pub mod relay;
@@ -20,3 +21,18 @@ pub mod sink;
 pub mod trials;
 
 pub use campana_sim::scenario;
+use tempfile::TempDir;
+
+/// Creates a temporary directory, in memory if there is room. On a busy disk, a server responds to
+/// writes with 503 because it cannot confirm them in time.
+///
+/// # Panics
+/// If no directory can be created.
+pub fn tempdir() -> TempDir {
+    const MEMORY: &str = "/dev/shm";
+    // On a smaller volume, a server would reduce the limits of its journal and history.
+    const FREE_MIN: u64 = 4 << 30;
+    let free = rustix::fs::statvfs(MEMORY).map_or(0, |it| it.f_bavail.saturating_mul(it.f_frsize));
+    let directory = if free >= FREE_MIN { TempDir::new_in(MEMORY) } else { TempDir::new() };
+    directory.expect("a temporary directory")
+}

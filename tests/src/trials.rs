@@ -7,7 +7,7 @@ use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use crate::drivers::tool;
 
 /// Enough threads to overlap the waits, and few enough for two cores to keep up.
-const THREADS: usize = 24;
+const THREADS: usize = 48;
 
 /// Parses the command line of a test binary whose tests mostly sleep.
 pub fn arguments() -> Arguments {

@@ -60,20 +60,16 @@ fn once(scenario: &Scenario) -> Result<World, String> {
     }
 }
 
-/// Runs a scenario with each seed, which decides the jitter of retries, and with each tolerance. A
-/// scenario that fails here fails now and then on a real server, whose seed is random.
+/// Runs a scenario with each seed, which decides the jitter of retries. A scenario that fails here
+/// fails now and then on a real server, whose seed is random.
 ///
 /// # Errors
 /// The first failing seed, with its marked timeline.
-pub fn run_with_seeds(
-    scenario: &Scenario,
-    seeds: Range<u64>,
-    tolerances: &[Tolerance],
-) -> Result<(), String> {
-    for (seed, tolerance) in seeds.flat_map(|seed| tolerances.iter().map(move |it| (seed, *it))) {
+pub fn run_with_seeds(scenario: &Scenario, seeds: Range<u64>) -> Result<(), String> {
+    for seed in seeds {
         let mut target = Simulated::with_seed(scenario, seed)?;
-        play(scenario, &mut target, false, tolerance)
-            .map_err(|timeline| format!("seed {seed}, {tolerance:?}:\n{}", show(&timeline)))?;
+        play(scenario, &mut target, false, Tolerance::NONE)
+            .map_err(|timeline| format!("seed {seed}:\n{}", show(&timeline)))?;
     }
     Ok(())
 }

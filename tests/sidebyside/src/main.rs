@@ -18,7 +18,7 @@ Name scenarios to repeat only those, on the commit and machine of the stored res
 
   --smoke DIR    check the scenarios with tiny workloads and any build, and write to DIR
   --page         write the page from the stored results, without measuring
-  CAMPANA_BIN    the directory of the release builds of campana and campana-std
+  CAMPANA_BIN    the directory of the `dist` builds of campana and campana-std
   CAMPANA_PEERS  the directory of alertmanager (target/tools)";
 
 fn main() -> ExitCode {

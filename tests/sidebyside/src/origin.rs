@@ -30,7 +30,7 @@ impl Origin {
         if !campana.is_smoke && (commit != other || commit == "unknown") {
             return Err(format!(
                 "campana reports revision {commit} and campana-std {other}; \
-                 set CAMPANA_BIN to a directory with release builds of one commit"
+                 set CAMPANA_BIN to a directory with `dist` builds of one commit"
             ));
         }
         let binary = fs::read(&campana.path).map_err(|e| format!("cannot read campana: {e}"))?;

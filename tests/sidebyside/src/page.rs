@@ -8,7 +8,7 @@ const METHOD: &str = "
 This command measures everything and generates this page in under half an hour. It needs `strace`,
 an idle machine, and Alertmanager from `.ci/setup`.
 
-    cargo build --release --workspace && target/release/sidebyside
+    cargo build --profile dist --workspace && target/dist/sidebyside
 
 Unless stated otherwise, the servers take turns, and a value is the median of three rounds;
 [benchmarks.json](benchmarks.json) has every round. Small differences are noise. Memory is the

@@ -256,12 +256,12 @@ fn build() -> PathBuf {
     let mut command = Command::new(cargo);
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(["build", "--quiet"]);
     command.args(["--workspace", "--bins"]);
-    if directory.ends_with("release") {
-        command.arg("--release");
+    if let Some(profile) = directory.file_name().filter(|name| *name != "debug") {
+        command.arg("--profile").arg(profile);
     } else {
-        // With a test target, cargo selects the features of `cargo test --workspace`, and does not
-        // compile core a second time.
-        command.args(["--test", "command_line"]);
+        // With any test target, cargo selects the features of `cargo test --workspace`, and does
+        // not compile core a second time.
+        command.args(["--test", "tidy"]);
     }
     // The package variables that cargo sets for this test would trigger rebuilds of other packages.
     let is_of_package =

@@ -3,7 +3,7 @@
 
 use std::{
     fs,
-    net::{SocketAddr, TcpListener},
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
     thread,
@@ -13,6 +13,7 @@ use std::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
+    cluster::free_address,
     drivers::{Ctl, Launcher, Program, built_program, ctl, start_prometheus, tool},
     http, nginx,
 };
@@ -49,8 +50,7 @@ impl Deployment {
             .config(text)
             .path("--config.extensions-file", &rules)
             .start();
-        let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
-        let address = address.expect("a port");
+        let address = free_address();
         let http = recipe("nginx")
             .replace("127.0.0.1:8080", &address.to_string())
             .replace("127.0.0.1:9093", &server.address().to_string());
@@ -188,7 +188,7 @@ fn check_the_trail(deployment: &Deployment, home: &Path) {
 fn a_team_behind_nginx_silences_only_its_own_alerts() {
     let amtool = tool("amtool");
     let chromium = chromium();
-    let root = tempfile::tempdir().expect("a directory");
+    let root = campana_tests::tempdir();
     let root = root.path();
     let deployments = ["campana", "campana-std"].map(|name| Deployment::start(name, root));
     let prometheus = prometheus_for(root, &deployments);

@@ -16,7 +16,7 @@ receivers: [{name: chat, log_configs: [{}]}, {name: phone, log_configs: [{}]}]
 const EXTENSIONS: &str = "escalations: [{receiver: chat, steps: [{after: 1s, receiver: phone}]}]";
 
 fn an_acknowledgement_survives_a_kill_and_is_expired(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let home = directory.path();
     fs::write(home.join("e.yml"), EXTENSIONS).expect("the directory is writable");
     let flags = ["--config.extensions-file=e.yml", "--dispatch.warm-up=0s"];

@@ -4,15 +4,16 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Read as _, Write as _},
-    net::{TcpListener, TcpStream},
     path::Path,
     thread,
     time::{Duration, Instant},
 };
 
 use campana_core::cli::ENVIRONMENT;
-use campana_tests::drivers::{Launcher, Program};
+use campana_tests::{
+    drivers::{Launcher, Program},
+    mock::{self, Received, Server, Tls},
+};
 
 campana_tests::on_both! {
     credentials_come_from_the_endpoint_that_the_environment_names,
@@ -32,30 +33,30 @@ const METADATA: (&str, &str) = ("AWS_EC2_METADATA_SERVICE_ENDPOINT", "MOCK");
 const CONTAINER: (&str, &str) = ("AWS_CONTAINER_CREDENTIALS_FULL_URI", "MOCK/container");
 
 fn credentials_come_from_the_endpoint_that_the_environment_names(executable: &Path) {
-    let requests = Setup::start(executable, &[METADATA]).serve_until_published();
-    assert!(requests[0].starts_with("put /latest/api/token "), "{requests:?}");
-    assert!(requests[3].contains("credential=instance-key/"), "{requests:?}");
+    let requests = Setup::start(executable, &[METADATA]).wait_published();
+    assert!(requests[0].line == "PUT /latest/api/token", "{requests:?}");
+    assert!(is_signed_with(&requests[3], "instance-key"), "{requests:?}");
 
     for (variable, token) in [
         (("AWS_CONTAINER_AUTHORIZATION_TOKEN", "inline-token"), "inline-token"),
         (("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "token"), "file-token"),
     ] {
         let setup = Setup::start(executable, &[METADATA, CONTAINER, variable]);
-        let requests = setup.serve_until_published();
-        assert!(requests[0].starts_with("get /container "), "{requests:?}");
-        assert!(requests[0].contains(&format!("authorization: {token}\r\n")), "{requests:?}");
-        assert!(requests[1].contains("credential=container-key/"), "{requests:?}");
+        let requests = setup.wait_published();
+        assert!(requests[0].line == "GET /container", "{requests:?}");
+        assert_eq!(requests[0].header("authorization"), Some(token));
+        assert!(is_signed_with(&requests[1], "container-key"), "{requests:?}");
     }
 
     let setup = Setup::start(executable, &[METADATA, ("AWS_EC2_METADATA_DISABLED", "true")]);
     assert!(setup.server.wait_log("no AWS credentials", TIMEOUT), "{:?}", setup.server.log());
-    assert!(setup.mock.accept().is_err(), "the disabled metadata endpoint was contacted");
+    assert_eq!(setup.mock.connections(), 0, "the disabled metadata endpoint was contacted");
 }
 
-/// A server with one firing alert, and the mock's socket.
+/// A server with one firing alert, and the mock.
 struct Setup {
     server: Program,
-    mock: TcpListener,
+    mock: Server,
     _directory: tempfile::TempDir,
 }
 
@@ -66,10 +67,9 @@ impl Setup {
         for (name, _) in variables {
             assert!(ENVIRONMENT.contains(name), "{name} is not passed to core");
         }
-        let mock = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        mock.set_nonblocking(true).expect("a socket option");
-        let url = format!("http://{}", mock.local_addr().expect("it is bound"));
-        let directory = tempfile::tempdir().expect("a directory");
+        let mock = Server::start(Tls::None, respond);
+        let url = format!("http://{}", mock.address());
+        let directory = campana_tests::tempdir();
         fs::write(directory.path().join("token"), "file-token").expect("written");
         let mut launcher =
             Launcher::new(executable, &directory).config(&CONFIG.replace("MOCK", &url)).env_clear();
@@ -84,46 +84,34 @@ impl Setup {
         Self { server, mock, _directory: directory }
     }
 
-    /// Responds to requests up to the SNS publication, and returns their heads in lower case.
-    fn serve_until_published(&self) -> Vec<String> {
-        let mut requests: Vec<String> = Vec::new();
+    /// Returns the requests up to the SNS publication.
+    fn wait_published(&self) -> Vec<Received> {
         let deadline = Instant::now() + TIMEOUT;
-        while !requests.last().is_some_and(|head| head.starts_with("post /sns ")) {
+        while self.mock.at("POST /sns").is_empty() {
+            let requests = self.mock.received();
             assert!(Instant::now() < deadline, "{requests:?}\n{:#?}", self.server.log());
-            match self.mock.accept() {
-                Ok((stream, _)) => requests.push(respond(&stream)),
-                Err(_) => thread::sleep(Duration::from_millis(5)),
-            }
+            thread::sleep(Duration::from_millis(20));
         }
-        requests
+        self.mock.received()
     }
 }
 
-/// Responds to one request, and returns its head in lower case.
-fn respond(mut stream: &TcpStream) -> String {
-    stream.set_nonblocking(false).expect("a socket option");
-    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket option");
-    let mut reader = BufReader::new(stream);
-    let mut head = String::new();
-    while reader.read_line(&mut head).expect("a request") > "\r\n".len() {}
-    let head = head.to_ascii_lowercase();
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
-    reader.read_exact(&mut vec![0; length.unwrap_or(0)]).expect("a body");
+fn is_signed_with(request: &Received, key: &str) -> bool {
+    request.header("authorization").is_some_and(|it| it.contains(&format!("Credential={key}/")))
+}
+
+fn respond(request: &Received) -> String {
     let credentials = |key: &str| {
         let rest = r#""SecretAccessKey":"s","Token":"t","Expiration":"2099-01-01T00:00:00Z""#;
         format!(r#"{{"AccessKeyId":"{key}",{rest}}}"#)
     };
-    let body = match head.split(' ').nth(1).unwrap_or_default() {
+    let body = match request.line.split(' ').nth(1).unwrap_or_default() {
         "/latest/api/token" => "session".into(),
         "/latest/meta-data/iam/security-credentials/" => "role".into(),
         "/latest/meta-data/iam/security-credentials/role" => credentials("instance-key"),
         "/container" => credentials("container-key"),
         "/sns" => "<PublishResponse><PublishResult/></PublishResponse>".into(),
-        _ => panic!("unexpected request: {head}"),
+        _ => panic!("unexpected request: {request:?}"),
     };
-    let length = body.len();
-    let response =
-        format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}");
-    stream.write_all(response.as_bytes()).expect("the server reads the response");
-    head
+    mock::response("200 OK", "", &body)
 }

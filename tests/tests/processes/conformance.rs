@@ -415,7 +415,7 @@ const HEAD: &str = "\
 # Conformance
 
 Each test case compares one decision of campana's core with the recorded result of Alertmanager 0.33.1.
-`cargo test -p campana-tests --test processes conformance -- --nocapture` runs all cases and prints this page.
+`cargo test --workspace --test processes conformance -- --nocapture` runs all cases and prints this page.
 With `UPDATE_GOLDEN=1` it rewrites this file.
 
 | Area | Test cases | Equal | Intended differences |

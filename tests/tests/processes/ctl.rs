@@ -34,7 +34,7 @@ enum Expect {
 
 impl Workdir {
     fn new() -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let ours = directory.path().join("amtool");
         symlink(built_program("campanactl"), &ours).expect("a link");
         for (name, text) in FILES {

@@ -33,7 +33,7 @@ fn run_line(directory: &Path, line: &str) -> (bool, String) {
 }
 
 fn files() -> tempfile::TempDir {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let bad = EXTENSIONS.replace("receiver: phone", "receiver: phon");
     for (name, text) in
         [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("bad.yml", &bad), ("empty.yml", "")]
@@ -116,8 +116,10 @@ fn both_files_are_reloaded_together_or_not_at_all(executable: &Path) {
 fn history_commands_know_the_on_call_features() {
     let directory = files();
     let home = directory.path();
-    let sample =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../sim/tests/history/on-call-sample.campana");
+    let sample = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../sim/tests/simulator/history/on-call-sample.campana"
+    );
     fs::copy(sample, home.join("sample")).expect("the directory is writable");
     let run = |line: &str| {
         run_line(home, &format!("{line} --history=sample --since=2000-01-01T00:00:00Z"))

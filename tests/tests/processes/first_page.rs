@@ -1,9 +1,9 @@
 //! Measures the latency and size of the first page of alerts, on both servers.
 //!
 //! ```sh
-//! cargo build --release
-//! export CAMPANA_BIN=$PWD/target/release
-//! cargo test -p campana-tests --test processes first_page -- --ignored --nocapture
+//! cargo build --profile dist
+//! export CAMPANA_BIN=$PWD/target/dist
+//! cargo test --workspace --test processes first_page -- --ignored --nocapture
 //! ```
 //!
 //! It prints the figures, and fails if the page is too slow or too large.

@@ -73,7 +73,7 @@ fn start(executable: &Path, path: &Path) -> Host {
 }
 
 fn amtool_lists_the_alert_that_a_window_mutes(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let host = start(executable, &directory.path().join("extensions.yml"));
     let amtool = Ctl::of(&tool("amtool"), &directory).server(&host.program().url());
     let text = amtool.run(&["alert", "query", "--silenced"]).success();
@@ -81,7 +81,7 @@ fn amtool_lists_the_alert_that_a_window_mutes(executable: &Path) {
 }
 
 fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let path = directory.path().join("extensions.yml");
     let mut host = start(executable, &path);
 
@@ -113,7 +113,7 @@ fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
 
 /// Requests each path with curl and its flags, and checks the status and the heartbeat's state.
 pub(crate) fn assert_curl_steps(executable: &Path, steps: &[(&str, &[&str], &str, &str)]) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let path = directory.path().join("extensions.yml");
     fs::write(&path, "heartbeats: [{name: job, timeout: 1h}]").expect("it is writable");
     let flags = [format!("--config.extensions-file={}", path.display())];
@@ -140,7 +140,7 @@ fn a_get_is_a_beat_unless_it_comes_from_another_site(executable: &Path) {
 
 #[test]
 fn a_job_has_a_grace_period_after_a_window() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = "
 config:
   route: {receiver: chat, group_by: [alertname], group_interval: 1h}

@@ -52,7 +52,7 @@ fn json_of(body: &[u8]) -> Value {
 }
 
 fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let home = directory.path();
     let sink = Sink::open().expect("a port");
     let text = format!(
@@ -185,7 +185,7 @@ fn afternoon(name: &str) -> PathBuf {
 /// rules.
 #[test]
 fn a_real_recording_is_replayed_compared_and_tested() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let home = directory.path();
     // Version 0.1.0 recorded both. In the first, the end of a silence cut a `group_wait` short. In
     // the second it held a page for the warm-up although no rule could inhibit it, which shifted

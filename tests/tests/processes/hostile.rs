@@ -51,7 +51,7 @@ struct Test {
 
 impl Test {
     fn start(executable: &Path, flags: &[&str]) -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         Self {
             program: Launcher::new(executable, &directory).config(CONFIG).flags(flags).start(),
             directory,
@@ -369,7 +369,7 @@ fn many_idle_connections_do_not_block_the_server(executable: &Path) {
 
 fn hanging_receivers_do_not_delay_others(executable: &Path) {
     const RECEIVERS: usize = 6;
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let path = |name: &str| directory.path().join(name);
     let hangs = Sink::open().expect("a free port");
     let good = Sink::open().expect("a free port");
@@ -431,7 +431,7 @@ fn hanging_receivers_do_not_delay_others(executable: &Path) {
 }
 
 fn startup_errors_are_explained(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let path = |name: &str| directory.path().join(name).display().to_string();
     fs::write(path("good.yml"), CONFIG).expect("the directory is writable");
     fs::write(path("bad.yml"), "route: {receiver: nobody}\nreceivers: []\n").expect("ours");
@@ -551,7 +551,7 @@ fn a_lost_data_directory_is_logged_and_survived(executable: &Path) {
 }
 
 fn a_full_disk_is_logged_and_survived(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let program = Launcher::new(executable, &directory)
         .config(CONFIG)
         .flags(["--data.maintenance-interval=200ms"])

@@ -2,7 +2,6 @@
 //! receivers, token servers and proxies that record their requests.
 
 mod redirects;
-pub(crate) mod servers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,9 +11,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::{Launcher, Program, built_program, tool};
-
-use self::servers::{Received, Server, Tls, pem, tunnels};
+use campana_tests::{
+    drivers::{Launcher, Program, built_program, tool},
+    mock::{Received, Server, Tls, pem, tunnels},
+};
 
 /// The timeout for notifications.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -259,7 +259,7 @@ fn read(name: &str) -> String {
 
 /// Starts a server, triggers a notification for every case, and waits until all have arrived.
 fn play(executable: &Path, mocks: &Mocks) -> Program {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let proxy = format!("http://127.0.0.1:{}", mocks.proxy.port);
     let launcher = Launcher::new(executable, &directory).config(&mocks.config());
     let program = launcher.env_clear().env("HTTP_PROXY", proxy).start();

@@ -75,7 +75,7 @@ fn start_browser(script: &str, member: &Member) -> Child {
 #[test]
 #[ignore = "needs Prometheus, Chromium and Node.js"]
 fn an_incident_escalates_past_a_dead_member_until_somebody_acknowledges() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let directory = directory.path();
     let [chat, phone, lead] = [(); 3].map(|()| Sink::open().expect("a sink"));
     let receivers = [("chat", &chat), ("phone", &phone), ("lead", &lead)].map(|(name, sink)| {

@@ -25,7 +25,7 @@ const CONFIG: &str = "route: {receiver: a}\nreceivers: [{name: a}]\n";
 const WAIT_MAX: Duration = Duration::from_secs(20);
 
 fn start(executable: &Path, flags: &[&str]) -> Result<(Program, TempDir), String> {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     Ok((Launcher::new(executable, &directory).config(CONFIG).flags(flags).try_start()?, directory))
 }
 
@@ -170,7 +170,7 @@ fn a_cluster_error_names_its_flag(executable: &Path) {
 }
 
 fn an_invisible_character_in_a_web_or_gossip_file_is_named(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = directory.path().join("tls.yml");
     let client = "tls_client_config: {server_name: a}\n";
     for (flag, rest) in [("--web.config.file", ""), ("--cluster.tls-config", client)] {
@@ -270,7 +270,7 @@ fn own_endpoints_reject_what_they_would_ignore(executable: &Path) {
 
 /// Returns the output of `check-config` for a configuration and its template file, `a.tmpl`.
 fn check_config(config: &str, template: &str) -> String {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     fs::write(directory.path().join("c.yml"), config).expect("a file");
     fs::write(directory.path().join("a.tmpl"), template).expect("a file");
     ctl(&directory, &["check-config", "c.yml"]).out

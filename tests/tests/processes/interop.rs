@@ -167,7 +167,7 @@ tls_client_config: {ca_file: ca.pem, cert_file: peer.pem, key_file: peer.key}
 
 /// Tests gossip over mutual TLS with a cluster label. A member without TLS is kept out.
 fn with_tls(name: &str, other: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let tls = tls_settings(directory.path());
     let flags = [&*tls, "--cluster.label=us"];
     let ours = built_program(name);

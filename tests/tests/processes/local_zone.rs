@@ -29,7 +29,7 @@ fn in_zone(directory: &Path, zone: &str, args: &[&str]) -> String {
 }
 
 fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let sink = Sink::open().expect("a port");
     // This hour and the next in Tokyo, which do not include the current time in UTC.
     let hour = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs() / 3600;
@@ -87,7 +87,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
 
 #[test]
 fn tests_use_the_zone_of_the_host_unless_they_name_one() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     // A test begins at 00:00 UTC, which is 09:00 in Tokyo.
     let times = json!([{"start_time": "10:00", "end_time": "11:00"}]);
     let config = json!({
@@ -114,7 +114,7 @@ fn tests_use_the_zone_of_the_host_unless_they_name_one() {
 }
 
 fn an_unknown_zone_is_logged(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let config = json!({"route": {"receiver": "a"}, "receivers": [{"name": "a"}]});
     let log = start(executable, directory.path(), "Europe/Atlantis", &config).log().concat();
     assert!(log.contains("Unknown local time zone") && log.contains("Europe/Atlantis"), "{log}");
@@ -122,7 +122,7 @@ fn an_unknown_zone_is_logged(executable: &Path) {
 
 #[test]
 fn every_form_of_tz_is_read() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = directory.path().join("localtime");
     fs::write(&file, "TZif2\0\nJST-9\n").expect("a file");
     let text = "--template.text={{ now.Format `-0700` }} {{ now.UTC.Local.Format `MST` }} \

@@ -6,7 +6,7 @@ mod reuse;
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Read as _, Write as _},
+    io::{BufRead as _, BufReader, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
     sync::{
@@ -17,7 +17,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::{Launcher, Program, python, tool};
+use campana_tests::{
+    drivers::{Launcher, Program, python, tool},
+    mock,
+};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -56,7 +59,7 @@ pub(crate) struct Server {
 impl Server {
     /// Starts a mail server with the settings of `server.py`.
     pub(crate) fn start(mut how: Value) -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let at = |name: &str| directory.path().join(name);
         how["out"] = at("mails").to_str().into();
         if how.get("tls").is_some() && how.get("cert").is_none() {
@@ -112,7 +115,7 @@ struct Sender {
 impl Sender {
     /// Starts the server with these extra email settings, and posts an alert.
     fn start(executable: &Path, keys: &str) -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let text = format!(
             "route: {{receiver: mail, group_by: [alertname], group_wait: 0s, group_interval: 1s}}\n\
              receivers:\n- name: mail\n  email_configs:\n  - {{to: 'Team <a@b.test>, c@d.test', \
@@ -236,24 +239,11 @@ fn xoauth2(executable: &Path) {
 
 /// A token from an OAuth2 server authenticates to the mail server.
 fn tokens_are_fetched(executable: &Path) {
-    let tokens = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let address = tokens.local_addr().expect("it has one");
-    let giving = thread::spawn(move || {
-        let (mut stream, _) = tokens.accept().expect("a client");
-        let mut reader = BufReader::new(stream.try_clone().expect("a handle"));
-        let mut length = 0;
-        for line in reader.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty()) {
-            if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length: ") {
-                length = value.parse().expect("a number");
-            }
-        }
-        let mut form = vec![0; length];
-        reader.read_exact(&mut form).expect("a form");
-        let body = format!(r#"{{"access_token":"{PASSWORD}","expires_in":3600}}"#);
-        let head = format!("Content-Type: application/json\r\nContent-Length: {}", body.len());
-        write!(stream, "HTTP/1.1 200 OK\r\n{head}\r\n\r\n{body}").expect("it listens");
-        String::from_utf8(form).expect("text")
+    let token_server = mock::Server::start(mock::Tls::None, |_| {
+        let body = json!({"access_token": PASSWORD, "expires_in": 3600});
+        mock::response("200 OK", "Content-Type: application/json\r\n", &body.to_string())
     });
+    let address = token_server.address();
     let server = Server::start(json!({"tls": "starttls", "auth": "XOAUTH2"}));
     let tokens = format!(
         "auth_username: user, auth_oauth2: {{client_id: i, client_secret: s, scopes: [smtp], \
@@ -261,7 +251,8 @@ fn tokens_are_fetched(executable: &Path) {
     );
     let sender = Sender::start(executable, &format!("{}, {tokens}", server.keys()));
     assert_eq!(server.mail(&sender.program)["auth"], "XOAUTH2");
-    assert_eq!(giving.join().expect("no panic"), "grant_type=client_credentials&scope=smtp");
+    let forms: Vec<String> = token_server.received().into_iter().map(|it| it.body).collect();
+    assert_eq!(forms, ["grant_type=client_credentials&scope=smtp"]);
 }
 
 fn starttls_is_required(executable: &Path) {

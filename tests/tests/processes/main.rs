@@ -4,6 +4,8 @@
 mod access_proxy;
 mod acknowledgements;
 mod aws;
+mod browser;
+mod command_line;
 mod conformance;
 mod crash;
 mod ctl;
@@ -33,6 +35,7 @@ mod pki;
 mod prometheus;
 mod receiver_tests;
 mod recorder;
+mod reference;
 mod released;
 mod schedule_views;
 mod services;

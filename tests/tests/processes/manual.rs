@@ -27,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const BENCHMARKS: &str = "BENCHMARKS.md";
 
 /// The README's way to build and run a binary. The test runs the one that is already built.
-const CARGO_RUN: &str = "cargo run --release --locked --bin ";
+const CARGO_RUN: &str = "cargo run --locked --bin ";
 
 /// Commands that the manual shows but that this test does not run.
 const OTHERS: &[&str] = &[
@@ -209,7 +209,7 @@ fn campana_specific_features_are_in_the_manual() {
         .map(|flag| format!("--{flag}"))
         .collect();
 
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let flags = campana_tests::host::flags_for_all_metrics(directory.path());
     let program =
         Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
@@ -264,7 +264,7 @@ struct World {
 
 impl World {
     fn make() -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let home = directory.path();
         let sink = Sink::open().expect("a port");
         let write = |name: &str, text: &str| {
@@ -352,7 +352,7 @@ impl World {
 
     /// Runs `campanactl demo` against a server with the built-in configuration, which it requires.
     fn try_demo(&self, command: &str) -> Result<(), String> {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let server = Launcher::new(&built_program("campana"), &directory).start();
         let with_url = format!("campanactl --alertmanager.url={}", server.url());
         self.try_out(&command.replacen("campanactl", &with_url, 1))
@@ -411,7 +411,7 @@ fn commands_of_the_manual_run() {
 
 #[test]
 fn configurations_of_the_manual_load() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = directory.path().join("alertmanager.yml");
     let mut problems = Vec::new();
     let mut count = 0;
@@ -444,7 +444,7 @@ route: {receiver: pager, routes: [{receiver: db-chat}]}
 receivers: [{name: pager}, {name: db-chat}, {name: db-phone}, {name: db-lead}]
 time_intervals: [{name: backup-night, time_intervals: [{weekdays: [sunday]}]}]
 ";
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let [main, file] = ["alertmanager.yml", "extensions.yml"].map(|it| directory.path().join(it));
     fs::write(&main, MAIN).expect("the directory is writable");
     let is_extensions = |it: &str| it.starts_with("# extensions.yml") || it.starts_with("access:");
@@ -467,7 +467,7 @@ time_intervals: [{name: backup-night, time_intervals: [{weekdays: [sunday]}]}]
 
 #[test]
 fn the_rotation_of_the_tutorial_passes_its_test() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let page = pages().into_iter().find(|it| it.name.ends_with("ON-CALL-TUTORIAL.md"));
     for block in page.expect("the tutorial").blocks(&["yaml"]) {
         let name = block.lines().next().and_then(|it| it.strip_prefix("# ")).expect("a file name");

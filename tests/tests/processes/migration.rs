@@ -35,7 +35,7 @@ fn campana_std_migrates_from_alertmanager_and_back() {
 fn moves(campana: &Path) {
     let alertmanager = tool("alertmanager");
     let sink = Sink::open().expect("a free port");
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let text = format!(
         "global: {{resolve_timeout: 48h}}\n\
          route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s, \

@@ -58,7 +58,7 @@ const LEAF: Spec<'_> = Spec { issuer: Some("ca"), ..SELF_SIGNED };
 impl Site {
     /// Makes one with the CA `ca`.
     fn new() -> Self {
-        let site = Self(tempfile::tempdir().expect("a directory"));
+        let site = Self(campana_tests::tempdir());
         site.write("ca.cnf", OPENSSL_CA);
         site.write("index", "");
         site.pki().authority("ca");

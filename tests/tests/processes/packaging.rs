@@ -26,7 +26,7 @@ campana_tests::on_both! {
 }
 
 fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let socket = directory.path().join("notify");
     let manager = UnixDatagram::bind(&socket).expect("a socket");
     manager.set_read_timeout(Some(Duration::from_secs(10))).expect("a time");
@@ -49,7 +49,7 @@ fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) 
 }
 
 fn an_unused_configuration_file_is_reported(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     fs::write(directory.path().join("alertmanager.yml"), "").expect("the directory is writable");
     let program = Launcher::new(executable, &directory).start();
     let text = "campana --config.file=alertmanager.yml";
@@ -69,7 +69,7 @@ fn run(command: &mut Command) -> String {
 #[test]
 #[ignore = "needs dpkg-dev, lintian and python3"]
 fn the_debian_package_contains_working_binaries() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let package = directory.path().join("campana.deb");
     let programs = built_program("campana");
     built_program("campanactl");
@@ -160,7 +160,7 @@ fn the_example_deployments_start() {
         ("operator", OPERATORS.map(str::to_owned).to_vec()),
     ];
     for (example, flags) in all {
-        let root = tempfile::tempdir().expect("a directory");
+        let root = campana_tests::tempdir();
         let launcher = launcher_in(&built_program("campana"), root.path(), &flags);
         assert_eq!(launcher.start().stop(), Ok(0), "{example}");
     }
@@ -203,7 +203,7 @@ fn launcher_in(executable: &Path, root: &Path, flags: &[String]) -> Launcher {
 /// accepts its flags.
 #[test]
 fn campana_replaces_debians_alertmanager_package() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = campana_tests::tempdir();
     let program = root.path().join("prometheus-alertmanager");
     symlink(built_program("campana"), &program).expect("the directory is writable");
     let help = run(Command::new(&program).arg("--help"));
@@ -218,7 +218,7 @@ fn campana_replaces_debians_alertmanager_package() {
 /// Every metric in the example rules and dashboard exists.
 #[test]
 fn example_rules_and_dashboard_use_existing_metrics() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let flags = campana_tests::host::flags_for_all_metrics(directory.path());
     let program =
         Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();

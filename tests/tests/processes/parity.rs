@@ -247,7 +247,7 @@ fn compare(name: &str) {
 }
 
 fn responses(executable: &Path) -> Vec<String> {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let program = Launcher::new(executable, &directory).config(CONFIG).start();
     let mut ids = Vec::new();
     let mut responses = Vec::new();

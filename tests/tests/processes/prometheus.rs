@@ -50,7 +50,7 @@ fn campana_std_delivers_every_alert_through_an_outage_and_a_restart() {
 /// `Always` fires, `Brief` fires and resolves while the webhook is down, the server restarts, and
 /// `Late` fires afterwards.
 fn deliver_through_faults(name: &str) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let directory = directory.path();
     let sink = Sink::open().expect("a sink");
     let launcher = Launcher::new(&built_program(name), directory)
@@ -107,7 +107,7 @@ fn deliver_through_faults(name: &str) {
 fn serve(name: &str) {
     let amtool = tool("amtool");
     let executable = if name == "alertmanager" { tool(name) } else { built_program(name) };
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let directory = directory.path();
     let sink = Sink::open().expect("a sink");
     let config = CONFIG.replace("{{sink}}", &sink.url());

@@ -16,7 +16,7 @@ campana_tests::on_both! {
 
 #[test]
 fn receivers_of_a_file_are_tested_without_a_server() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let config = directory.path().join("c.yml");
     let (hook, pager) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     pager.behave(Behaviour::Responds(403));
@@ -42,7 +42,7 @@ fn receivers_of_a_file_are_tested_without_a_server() {
 
 #[test]
 fn a_failing_template_fails_the_test() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (config, chat) = (directory.path().join("c.yml"), Sink::open().expect("a port"));
     let discord = json!({"webhook_url": chat.url(), "message": "{{ template \"gone\" . }}"});
     let receivers = json!([{"name": "team", "discord_configs": [discord]}]);
@@ -59,7 +59,7 @@ fn a_failing_template_fails_the_test() {
 }
 
 fn receivers_are_tested(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     bad.behave(Behaviour::Responds(404));
     let (to_good, to_bad) = (good.url(), bad.url());
@@ -105,7 +105,7 @@ fn receivers_are_tested(executable: &Path) {
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     bad.behave(Behaviour::Responds(503));
     let webhook = |name: &str, url| json!({"name": name, "webhook_configs": [{"url": url}]});

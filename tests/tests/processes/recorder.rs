@@ -128,7 +128,7 @@ fn normalise(value: &mut Value) {
 }
 
 fn events_match_the_alertmanager_recording(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let sink = Sink::open().expect("a port");
     let events = Sink::open().expect("a port");
     let config = SCENARIO_CONFIG.replace(NOBODY, &sink.url());
@@ -176,7 +176,7 @@ fn bodies(sink: &Sink) -> Vec<u8> {
 }
 
 fn a_rotated_file_is_reopened(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     fs::write(directory.path().join("config.yml"), format!("{SCENARIO_CONFIG}{FILE}"))
         .expect("written");
     let file = directory.path().join("events.jsonl");
@@ -201,7 +201,7 @@ fn a_rotated_file_is_reopened(executable: &Path) {
 }
 
 fn writes_to_standard_output(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let config = format!("{SCENARIO_CONFIG}  stdout_outputs: [{{}}]\n");
     fs::write(directory.path().join("config.yml"), config).expect("written");
     let out = directory.path().join("out");

@@ -49,7 +49,7 @@ struct Team {
 
 impl Team {
     fn start(executable: &Path) -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         write_extensions(&directory, "Asia/Tokyo", ALWAYS_ANN);
         let file =
             format!("--config.extensions-file={}/extensions.yml", directory.path().display());
@@ -81,7 +81,7 @@ impl Team {
 
 #[test]
 fn files_are_shown_offline_across_a_clock_change() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let rotation = "{from: 2027-03-22T09:00, every: 2w, people: [ann, bob]}";
     write_extensions(&directory, "Europe/Berlin", rotation);
     let files = ["--config.file=main.yml", "--config.extensions-file=extensions.yml"];

@@ -62,7 +62,7 @@ fn received_body(program: &Program, sink: &Sink, path: &str) -> Value {
 fn a_notification_is_sent_although_its_templates_fail(executable: &Path) {
     let sink = Sink::open().expect("a port");
     let url = sink.url();
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = directory.path().join("config.yml");
     let write = |text: &str| fs::write(&file, text).expect("the directory is writable");
     write(&format!("{ROUTE}receivers: [{{name: team}}]\n"));
@@ -131,7 +131,7 @@ fn a_notification_is_sent_although_its_templates_fail(executable: &Path) {
 
 fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {
     let sink = Sink::open().expect("a port");
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = directory.path().join("config.yml");
     let text = format!(
         "{ROUTE}receivers:\n- name: team\n  discord_configs:\n  - webhook_url: {}\n    \
@@ -160,7 +160,7 @@ fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {
 }
 
 fn the_silence_link_of_a_resolved_notification_fills_the_form(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let labels = json!({"alertname": "Disk", "mount": "/a, b}"});
     let data =
         json!({"commonLabels": labels, "alerts": [{"status": "resolved", "labels": labels}]});
@@ -182,7 +182,7 @@ fn render(directory: &Path, action: &str, flags: &[&str]) -> Output {
 
 #[test]
 fn the_additional_functions_compute_these_values() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     for (action, expected) in [
         (r#"add 1 "2" 3000000"#, "3000003"),
         ("add 1 0.5", "1.5"),
@@ -222,7 +222,7 @@ fn the_additional_functions_compute_these_values() {
 #[test]
 #[ignore = "needs promtool"]
 fn the_humanize_functions_agree_with_prometheus() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (mut templates, mut rendered) = (json!({}), json!({}));
     for (kind, exponent_max) in
         [("", 30), ("1024", 30), ("Percentage", 30), ("Duration", 15), ("Timestamp", 8)]

@@ -17,7 +17,7 @@ fn test(directory: &Path, words: &[&str]) -> (i32, String) {
 
 /// Returns a directory with the example test file and its configuration.
 fn example() -> tempfile::TempDir {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/testing");
     for name in ["alertmanager.yml", "alerts.test.yml"] {
         fs::copy(data.join(name), directory.path().join(name)).expect("the directory is writable");
@@ -81,7 +81,7 @@ fn file_errors_are_reported_with_their_location() {
 
 #[test]
 fn an_incident_can_be_anonymised() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let history_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon/campana");
     let history = format!("--history={}", history_dir.display());
     let words = ["history", "test", "team=db", "severity=page", "--since=2000-01-01T00:00:00Z"];

@@ -273,7 +273,7 @@ impl Test {
         let insecure = acceptor.is_none();
         let collector = Collector::open(grpc, acceptor);
         let sink = Sink::open().expect("a port");
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let kind = if grpc.is_some() { "grpc" } else { "http" };
         let config = format!(
             "route: {{receiver: r, group_wait: 100ms, group_interval: 1s}}\n\

@@ -24,7 +24,7 @@ fn request(server: &Program, method: &str, path: &str) -> (u16, String) {
 }
 
 fn unusable_files_are_reported_everywhere(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let write = |name, text: &str| fs::write(directory.path().join(name), text).expect("writable");
     let with = |http| {
         config("webhook_configs", &json!([{"url": "http://127.0.0.1:1/", "http_config": http}]))
@@ -60,7 +60,7 @@ fn unusable_files_are_reported_everywhere(executable: &Path) {
 }
 
 fn variables_reach_the_receiver_and_nothing_else(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let sink = Sink::open().expect("a port");
     let text = "
 route: {receiver: r, group_wait: 0s}
@@ -108,7 +108,7 @@ receivers:
 #[test]
 #[ignore = "needs amtool"]
 fn the_rollback_check_agrees_with_amtool() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let write = |name, text: &str| fs::write(directory.path().join(name), text).expect("writable");
     let compare = |path: &str, what: &str| {
         let theirs = Ctl::of(&tool("amtool"), &directory).run(&["check-config", path]);

@@ -102,7 +102,7 @@ struct Test {
 
 impl Test {
     fn new(name: &'static str) -> Self {
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         fs::write(directory.path().join("config.yml"), CONFIG).expect("the directory is writable");
         let test = Self { directory, name };
         test.pki().authority("ca");

@@ -131,8 +131,8 @@ fn parse(path: String, text: String) -> Source {
     for range in test_items(&code) {
         product = blanked(&product, range);
     }
-    let is_test = path.split('/').any(|part| part == "tests" || part == "benches")
-        || path.starts_with("tests/scenarios/");
+    let is_test =
+        path.split('/').any(|part| part == "tests") || path.starts_with("tests/scenarios/");
     if is_test && !path.starts_with("tests/src/") {
         product = blanked(&code, 0..code.len());
     }

@@ -8,14 +8,12 @@ use campana_core::{
 };
 use campana_tests::{
     drivers::{Launcher, Output, Program, built_program, tool},
+    mock,
     sink::Sink,
 };
 use serde_json::{Value, json};
 
-use super::{
-    Workdir,
-    server::{http_response, serve_once},
-};
+use super::{Workdir, server::serve_once};
 
 campana_tests::on_both! {
     a_second_run_extends_the_demo_and_stop_spares_real_alerts,
@@ -24,7 +22,7 @@ campana_tests::on_both! {
 }
 
 fn a_second_run_extends_the_demo_and_stop_spares_real_alerts(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let server = Launcher::new(executable, &directory).gossip().start();
     let url = server.url();
     for name in ["BackupMissing", "HighErrorRate"] {
@@ -64,7 +62,7 @@ fn a_second_run_extends_the_demo_and_stop_spares_real_alerts(executable: &Path) 
 fn a_server_with_outputs_or_extensions_is_refused(executable: &Path) {
     let sink = Sink::open().expect("a port");
     let url = sink.url();
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let launcher = Launcher::new(executable, &directory).flags(["--enable-feature=event-recorder"]);
     for addition in [
         format!("    webhook_configs: [{{url: '{url}'}}]\n"),
@@ -80,7 +78,7 @@ fn a_server_with_outputs_or_extensions_is_refused(executable: &Path) {
 }
 
 fn a_server_with_live_or_unreachable_peers_is_refused(executable: &Path) {
-    let directories = [(); 3].map(|()| tempfile::tempdir().expect("a directory"));
+    let directories = [(); 3].map(|()| campana_tests::tempdir());
     let [first, second, third] =
         directories.each_ref().map(|it| Launcher::new(executable, it).gossip());
     let first = first.start();
@@ -113,7 +111,7 @@ fn a_server_whose_status_is_unreadable_is_refused() {
         ("200 OK", "<html>", "it is an HTML page"),
         ("200 OK", "{}", "missing field"),
     ] {
-        let (url, received) = serve_once(http_response(status, "", body));
+        let (url, received) = serve_once(mock::response(status, "", body));
         let Output { code, err, .. } = ctl(&url, &["demo"]);
         assert!(code == 1 && err.contains(cause) && err.contains("Nothing was changed"), "{err}");
         assert!(received.join().expect("a request").starts_with("GET /api/v2/status "));

@@ -7,6 +7,8 @@ use std::{
     thread,
 };
 
+use campana_tests::mock;
+
 use super::{Ctl, Workdir};
 
 /// Starts a server that serves one fixed response. Its thread returns the request head.
@@ -26,18 +28,11 @@ pub(super) fn serve_once(response: String) -> (String, thread::JoinHandle<String
     (url, received)
 }
 
-pub(super) fn http_response(status: &str, headers: &str, body: &str) -> String {
-    let length = body.len();
-    format!(
-        "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\n{headers}\r\n{body}"
-    )
-}
-
 #[test]
 fn credentials_and_headers_are_sent() {
     let workdir = Workdir::new();
     let ask = |url: &str, more: &[&str]| {
-        let (server, received) = serve_once(http_response("200 OK", "", "[]"));
+        let (server, received) = serve_once(mock::response("200 OK", "", "[]"));
         let url = url.replace("SERVER", server.trim_start_matches("http://"));
         let url = format!("--alertmanager.url={url}");
         let result =
@@ -87,16 +82,19 @@ fn misbehaving_servers_are_reported() {
     };
     let page = "<!DOCTYPE html><title>Log in</title>";
     for (response, text) in [
-        (http_response("200 OK", "", page), "a proxy requires a login"),
+        (mock::response("200 OK", "", page), "a proxy requires a login"),
         (
-            http_response("502 Bad Gateway", "", page),
+            mock::response("502 Bad Gateway", "", page),
             "[GET /alerts][502] the response is an HTML page",
         ),
-        (http_response("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"), "[GET /alerts][500] no"),
-        (http_response("401 Who", "", ""), "[401] the server requires authentication"),
-        (http_response("404 No", "", ""), "[404] not found"),
-        (http_response("200 OK", "", "{}"), "is not a valid Alertmanager API response"),
-        (http_response("200 OK", "", ""), "is not a valid Alertmanager API response"),
+        (
+            mock::response("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"),
+            "[GET /alerts][500] no",
+        ),
+        (mock::response("401 Who", "", ""), "[401] the server requires authentication"),
+        (mock::response("404 No", "", ""), "[404] not found"),
+        (mock::response("200 OK", "", "{}"), "is not a valid Alertmanager API response"),
+        (mock::response("200 OK", "", ""), "is not a valid Alertmanager API response"),
         ("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[".to_owned(), "Get \"http://127.0.0.1:"),
         ("SSH-2.0-x\r\n\r\n".to_owned(), "Get \"http://127.0.0.1:"),
         (String::new(), "Get \"http://127.0.0.1:"),
@@ -109,7 +107,7 @@ fn misbehaving_servers_are_reported() {
         );
     }
     let date = "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n";
-    let posted = http_response("200 OK", date, "{\"silenceID\":\"an-id\"}");
+    let posted = mock::response("200 OK", date, "{\"silenceID\":\"an-id\"}");
     let args = ["silence", "add", "a=b", "-c", "x"];
     let result = ask(posted.clone(), &args);
     assert_eq!((result.code, result.out.as_str()), (0, "an-id\n"));

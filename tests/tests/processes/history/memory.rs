@@ -129,7 +129,7 @@ fn read_together(server: &Program) -> u64 {
 }
 
 fn eight_readers_add_at_most_100_mib(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     write_history(directory.path(), 2 << 20, u64::MAX, 3000);
     let server = start(executable, directory.path());
     read_together(&server);
@@ -140,12 +140,15 @@ fn eight_readers_add_at_most_100_mib(executable: &Path) {
 }
 
 fn clients_that_do_not_read_keep_no_post_out(executable: &Path) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     // One record that is larger than the buffers of a socket.
     write_history(directory.path(), 100, 1, 16 << 20);
+    let read = || fs::read(directory.path().join(file_name(1))).expect("it is there");
+    let written = read();
     let server = start(executable, directory.path());
     let files = bundle::unpack(&get(&server, "/api/v2/history/files").body).expect("a bundle");
-    assert!(files[0].1 == fs::read(directory.path().join(file_name(1))).expect("it is there"));
+    // The server appends its start to the file at some point.
+    assert!(files[0].1.starts_with(&written) && read().starts_with(&files[0].1));
     let stall = |_| {
         let mut stream = TcpStream::connect(server.address()).expect("it listens");
         stream.write_all(b"GET /api/v2/history/files HTTP/1.1\r\nHost: a\r\n\r\n").expect("sent");

@@ -34,7 +34,7 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         if before == after {
             continue;
         }
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let write = |name: &str, bytes: &[u8]| {
             let path = directory.path().join(name);
             fs::write(&path, bytes).expect("a file");
@@ -87,7 +87,7 @@ fn a_test_of_outages_and_crashes_passes_for_its_own_configuration() {
     for seed in 1..=6 {
         let faults = Faults { outages: true, crashes: true, ..Faults::default() };
         let mut fleet = Workload::new(seed, faults).play(None).expect("it runs");
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         let home = directory.path();
         for (name, bytes) in history(&mut fleet, 0).expect("it runs") {
             fs::write(home.join(name), bytes).expect("a file");
@@ -126,7 +126,7 @@ fn a_generated_test_acknowledges_the_firing_that_was_acknowledged() {
         assert_eq!(response.expect("it runs").status, 200);
         fleet.run(400.0);
     }
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let home = directory.path();
     for (name, bytes) in history(&mut fleet, 0).expect("it runs") {
         fs::write(home.join(name), bytes).expect("a file");

@@ -132,7 +132,7 @@ impl Recording {
     /// Stops the node and returns a directory with its history.
     pub(super) fn stop(mut self) -> TempDir {
         self.run.input(Input::Shutdown);
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = campana_tests::tempdir();
         for (name, bytes) in &self.run.world.0 {
             fs::write(directory.path().join(name), bytes).expect("a file");
         }

@@ -179,7 +179,7 @@ fn nothing_that_ended_before_since_is_shared() {
 
 #[test]
 fn a_bundle_that_begins_inside_a_real_recording_replays() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (directory, recorded) = (directory.path(), afternoon("campana"));
     let export =
         |history: &Path, since: &str| run(directory, history, &["history", "export", since]);

@@ -6,12 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::drivers::Launcher;
-
-use super::{
-    TIMEOUT, post,
-    servers::{Received, Server, Tls},
+use campana_tests::{
+    drivers::Launcher,
+    mock::{Received, Server, Tls},
 };
+
+use super::{TIMEOUT, post};
 
 campana_tests::on_both! {
     see_other_is_a_success,
@@ -72,7 +72,7 @@ fn play(executable: &Path, cases: &[(&str, &str)], is_delivered: bool) {
         routes += &format!("  - {{receiver: {name}, matchers: ['case={name}']}}\n");
         receivers += &format!("- name: {name}\n  {settings}\n");
     }
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let text = format!(
         "route:\n  receiver: case0x\n  group_by: ['...']\n  group_wait: 0s\n  routes:\n{routes}\
          receivers:\n{receivers}"

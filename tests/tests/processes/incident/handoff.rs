@@ -11,16 +11,14 @@ use campana_core::time::{Timestamp, rfc3339::utc_millis};
 use campana_tests::{
     cluster::{PEER_TIMEOUT, SETTLE_TIMEOUT, wait, wait_ready},
     drivers::built_program,
+    mock::{Received, Server, Tls},
     sink::Sink,
 };
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::{got, prometheus_for, start, start_browser, write_rules};
-use crate::{
-    http_client::servers::{Received, Server, Tls},
-    services::mocks::{form, respond},
-};
+use crate::services::mocks::{form, respond};
 
 const PEOPLE: [(&str, &str); 3] =
     [("ann", "+15555550101"), ("bob", "+15555550102"), ("cem", "+15555550103")];
@@ -90,7 +88,7 @@ fn config(chat: &Sink, phones: [&Sink; 3], carrier: &Server) -> String {
 #[test]
 #[ignore = "needs Prometheus, Chromium and Node.js"]
 fn an_incident_outlasts_a_shift_and_a_member_until_the_backup_replies() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let (directory, carrier) = (directory.path(), carrier());
     let [chat, ann, bob, cem] = [(); 4].map(|()| Sink::open().expect("a sink"));
     let config = config(&chat, [&ann, &bob, &cem], &carrier);

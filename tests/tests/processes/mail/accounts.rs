@@ -2,16 +2,17 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Read as _, Write as _},
-    net::{SocketAddr, TcpListener},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::Mutex,
     thread,
     time::Duration,
 };
 
-use campana_tests::drivers::{Launcher, Program};
+use campana_tests::{
+    drivers::{Launcher, Program},
+    mock,
+};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -28,55 +29,39 @@ campana_tests::on_both! {
 
 const RECEIVERS: usize = 8;
 
-/// A token server that rotates the refresh token at every request and refuses old ones.
-struct TokenServer {
-    address: SocketAddr,
-    /// The refresh tokens that it received.
-    received: Arc<Mutex<Vec<String>>>,
+fn refresh_token(request: &mock::Received) -> String {
+    request.body.rsplit('=').next().unwrap_or_default().to_owned()
 }
+
+/// A token server that rotates the refresh token at every request and refuses old ones.
+struct TokenServer(mock::Server);
 
 impl TokenServer {
     /// Starts a server whose first `revoked` access tokens the mail server refuses.
     fn start(revoked: usize) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = listener.local_addr().expect("it listens");
-        let received: Arc<Mutex<Vec<String>>> = Arc::default();
-        let log = received.clone();
-        thread::spawn(move || {
-            let mut current = 0;
-            for mut stream in listener.incoming().take(100).map_while(Result::ok) {
-                let mut reader = BufReader::new(&stream);
-                let head = reader.by_ref().lines().map_while(Result::ok);
-                let head: Vec<String> = head.take_while(|line| !line.is_empty()).collect();
-                let length = head.iter().find_map(|line| {
-                    line.to_ascii_lowercase().strip_prefix("content-length: ")?.parse().ok()
-                });
-                let mut form = String::new();
-                reader.take(length.unwrap_or(0)).read_to_string(&mut form).expect("a form");
-                let token = form.rsplit('=').next().unwrap_or_default().to_owned();
-                let (status, body) = if token == format!("r3fresh-{current}") {
-                    current += 1;
-                    let access = if current > revoked { PASSWORD } else { "revoked" };
-                    (
-                        200,
-                        json!({"access_token": access, "expires_in": 3600, "refresh_token": format!("r3fresh-{current}")}),
-                    )
-                } else {
-                    (
-                        400,
-                        json!({"error": "invalid_grant", "error_description": format!("bad token {token}")}),
-                    )
-                };
-                log.lock().expect("no panics").push(token);
-                let head = "Content-Type: application/json\r\nConnection: close";
-                write!(stream, "HTTP/1.1 {status} X\r\n{head}\r\n\r\n{body}").ok();
-            }
-        });
-        Self { address, received }
+        let current = Mutex::new(0);
+        Self(mock::Server::start(mock::Tls::None, move |request| {
+            let mut current = current.lock().expect("no panics");
+            let token = refresh_token(request);
+            let (status, body) = if token == format!("r3fresh-{current}") {
+                *current += 1;
+                let access = if *current > revoked { PASSWORD } else { "revoked" };
+                let next = format!("r3fresh-{current}");
+                (
+                    "200 X",
+                    json!({"access_token": access, "expires_in": 3600, "refresh_token": next}),
+                )
+            } else {
+                let description = format!("bad token {token}");
+                ("400 X", json!({"error": "invalid_grant", "error_description": description}))
+            };
+            mock::response(status, "Content-Type: application/json\r\n", &body.to_string())
+        }))
     }
 
+    /// Returns the refresh tokens that it received.
     fn received(&self) -> Vec<String> {
-        self.received.lock().expect("no panics").clone()
+        self.0.received().iter().map(refresh_token).collect()
     }
 
     fn settings(&self, client_secret: &str) -> Value {
@@ -84,7 +69,7 @@ impl TokenServer {
             "client_id": "id",
             "client_secret": client_secret,
             "refresh_token": "r3fresh-0",
-            "token_url": format!("http://{}/token", self.address),
+            "token_url": format!("http://{}/token", self.0.address()),
         }})
     }
 }
@@ -98,7 +83,7 @@ struct Site {
 impl Site {
     fn new(mechanism: &str, credentials: Value) -> Self {
         let server = Server::start(json!({"auth": mechanism}));
-        let site = Self { server, directory: tempfile::tempdir().expect("a directory") };
+        let site = Self { server, directory: campana_tests::tempdir() };
         site.configure(credentials);
         site
     }

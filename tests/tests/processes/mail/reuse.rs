@@ -14,7 +14,7 @@ const GROUPS: usize = 200;
 /// Sends a burst. Checks that each email arrives once, and that no attempt fails.
 fn burst(later: LaterMails, pipelines: bool) -> (MailSink, Program, tempfile::TempDir) {
     let sink = MailSink::open(later, pipelines).expect("a port");
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let email = json!({
         "smarthost": sink.address().to_string(), "require_tls": false,
         "from": "am@b.test", "to": "a@b.test", "html": "",

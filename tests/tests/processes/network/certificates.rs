@@ -2,11 +2,11 @@
 
 use std::{fs, path::Path};
 
-use campana_tests::drivers::tool;
+use campana_tests::{drivers::tool, mock::pem};
 use serde_json::{Value, json};
 
 use super::{CA, LEAF, SELF_SIGNED, Site, Spec, post, wait, wait_log};
-use crate::{http_client::servers::pem, mail};
+use crate::mail;
 
 campana_tests::on_both! {
     every_form_is_accepted_and_still_verified: "needs python3 and openssl",

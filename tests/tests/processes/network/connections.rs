@@ -9,15 +9,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::cluster::Member;
+use campana_tests::{
+    cluster::Member,
+    mock::{Received, Server, Tls},
+};
 use serde_json::json;
 use socket2::{Domain, Socket, Type};
 
 use super::{Site, post, wait, wait_log};
-use crate::{
-    http_client::servers::{Received, Server, Tls},
-    mail,
-};
+use crate::mail;
 
 campana_tests::on_both! {
     a_black_holed_address_delays_no_protocol: "needs aiosmtpd, IPv6 and user namespaces",

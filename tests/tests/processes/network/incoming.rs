@@ -2,11 +2,10 @@
 
 use std::{path::Path, process::Command};
 
-use campana_tests::drivers::Program;
+use campana_tests::{drivers::Program, mock::pem};
 use serde_json::{Value, json};
 
 use super::{CA, LEAF, SELF_SIGNED, Site, Spec, wait, wait_log};
-use crate::http_client::servers::pem;
 
 campana_tests::on_both! {
     every_form_of_client_certificate_is_accepted_and_still_verified: "needs openssl",

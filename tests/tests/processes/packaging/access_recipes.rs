@@ -96,7 +96,7 @@ fn run_the_health_check(root: &Path, server: &Program) {
 }
 
 fn the_operator_recipe_works(executable: &Path) {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = campana_tests::tempdir();
     let root = root.path();
     let [rules, alertmanager, prometheus] = blocks("Prometheus Operator", root);
     let spec = |path| lookup(&alertmanager, &format!("spec.{path}"));
@@ -127,7 +127,7 @@ fn the_operator_recipe_works(executable: &Path) {
 }
 
 fn the_recipes_for_other_programs_work(executable: &Path) {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = campana_tests::tempdir();
     let root = root.path();
     for user in ["prometheus", "grafana", "karma"] {
         write(root, &format!("etc/campana/{user}.token"), &token(user));

@@ -10,7 +10,7 @@ use super::{field, packaging};
 #[test]
 #[ignore = "needs Prometheus"]
 fn prometheus_scrapes_campana_and_sends_it_alerts() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let root = directory.path();
     let campana = Launcher::new(&built_program("campana"), root).start();
     let read =

@@ -27,7 +27,7 @@ fn socket_activation_needs_only_system_calls_that_the_unit_allows(executable: &P
     let unit = fs::read_to_string(packaging().join("campana.service")).expect("it is there");
     let filters = unit.lines().filter_map(|line| line.strip_prefix("SystemCallFilter="));
     let allowed: Vec<_> = filters.flat_map(str::split_whitespace).map(expand).collect();
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     // With -D the server keeps the process id of the shell.
     let script = "exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 exec strace -Dfo trace \"$@\"";
     let launcher =

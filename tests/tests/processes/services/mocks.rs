@@ -10,12 +10,11 @@ use std::{
 };
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use campana_tests::mock::{self, DISCONNECT, Received, Server, Tls};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use roxmltree::{Document, Node};
 use serde_json::{Value, json};
 use sha2::Sha256;
-
-use crate::http_client::servers::{DISCONNECT, Received, Server, Tls};
 
 const SECRET: &str = "s3cret";
 const INVALID_NUMBER: &str = "+15555550101";
@@ -163,8 +162,7 @@ impl State {
 }
 
 pub(crate) fn respond(status: u16, body: Value) -> String {
-    let length = body.to_string().len();
-    format!("HTTP/1.1 {status} -\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}")
+    mock::response(&format!("{status} -"), "", &body.to_string())
 }
 
 fn parse(request: &Received, bytes_max: usize) -> Value {

@@ -102,7 +102,7 @@ fn lose_first_response(upstream: SocketAddr) -> SocketAddr {
 #[ignore = "needs Synapse"]
 fn synapse_stores_each_notification_once() {
     let executable = tool("synapse_homeserver");
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let synapse = start_synapse(&executable, directory.path());
     let account = json!({"username": "bot", "password": "test", "auth": {"type": "m.login.dummy"}});
     let account = call(&synapse, "POST", "/_matrix/client/v3/register", &account);
@@ -147,7 +147,7 @@ fn synapse_stores_each_notification_once() {
 #[ignore = "needs ntfy"]
 fn ntfy_accepts_the_largest_messages() {
     let executable = tool("ntfy");
-    let (directory, address) = (tempfile::tempdir().expect("a directory"), free_address());
+    let (directory, address) = (campana_tests::tempdir(), free_address());
     // Without `upstream-base-url` and Firebase, the server forwards nothing.
     let settings = json!({
         "listen-http": address.to_string(), "upstream-base-url": "", "auth-file": "users.db",
@@ -198,7 +198,7 @@ fn ntfy_accepts_the_largest_messages() {
 #[test]
 #[ignore = "needs Synapse"]
 fn a_reaction_in_synapse_acknowledges() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let synapse = start_synapse(&tool("synapse_homeserver"), directory.path());
     let [bot, person] = ["bot", "dev"].map(|name| {
         let account =

@@ -9,7 +9,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_tests::{host::Host, scenario::alert};
+use campana_tests::{
+    host::Host,
+    mock::{Received, Server, Tls},
+    scenario::alert,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -17,7 +21,6 @@ use super::{
     mocks::{form, respond},
     resolved, start, test_receiver, wait_until,
 };
-use crate::http_client::servers::{Received, Server, Tls};
 
 campana_tests::on_both! {
     an_sms_reply_acknowledges_once_after_a_crash,

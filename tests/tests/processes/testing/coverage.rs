@@ -35,7 +35,7 @@ not reached in alertmanager.yml:
 
 #[test]
 fn a_fallback_receiver_is_reached_when_it_is_notified() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = "
 config:
   route: {receiver: a}

@@ -25,7 +25,7 @@ maintenance_windows: [{name: backup, matchers: [alertname=Slow], during: [night]
 
 /// Runs the tests of a file that begins with both configuration files.
 fn run(tests: &str, words: &[&str]) -> (i32, String) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let tests = format!("config: main.yml\nextensions: more.yml\ntests:{tests}");
     for (name, text) in
         [("main.yml", MAIN), ("more.yml", EXTENSIONS), ("empty.yml", ""), ("t.yml", &tests)]
@@ -74,7 +74,7 @@ fn steps_follow_acknowledgements_and_reloads() {
 
 #[test]
 fn coverage_names_a_repeat_as_the_file_does() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = "
 config: {route: {receiver: chat}, receivers: [{name: chat, log_configs: [{}]}]}
 extensions: {escalations: [{receiver: chat, repeat: 1h}]}

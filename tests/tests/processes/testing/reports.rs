@@ -32,7 +32,7 @@ fn run(directory: &Path, program: &str, args: &[&str]) -> String {
 #[test]
 #[ignore = "needs prove"]
 fn prove_reads_the_tap_report() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     write_report(directory.path(), "tap");
     let output = run(directory.path(), "prove", &["--norc", "-e", "cat", "report"]);
     assert!(
@@ -45,7 +45,7 @@ fn prove_reads_the_tap_report() {
 #[test]
 #[ignore = "needs xmllint"]
 fn an_xml_parser_reads_the_junit_report() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     write_report(directory.path(), "junit");
     let query = |xpath: &str| run(directory.path(), "xmllint", &["--xpath", xpath, "report"]);
     let counts = "concat(count(//testcase), count(//failure), /*/@tests, /*/@failures)";

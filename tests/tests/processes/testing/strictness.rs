@@ -24,7 +24,7 @@ receivers:
 
 /// Runs a test file in a directory with `c.yml` and other files.
 fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (i32, String) {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = campana_tests::tempdir();
     let file = format!("config: c.yml\n{file}\n");
     for (name, text) in [("c.yml", config), ("t.yml", &file)].iter().chain(others) {
         fs::write(directory.path().join(name), text).expect("a file");

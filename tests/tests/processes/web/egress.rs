@@ -1,52 +1,18 @@
 //! Egress restrictions for notifications.
 
-use std::{
-    io::{BufRead as _, BufReader, Write as _},
-    net::{SocketAddr, TcpListener},
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
-    thread,
-};
+use std::net::{Ipv4Addr, SocketAddr};
+
+use campana_tests::mock::{self, Server, Tls};
 
 use super::{Program, Test, wait};
 
-/// A server that counts connections, and responds to every request with a redirect or with 200.
-struct Server {
-    at: SocketAddr,
-    count: Arc<AtomicUsize>,
-}
-
-impl Server {
-    fn start(host: &str, location: Option<String>) -> Self {
-        let listener = TcpListener::bind((host, 0)).expect("a port");
-        let at = listener.local_addr().expect("bound");
-        let count = Arc::<AtomicUsize>::default();
-        let counted = count.clone();
-        thread::spawn(move || {
-            for stream in listener.incoming().map_while(Result::ok) {
-                counted.fetch_add(1, Relaxed);
-                let location = location.clone();
-                thread::spawn(move || {
-                    let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
-                    // Errors from a client that disconnects are ignored.
-                    while lines.next().is_some_and(|line| !line.is_empty()) {}
-                    let response = match location {
-                        Some(to) => format!("HTTP/1.1 307 x\r\nLocation: {to}\r\n"),
-                        None => "HTTP/1.1 200 OK\r\n".to_owned(),
-                    };
-                    let end = "Content-Length: 0\r\nConnection: close\r\n\r\n";
-                    (&stream).write_all((response + end).as_bytes()).ok();
-                });
-            }
-        });
-        Self { at, count }
-    }
-
-    fn count(&self) -> usize {
-        self.count.load(Relaxed)
-    }
+/// Starts a server on `127.0.0.HOST` that responds to every request with a redirect or with 200.
+fn serve(host: u8, location: Option<&str>) -> Server {
+    let response = match location {
+        Some(to) => mock::response("307 x", &format!("Location: {to}\r\n"), ""),
+        None => mock::response("200 OK", "", ""),
+    };
+    Server::start_on(Ipv4Addr::new(127, 0, 0, host), Tls::None, move |_| response.clone())
 }
 
 /// Starts the server with the given receivers, and posts an alert for each.
@@ -97,8 +63,8 @@ fn wait_denied(program: &Program, receiver: &str, address: &str) {
 
 pub(super) fn denied_addresses_are_not_contacted(name: &'static str) {
     let test = Test::new(name);
-    let server = Server::start("127.0.0.1", None);
-    let port = server.at.port();
+    let server = serve(1, None);
+    let port = server.port;
     let receivers = [
         ("digits", webhook(&format!("http://127.0.0.1:{port}/x"))),
         ("named", webhook(&format!("http://localhost:{port}/x"))),
@@ -113,42 +79,42 @@ pub(super) fn denied_addresses_are_not_contacted(name: &'static str) {
         let log = program.log();
         log.iter().any(|line| line.contains("named/") && line.contains("are denied by"))
     });
-    assert_eq!(server.count(), 0);
+    assert_eq!(server.connections(), 0);
     drop(program);
 
     let allowed = ["--notify.deny-egress=loopback", "--notify.allow-egress=127.0.0.1"];
     let _program = start_and_post(&test, &receivers[..2], &allowed);
-    wait("the allowed receivers are notified", || server.count() >= 2);
+    wait("the allowed receivers are notified", || server.connections() >= 2);
     let error = test.run(&["--notify.deny-egress=everything"]).expect_err("no range");
     assert!(error.contains("or one of metadata, loopback, private"), "{error}");
 }
 
 pub(super) fn redirects_proxies_and_mail_are_guarded(name: &'static str) {
     let test = Test::new(name);
-    let inside = Server::start("127.0.0.2", None);
-    let target = format!("http://{}/", inside.at);
-    let redirecting = Server::start("127.0.0.1", Some(target.clone()));
-    let proxy = Server::start("127.0.0.1", None);
+    let inside = serve(2, None);
+    let target = format!("http://{}/", inside.address());
+    let redirecting = serve(1, Some(&target));
+    let proxy = serve(1, None);
     let through = |proxy: SocketAddr, url: &str| {
         format!("webhook_configs: [{{url: '{url}', http_config: {{proxy_url: 'http://{proxy}'}}}}]")
     };
     let receivers = [
-        ("redirected", webhook(&format!("http://{}/", redirecting.at))),
-        ("proxied", through(proxy.at, &target)),
-        ("byproxy", through(inside.at, "http://example.invalid/")),
+        ("redirected", webhook(&format!("http://{}/", redirecting.address()))),
+        ("proxied", through(proxy.address(), &target)),
+        ("byproxy", through(inside.address(), "http://example.invalid/")),
         (
             "mailed",
             format!(
                 "email_configs: [{{to: a@x, from: b@x, smarthost: '{}', require_tls: false}}]",
-                inside.at
+                inside.address()
             ),
         ),
-        ("good", through(proxy.at, "http://example.invalid/")),
+        ("good", through(proxy.address(), "http://example.invalid/")),
     ];
     let program = start_and_post(&test, &receivers, &["--notify.deny-egress=127.0.0.2/32"]);
     for receiver in ["redirected", "proxied", "byproxy", "mailed"] {
         wait_denied(&program, receiver, "127.0.0.2");
     }
-    wait("the proxy relays what it may", || proxy.count() == 1);
-    assert_eq!((inside.count(), redirecting.count()), (0, 1));
+    wait("the proxy relays what it may", || proxy.connections() == 1);
+    assert_eq!((inside.connections(), redirecting.connections()), (0, 1));
 }

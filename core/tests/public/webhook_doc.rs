@@ -1,0 +1,91 @@
+//! Checks that the webhook example in `docs/INTEGRATIONS.md` posts the body shown below it.
+#![allow(clippy::disallowed_methods, reason = "tests read documents")]
+#![allow(clippy::unwrap_used)]
+
+use std::{fs, path::Path, sync::Arc, time::Duration};
+
+use campana_core::{
+    alert::Alert,
+    client::{Exchange, SessionInput},
+    config::{Config, LoadOptions, Origin, load},
+    label::{Labels, Mode},
+    nflog::Reason,
+    notify::{Attempt, Job, Notification, NotificationAlert, Step},
+    time::{Stamp, Timestamp},
+};
+
+/// Returns the fenced code blocks of a language, in order.
+fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
+    let fence = format!("```{language}\n");
+    text.split(&*fence).skip(1).map(|rest| rest.split("```").next().unwrap()).collect()
+}
+
+fn read(text: &str) -> Config {
+    let origin = Origin { file: "INTEGRATIONS.md", directory: "" };
+    let rules = LoadOptions { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
+    load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
+}
+
+fn sample_alert() -> NotificationAlert {
+    let labels = [("alertname", "DiskFull"), ("instance", "db1"), ("severity", "critical")];
+    let labels = Labels::from_pairs(labels);
+    let now = Timestamp::from_parts(1_709_251_200, 0);
+    NotificationAlert {
+        fingerprint: labels.fingerprint(),
+        hash: labels.nflog_hash(),
+        resolved: false,
+        alert: Alert {
+            labels,
+            annotations: Labels::from_pairs([("summary", "Disk full: /var")]),
+            generator_url: "".into(),
+            starts_at: Stamp::utc(now),
+            ends_at: Stamp::ZERO,
+            updated_at: now,
+            timeout: false,
+        },
+    }
+}
+
+/// Returns the request of the only receiver. Each file contains a URL that ends with its path.
+fn post(config: &Config) -> Exchange {
+    let job = Job {
+        notification: Arc::new(Notification {
+            receiver: "x".into(),
+            group_key: "{}:{alertname=\"DiskFull\"}".into(),
+            group_labels: Labels::from_pairs([("alertname", "DiskFull")]),
+            route_labels: Labels::empty(),
+            alerts: vec![sample_alert()].into(),
+            external_url: "http://am.example:9093".into(),
+            tick: Timestamp::from_parts(1_709_251_200, 0),
+            flush: 1,
+        }),
+        integration: config.receivers[0].integrations[0].clone(),
+        reason: Reason::FirstNotification,
+        user_agent: "x".into(),
+        environment: Arc::default(),
+        hostname: "h.example".into(),
+        templates: config.templates.clone().unwrap(),
+        stored: Default::default(),
+    };
+    let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
+    let mut fed = SessionInput::Start;
+    loop {
+        fed = match attempt.step(&job, fed) {
+            Step::Read(path) => SessionInput::File(Ok(format!("https://h.example{path}\n").into())),
+            Step::Send(exchange) => return exchange,
+            step => panic!("{step:?}"),
+        };
+    }
+}
+
+#[test]
+fn the_example_posts_the_documented_body() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/INTEGRATIONS.md");
+    let text = fs::read_to_string(path).unwrap();
+    let section = text.split("\n## ").find(|it| it.starts_with("Webhooks")).unwrap();
+    let (configs, bodies) = (blocks(section, "yaml"), blocks(section, "json"));
+    assert_eq!((configs.len(), bodies.len()), (1, 1));
+    let exchange = post(&read(configs[0]));
+    assert_eq!(std::str::from_utf8(&exchange.body).unwrap(), bodies[0]);
+    assert_eq!(exchange.url.expose(), "https://h.example/etc/campana/google-chat-url");
+}

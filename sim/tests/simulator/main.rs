@@ -1,0 +1,14 @@
+//! Tests on virtual time. They share one binary, so that core is linked once.
+
+mod cluster;
+mod durability;
+mod forecast;
+mod history;
+mod mail;
+mod outage;
+mod random;
+mod rules;
+mod seeds;
+mod silent;
+mod split;
+mod state;

@@ -1,0 +1,163 @@
+//! Each integration and each phone number has its own pending state.
+
+use super::{
+    DAY, HOUR, Test, config,
+    escalation::{STEPS, escalating, firing},
+    responds,
+};
+
+pub(crate) const NUMBERS: &str = "twilio_configs: [{api_url: 'http://sms', account_sid: a, auth_token: t, \
+    from: f, to: ['+15555550101', '+15555550102', '+15555550103'], message: '{{ .Status }}'}]";
+
+impl Test {
+    pub(crate) fn set_number(&mut self, number: u8, status: u16) {
+        let (text, behaviour) = (format!("555010{number}"), responds(status, None, 0.0));
+        self.fleet.world.receivers_mut().set_behaviour_for_body("sms", &text, behaviour);
+    }
+
+    /// Returns the messages that each of the numbers has accepted.
+    pub(crate) fn messages(&self) -> [String; 3] {
+        [1, 2, 3].map(|number| {
+            let all =
+                self.fleet.world.receivers().received("sms").iter().filter(|it| it.status == 200);
+            let bodies = all.map(|it| String::from_utf8_lossy(&it.body).into_owned());
+            let own = bodies.filter(|it| it.contains(&format!("555010{number}")));
+            own.filter_map(|it| Some(it.split_once("Body=")?.1.to_owned()))
+                .collect::<Vec<_>>()
+                .join(" ")
+        })
+    }
+}
+
+#[test]
+fn a_deferred_number_gets_an_alert_that_has_resolved_and_delays_no_other_number() {
+    for (members, restarts) in [(1, false), (1, true), (2, false), (2, true)] {
+        let text = config("group_interval: 30s", "")
+            .replace("webhook_configs: [{url: 'http://pager/'}]", NUMBERS);
+        let mut test = Test::new(members, &text, &[]);
+        (2..=3).for_each(|number| test.set_number(number, 500));
+        test.post_at(0.0, "A/a", 0.0, 10.0);
+        test.until(60.0);
+        assert_eq!(test.messages(), ["firing resolved", "", ""]);
+        if restarts {
+            test.kill(0);
+            test.start(0);
+        }
+        test.set_number(3, 200);
+        test.until(150.0);
+        assert_eq!(test.messages(), ["firing resolved", "", "firing resolved"]);
+        test.until(HOUR);
+        test.set_number(2, 200);
+        test.until(2.0 * HOUR);
+        assert_eq!(test.messages(), ["firing resolved", "", "firing resolved"]);
+        assert!(test.fleet.world.errors().iter().any(|it| it.contains("bandoned")));
+        assert!(test.fleet.world.pending(test.fleet.host(0)).contains("0 groups"));
+    }
+}
+
+#[test]
+fn an_acknowledgement_withdraws_the_step_of_a_deferred_number() {
+    let text =
+        escalating("", "", STEPS).replace("webhook_configs: [{url: 'http://phone/'}]", NUMBERS);
+    let mut test = firing(1, &text);
+    test.set_number(2, 500);
+    test.until(110.0);
+    test.acknowledge(0, "8h");
+    test.set_number(2, 200);
+    test.until(HOUR);
+    assert_eq!(test.messages(), ["firing", "", "firing"]);
+}
+
+#[test]
+fn an_acknowledgement_withdraws_a_step_from_its_fallback() {
+    // Before the fallback is due, and while it is being retried.
+    for at in [105.0, 115.0] {
+        let steps = "[{after: 100s, receiver: phone}]";
+        let text = escalating("", "", steps)
+            .replace("name: phone,", "name: phone, on_failure: {receiver: lead, after: 10s},");
+        let mut test = firing(1, &text);
+        test.set("phone", responds(401, None, 0.0));
+        test.set("lead", responds(500, None, 0.0));
+        test.until(at);
+        test.acknowledge(0, "8h");
+        test.set("lead", responds(200, None, 0.0));
+        test.until(HOUR);
+        test.assert_delivered("lead", &[]);
+    }
+}
+
+#[test]
+fn a_failed_integration_does_not_resolve_the_group_at_its_neighbour() {
+    let text = escalating("", "", STEPS).replace("phone/'}", "phone/'}, {url: 'http://broken/'}");
+    let mut test = firing(1, &text);
+    test.set("broken", responds(400, None, 0.0));
+    test.post(0, "A/b", 0.0, 150.0);
+    test.until(110.0);
+    test.acknowledge(0, "8h");
+    test.set("broken", responds(200, None, 0.0));
+    test.until(HOUR);
+    assert_eq!(test.alerts("phone"), ["+A/a +A/b", "+A/a -A/b"]);
+    test.assert_delivered("broken", &[]);
+}
+
+#[test]
+fn a_shutdown_sends_what_waits_for_its_turn_unless_a_peer_is_sending_it() {
+    let mut test = Test::new(2, &config("", ""), &[]);
+    test.fleet.world.receivers_mut().set_behaviour_for_body(
+        "pager",
+        "Slow",
+        responds(200, None, 10.0),
+    );
+    test.post_at(0.0, "Slow/a", 0.0, DAY);
+    test.post(1, "A/a", 0.0, DAY);
+    test.stop_at(5.0, 1);
+    test.until(100.0);
+    test.assert_delivered("pager", &[(1, "+Slow/a"), (6, "+A/a")]);
+}
+
+#[test]
+fn an_integration_that_is_inserted_before_another_gets_the_firing_alerts_once() {
+    for members in [1, 3] {
+        let old = config("group_interval: 1m", "");
+        let mut test = Test::new(members, &old, &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        test.until(50.0);
+        test.fleet.reload(&old.replace("[{url:", "[{url: 'http://added/'}, {url:")).expect("valid");
+        test.until(300.0);
+        assert_eq!(test.alerts("added"), ["+A/a"]);
+        assert_eq!(test.alerts("pager"), ["+A/a"]);
+    }
+}
+
+#[test]
+fn an_integration_that_moves_gets_its_resolution() {
+    for (members, reload_at) in [(1, 50.0), (1, 70.0), (3, 50.0), (3, 70.0)] {
+        let old = config("group_interval: 1m", "");
+        let mut test = Test::new(members, &old, &[]);
+        test.post_at(0.0, "A/a", 0.0, 40.0);
+        test.until(30.0);
+        test.set("pager", responds(503, None, 0.0));
+        test.until(reload_at);
+        test.fleet.reload(&old.replace("[{url:", "[{url: 'http://added/'}, {url:")).expect("valid");
+        test.set("pager", responds(200, None, 0.0));
+        test.until(300.0);
+        assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{members} {reload_at}");
+        assert_eq!(test.alerts("added"), [""; 0]);
+    }
+}
+
+#[test]
+fn a_new_integration_does_not_inherit_the_entries_of_a_removed_one() {
+    for members in [1, 3] {
+        let one = config("group_interval: 1m", "");
+        let two = |name| one.replace("pager/'}", &format!("pager/'}}, {{url: 'http://{name}/'}}"));
+        let mut test = Test::new(members, &two("removed"), &[]);
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        for (at, text) in [(50.0, &one), (100.0, &two("added"))] {
+            test.until(at);
+            test.fleet.reload(text).expect("valid");
+        }
+        test.until(300.0);
+        assert_eq!(["pager", "removed", "added"].map(|it| test.alerts(it)), [["+A/a"]; 3]);
+    }
+}

@@ -1,0 +1,121 @@
+//! The web UI of both servers in headless Chromium. The tests are in `tests/browser/`; one browser
+//! runs them against servers that are started here.
+//!
+//! This needs `node`, `chromium`, `nginx`, and the packages of `tests/browser/` (`npm ci`).
+//! `.ci/setup` installs them. `CAMPANA_BROWSER_ONLY` selects tests by a regular expression, such as
+//! `campana narrow:.*silence`.
+
+use std::{env, path::Path, process::Command};
+
+use campana_tests::{
+    browser::{CHROMIUM, chromium, directory},
+    cluster::free_address,
+    drivers::{Launcher, Program, built_program},
+    nginx,
+};
+use serde_json::json;
+
+/// The theme and viewport variants of `tests/browser/lib.mjs`, slowest first. Each names the server
+/// that it runs on, and whether it plays the flows or only checks the appearance of the pages.
+/// Core renders the pages, so each server plays each flow once.
+const VARIANTS: [(&str, &str, bool); 6] = [
+    ("narrow", "campana", true),
+    ("dark", "campana-std", true),
+    ("noscript", "campana", true),
+    ("noscript-narrow", "campana-std", true),
+    ("light", "campana", false),
+    ("dark-narrow", "campana-std", false),
+];
+
+/// The environment variable that plays everything in every variant, on both servers.
+const ALL: &str = "CAMPANA_BROWSER_ALL";
+
+/// The variants that run through nginx, which strips [`PROXY_PREFIX`].
+const PROXIED_VARIANTS: [&str; 2] = ["dark", "noscript-narrow"];
+
+/// The proxy's path prefix. It is also the path of the alert detail pages, which must not be
+/// confused with it.
+const PROXY_PREFIX: &str = "/alerts";
+
+/// Starts a server with the configuration of the browser tests.
+fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
+    let extensions = ["--dispatch.warm-up=0s", "--config.extensions-file=extensions.yml"];
+    launcher(name, data).flags(extensions).flags(flags).start()
+}
+
+fn launcher(name: &str, data: &Path) -> Launcher {
+    Launcher::new(&built_program(name), directory()).path("--storage.path", data)
+}
+
+/// Starts a server behind nginx. Returns its external URL, and both processes.
+fn serve_proxied(name: &str, data: &Path) -> (String, [Program; 2]) {
+    let address = free_address();
+    let url = format!("http://{address}{PROXY_PREFIX}");
+    let flags = [format!("--web.external-url={url}"), "--web.route-prefix=/".to_owned()];
+    let server = serve(name, &data.join("data"), &flags);
+    let proxy = nginx::start(&data.join("nginx"), address, PROXY_PREFIX, server.address());
+    (url, [server, proxy.unwrap_or_else(|why| panic!("{why}"))])
+}
+
+/// Starts both servers as one cluster.
+fn cluster(data: &Path) -> [Program; 2] {
+    let port = free_address();
+    let flags = [
+        vec![format!("--cluster.listen-address={port}")],
+        vec!["--cluster.listen-address=127.0.0.1:0".into(), format!("--cluster.peer={port}")],
+    ];
+    [("campana", &flags[0]), ("campana-std", &flags[1])].map(|(name, flags)| {
+        let data = data.join(format!("{name}-clustered"));
+        launcher(name, &data).flags(["--cluster.settle-timeout=2s"]).flags(flags).start()
+    })
+}
+
+#[test]
+#[ignore = "needs Chromium, Node.js and nginx"]
+fn both_servers_pass_the_browser_tests() {
+    let chromium = chromium();
+    let plays_all = env::var_os(ALL).is_some();
+    let data = campana_tests::tempdir();
+    let clustered = cluster(data.path());
+    let mut programs = Vec::new();
+    let mut proxied = Vec::new();
+    let mut servers = Vec::new();
+    for (name, member) in ["campana", "campana-std"].into_iter().zip(&clustered) {
+        let mut start = |kind: &str, flags: &[String]| {
+            programs.push(serve(name, &data.path().join(format!("{name}-{kind}")), flags));
+            programs.last().map(Program::url).expect("it was just pushed")
+        };
+        let prefixed = start("prefixed", &["--web.route-prefix=/am".to_owned()]) + "/am";
+        let big = start("big", &[]);
+        for (variant, _, has_flows) in VARIANTS.into_iter().filter(|it| plays_all || it.1 == name) {
+            let url = if PROXIED_VARIANTS.contains(&variant) {
+                let (url, both) =
+                    serve_proxied(name, &data.path().join(format!("{name}-{variant}")));
+                proxied.extend(both);
+                url
+            } else {
+                start(variant, &[])
+            };
+            servers.push(json!({
+                "name": name,
+                "look": variant,
+                "flows": has_flows || plays_all,
+                "url": url,
+                "prefixed": prefixed,
+                "big": big,
+                "clustered": member.url(),
+            }));
+        }
+    }
+    // Interleave the servers, so that the slow variants start early on both.
+    servers.sort_by_key(|server| VARIANTS.iter().position(|it| server["look"] == it.0));
+    let status = Command::new("node")
+        .arg("run.mjs")
+        .args(env::var_os("CAMPANA_BROWSER_ONLY"))
+        .current_dir(directory())
+        .env("CAMPANA_BROWSER_SERVERS", json!(servers).to_string())
+        .env(CHROMIUM, chromium)
+        .status()
+        .expect("node starts");
+    assert!(status.success(), "tests in the browser failed; their output says which");
+}
