@@ -6,6 +6,8 @@ on:
   push:
     branches: ["**"]
     tags: ["v*"]
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
@@ -13,6 +15,7 @@ permissions:
 jobs:
   readme:
     name: The README's test command, without root or extra programs
+    if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container: rust:1.95.0-slim-bookworm
@@ -23,9 +26,9 @@ jobs:
       - run: runuser -u tester -- cargo test --workspace --locked
 
   checks:
-    name: All checks, and the release for a tag
+    name: All checks, the long ones every night, and the release for a tag
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: rust:1.95.0-bookworm
       # Some tests mount file systems in their own namespaces.
@@ -43,6 +46,8 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: .ci/nightly
       - if: github.ref_type == 'tag'
         run: .ci/setup release && .ci/release
       - if: github.ref_type == 'tag'
