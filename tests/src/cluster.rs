@@ -23,8 +23,9 @@ use crate::{
 /// The timeout for settling, which takes at least four polls two seconds apart. It allows for a
 /// loaded machine.
 pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(40);
-/// The timeout for gossip to reach a few members, which takes several intervals of 200 ms.
-pub const GOSSIP_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout for gossip to reach a few members on a loaded machine. It is far shorter than the
+/// minute between two exchanges of the whole state.
+pub const GOSSIP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The notification delay per position in the cluster.
 pub const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -5,7 +5,6 @@ mod durability;
 mod forecast;
 mod history;
 mod mail;
-mod outage;
 mod random;
 mod rules;
 mod seeds;

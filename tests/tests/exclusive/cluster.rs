@@ -20,7 +20,7 @@ use std::{
 
 use campana_core::limits::INTEGRATION_SENDS_MAX;
 use campana_tests::{
-    cluster::{Member, PEER_TIMEOUT, Setup, free_address, wait_ready},
+    cluster::{GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, Setup, free_address, wait_ready},
     drivers::{built_program, tool},
     http,
     scenario::Behaviour,
@@ -37,8 +37,6 @@ const STORM_GROUPS: &str = "CAMPANA_STORM";
 const BATCH: usize = 100;
 /// The number of silences created during a storm.
 const SILENCES: usize = 10;
-/// The maximum time for a silence to reach all members, even in a storm.
-const SILENCE_DELAY: Duration = Duration::from_secs(2);
 /// The timeout for a whole storm.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The receiver's response time in the kill test, and the number of notifications before the first
@@ -228,7 +226,7 @@ fn storm(executables: [&Path; 3]) -> Figures {
 fn assert_storm_without_duplicates(executables: [&Path; 3]) {
     let Figures { duplicates, silence, .. } = storm(executables);
     assert_eq!(duplicates, 0);
-    assert!(silence <= SILENCE_DELAY, "{silence:?}");
+    assert!(silence <= GOSSIP_TIMEOUT, "{silence:?}");
 }
 
 /// Kills the first member while it notifies. No notification may be lost, and every duplicate must

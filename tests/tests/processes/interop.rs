@@ -1,6 +1,6 @@
 //! Clusters on real sockets, of campana alone and mixed with Alertmanager.
 
-use std::{collections::BTreeSet, fs, path::Path, thread};
+use std::{collections::BTreeSet, fs, path::Path, thread, time::Duration};
 
 use campana_tests::{
     cluster::{
@@ -12,6 +12,9 @@ use campana_tests::{
 use rustix::process::Signal;
 
 use crate::pki::Pki;
+
+/// Less than failure detection needs, so that only the announcement of a leave is in time.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Asserts that a silence created on one member reaches all, and so does its expiry.
 #[track_caller]
@@ -33,7 +36,7 @@ fn share_silence(from: &Member, members: &[&Member]) {
 fn share_log(first: &Member, members: &[&Member], alert: &str) {
     members.iter().for_each(|member| member.post(alert, None));
     let firing = format!("firing {alert}");
-    wait(&format!("{} sends {firing}", first.name), members, GOSSIP_TIMEOUT * 2, || {
+    wait(&format!("{} sends {firing}", first.name), members, GOSSIP_TIMEOUT, || {
         first.notifications().contains(&firing)
     });
     thread::sleep(PEER_TIMEOUT * members.len() as u32);
@@ -74,7 +77,7 @@ fn campana_only_cluster(name: &str) {
     // state first, which a busy disk delays.
     c.program.signal(Signal::TERM);
     assert_eq!(c.program.wait(), Ok(0));
-    wait("c has left", &[&a, &b], GOSSIP_TIMEOUT, || {
+    wait("c has left", &[&a, &b], LEAVE_TIMEOUT, || {
         [&a, &b].iter().all(|member| member.peers() == ["a", "b"])
     });
     // A member that joins later gets the full state.
@@ -182,7 +185,7 @@ fn with_tls(name: &str, other: &Path) {
     share_log(&a, &[&a, &b, &c], "Disk");
     compare_metrics(&a, &b);
     c.program.signal(Signal::TERM);
-    wait("c has left", &[&a, &b], GOSSIP_TIMEOUT * 2, || {
+    wait("c has left", &[&a, &b], LEAVE_TIMEOUT, || {
         [&a, &b].iter().all(|member| member.peers() == ["a", "b"])
     });
     assert_eq!(c.program.wait(), Ok(0));

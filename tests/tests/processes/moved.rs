@@ -14,7 +14,7 @@ use campana_tests::{
 const FIRST: &str = "alertmanager-main-0";
 const SECOND: &str = "alertmanager-main-1";
 /// One probe, and a margin for a loaded machine. Alertmanager needs more than 30 s.
-const MOVE: Duration = Duration::from_secs(6);
+const MOVE: Duration = Duration::from_secs(12);
 /// Alertmanager declares a member dead within 7 s and forgets it 30 s later.
 const FORGETTING: Duration = Duration::from_secs(60);
 

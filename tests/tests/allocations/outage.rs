@@ -1,23 +1,22 @@
 //! A receiver that fails for an hour while many groups wait for it.
 
-use std::{collections::BTreeSet, env, fs};
+use std::{collections::BTreeSet, env};
 
 use campana_sim::{
     Behaviour, Fleet,
     fleet::{PAGER, config},
 };
 
-/// Returns the memory that this process occupies, in bytes.
-fn resident() -> u64 {
-    let status = fs::read_to_string("/proc/self/status").expect("Linux");
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).expect("it is there");
-    let kib: u64 = line.trim().trim_end_matches(" kB").parse().expect("a number");
-    kib * 1024
+use crate::{ALLOCATOR, say};
+
+/// Returns the bytes that this process has allocated and not freed.
+fn heap() -> u64 {
+    let stats = ALLOCATOR.stats();
+    (stats.bytes_allocated - stats.bytes_deallocated) as u64
 }
 
-/// `CAMPANA_OUTAGE_GROUPS=10000` runs a large variant, which needs a release build.
-#[test]
-fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
+/// `CAMPANA_OUTAGE_GROUPS=10000` runs a large variant.
+pub(crate) fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
     let wanted = env::var("CAMPANA_OUTAGE_GROUPS").ok();
     let groups: usize = wanted.map_or(300, |text| text.parse().expect("a number of groups"));
     let mut fleet = Fleet::new(1, 1, &config("30s", "5m", "4h")).expect("it settles");
@@ -27,15 +26,15 @@ fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
         fleet.post_all(&format!("Group{group}"), "a", day).expect("posted");
     }
     fleet.run(600.0);
-    let early = resident();
+    let early = heap();
     // Posts and silences are still accepted during the outage.
     for step in 0..5 {
         fleet.run(600.0);
         fleet.post_all("Group0", "a", day).expect("posted");
         fleet.silence(0, &format!("Other{step}"), 60.0).expect("made");
     }
-    let late = resident();
-    println!("{groups} groups: {early} bytes after ten minutes, {late} after an hour");
+    let late = heap();
+    say(&format!("{groups} groups: {early} bytes after ten minutes, {late} after an hour"));
     assert!(fleet.notifications(PAGER).is_empty());
     // The simulator's log grows with every failed notification; the node does not.
     let events = (groups * 12 * 2048) as u64;

@@ -3,6 +3,8 @@
 //!
 //! The counts are process-wide, so the checks run sequentially on the main thread.
 
+mod outage;
+
 use std::{alloc::System, io::Write as _, time::Duration};
 
 use campana_core::{
@@ -17,7 +19,7 @@ use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 fn main() {
-    let checks: [(&str, fn()); 7] = [
+    let checks: [(&str, fn()); 8] = [
         (
             "a_refresh_that_moves_the_end_allocates_nothing",
             a_refresh_that_moves_the_end_allocates_nothing,
@@ -37,6 +39,10 @@ fn main() {
         ),
         ("memory_is_proportional_to_alert_strings", memory_is_proportional_to_alert_strings),
         ("a_notified_group_costs_one_nflog_entry", a_notified_group_costs_one_nflog_entry),
+        (
+            "an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory",
+            outage::an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory,
+        ),
     ];
     let tests = checks.map(|(name, check)| {
         Trial::test(name, move || {
