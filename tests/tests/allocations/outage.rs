@@ -9,8 +9,10 @@ use campana_sim::{
 
 use crate::{ALLOCATOR, say};
 
-/// Returns the bytes that this process has allocated and not freed.
-fn heap() -> u64 {
+/// Returns the bytes in use, without the simulator's log, which grows with every failure.
+fn heap(fleet: &mut Fleet) -> u64 {
+    assert!(fleet.notifications(PAGER).is_empty());
+    fleet.world.discard_records();
     let stats = ALLOCATOR.stats();
     (stats.bytes_allocated - stats.bytes_deallocated) as u64
 }
@@ -26,19 +28,16 @@ pub(crate) fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
         fleet.post_all(&format!("Group{group}"), "a", day).expect("posted");
     }
     fleet.run(600.0);
-    let early = heap();
+    let early = heap(&mut fleet);
     // Posts and silences are still accepted during the outage.
     for step in 0..5 {
         fleet.run(600.0);
         fleet.post_all("Group0", "a", day).expect("posted");
         fleet.silence(0, &format!("Other{step}"), 60.0).expect("made");
     }
-    let late = heap();
+    let late = heap(&mut fleet);
     say(&format!("{groups} groups: {early} bytes after ten minutes, {late} after an hour"));
-    assert!(fleet.notifications(PAGER).is_empty());
-    // The simulator's log grows with every failed notification; the node does not.
-    let events = (groups * 12 * 2048) as u64;
-    assert!(late < early * 2 + events, "{early} bytes after ten minutes, {late} after an hour");
+    assert!(late < early * 2, "{early} bytes after ten minutes, {late} after an hour");
 
     fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
     fleet.run(600.0);
