@@ -144,7 +144,7 @@ fn validate(kind: &str, samples: &[Sample]) -> Vec<Vec<String>> {
     let documents: Vec<Value> = samples.iter().map(Sample::to_json).collect();
     let input = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&input, json!([schema, documents]).to_string()).expect("it is writable");
-    let mut command = python("jsonschema", "reference/validate.py");
+    let mut command = python("jsonschema", "processes/reference/validate.py");
     let output = Output::of(command.stdin(File::open(&input).expect("it exists"))).success();
     let errors: Vec<Vec<String>> = serde_json::from_str(&output).expect("lists of errors");
     assert_eq!(errors.len(), samples.len());
