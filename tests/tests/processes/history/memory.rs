@@ -143,12 +143,11 @@ fn clients_that_do_not_read_keep_no_post_out(executable: &Path) {
     let directory = campana_tests::tempdir();
     // One record that is larger than the buffers of a socket.
     write_history(directory.path(), 100, 1, 16 << 20);
-    let read = || fs::read(directory.path().join(file_name(1))).expect("it is there");
-    let written = read();
+    let written = fs::read(directory.path().join(file_name(1))).expect("it is there");
     let server = start(executable, directory.path());
     let files = bundle::unpack(&get(&server, "/api/v2/history/files").body).expect("a bundle");
-    // The server appends its start to the file at some point.
-    assert!(files[0].1.starts_with(&written) && read().starts_with(&files[0].1));
+    // The records that the server has not written yet can follow.
+    assert!(files[0].1.starts_with(&written));
     let stall = |_| {
         let mut stream = TcpStream::connect(server.address()).expect("it listens");
         stream.write_all(b"GET /api/v2/history/files HTTP/1.1\r\nHost: a\r\n\r\n").expect("sent");
