@@ -1,7 +1,7 @@
 //! Random runs are deterministic and pass their checks, and the checks are independent of core.
 //!
-//! Sweeps over many seeds belong to the optimized `campana-sim`. Those of `.ci/run` begin after the
-//! first seeds, with which the tests here show that the checks have cases.
+//! The first seeds of some profiles show here that the checks have cases. The sweeps of `.ci/run`
+//! continue after them.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
