@@ -26,6 +26,8 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
+const UNSILENCED: [&str; 2] = ["firing Loud", "firing Louder"];
+
 /// The time that a debug build on a loaded machine needs to transfer the state.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -34,15 +36,19 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 fn alertmanager_does_the_same() {
     // Alertmanager reports that it is ready even if its state transfer has timed out.
     let _alone = crate::alone();
-    join(&tool("alertmanager"));
+    let mut notifications = join(&tool("alertmanager"));
+    // On a busy machine it sometimes sends a notification twice. Only its silences matter here.
+    notifications.dedup();
+    assert_eq!(notifications, UNSILENCED);
 }
 
 fn a_joining_member_has_every_silence_before_it_notifies(executable: &Path) {
     let _shared = crate::shared();
-    join(executable);
+    assert_eq!(join(executable), UNSILENCED);
 }
 
-fn join(executable: &Path) {
+/// Posts silenced and unsilenced alerts to a member that joins, and returns its notifications.
+fn join(executable: &Path) -> Vec<String> {
     let directory = campana_tests::tempdir();
     let data = directory.path().join("data");
     fs::create_dir(&data).expect("it is ours");
@@ -65,8 +71,9 @@ fn join(executable: &Path) {
     wait("it notifies the unsilenced alert", &[&a, &b], TIMEOUT, || !b.notifications().is_empty());
     b.post(&name(0), None);
     b.post("Louder", None);
-    wait("it notifies the new alert", &[&a, &b], TIMEOUT, || b.notifications().len() > 1);
-    assert_eq!(b.notifications(), ["firing Loud", "firing Louder"]);
+    let has_last = || b.notifications().iter().any(|it| it == UNSILENCED[1]);
+    wait("it notifies the new alert", &[&a, &b], TIMEOUT, has_last);
+    b.notifications()
 }
 
 /// Returns the name of the alert that a silence is for.
