@@ -18,10 +18,10 @@ mod muting;
 mod operation;
 mod phone;
 mod resolution;
-mod rota;
+mod withdrawal;
 
 pub use self::findings::{Allowance, Findings, Violation};
-use crate::{facts::Facts, run::Run, schedule::Schedule};
+use crate::{facts::Facts, run::Run};
 
 const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 14] = [
     comparison::check,
@@ -37,12 +37,12 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 14] = [
     muting::check,
     phone::check,
     resolution::check,
-    rota::check,
+    withdrawal::check,
 ];
 
 /// Returns the violations of a run in order of time, with the counts of checks and allowances.
 pub fn check(run: &Run<'_>) -> Findings {
-    let skew = clock_error_max(run.schedule);
+    let skew = run.schedule.clock_error_max();
     let mut found = check_with_skew(run, skew);
     if skew > 0.0 {
         let strict = check_with_skew(run, 0.0).violations.len();
@@ -59,10 +59,4 @@ fn check_with_skew(run: &Run<'_>, skew: f64) -> Findings {
         INVARIANTS.iter().for_each(|check| check(&facts, &mut found));
     }
     found
-}
-
-fn clock_error_max(schedule: &Schedule) -> f64 {
-    let steps = schedule.clock_steps.iter().flat_map(|it| [it.0 - 0.001, it.0]);
-    let errors = |at| (0..schedule.members).map(move |it| schedule.clock_offset(it, at).abs());
-    steps.chain([0.0, schedule.end]).flat_map(errors).fold(0.0, f64::max)
 }

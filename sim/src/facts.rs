@@ -5,13 +5,14 @@
 
 mod acknowledged;
 mod cluster;
+mod duty;
 mod firing;
 mod heartbeat;
 mod muted;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::{cluster::Cluster, firing::Firing};
+pub(crate) use self::{cluster::Cluster, duty::Duty, firing::Firing};
 use crate::{
     rules,
     run::Run,
@@ -51,6 +52,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) cluster: Cluster<'a>,
     /// By alert and member.
     pub(crate) states: Vec<Vec<State>>,
+    /// When each person is selected at each level, by member.
+    shifts: Vec<Vec<[Bounds; 2]>>,
     /// The attempts by webhook and group. A fallback receiver has one group for all alerts.
     by_group: BTreeMap<(usize, Option<usize>), Vec<&'a Attempt>>,
 }
@@ -66,11 +69,13 @@ impl<'a> Facts<'a> {
             settings,
             cluster,
             states: Vec::new(),
+            shifts: Vec::new(),
             by_group: BTreeMap::new(),
         };
         for it in &run.attempts {
             facts.by_group.entry(facts.key(it.webhook, it.group)).or_default().push(it);
         }
+        facts.shifts = duty::shifts(&facts);
         let mut firing = firing::of_all(&facts.cluster);
         if let Some(alert) = schedule.alerts.iter().position(|it| it.group == Alert::HEARTBEAT) {
             firing[alert] = heartbeat::missing(&facts.cluster);
@@ -161,9 +166,7 @@ impl<'a> Facts<'a> {
         let wait = match attempt.response {
             Response::Status { after, .. } => after,
             Response::Refused => 0.0,
-            Response::Hang if self.role(attempt.webhook).replaces().is_some() => {
-                rules::FALLBACK_TIMEOUT
-            }
+            Response::Hang if self.role(attempt.webhook).is_fallback() => rules::FALLBACK_TIMEOUT,
             Response::Hang => {
                 self.flush_timeout() + attempt.member as f64 * self.settings.peer_timeout
             }
@@ -193,8 +196,15 @@ impl<'a> Facts<'a> {
     pub(crate) fn configured(&self, webhook: usize, member: usize) -> Bounds {
         self.cluster.with_config(member, |it| match it.layout {
             Layout::WrongAddress if webhook == 0 => false,
+            _ if self.role(webhook).is_in_rota() => true,
             layout => (layout == Layout::Elsewhere) == (self.role(webhook) == Role::Other),
         })
+    }
+
+    /// Returns when a reload gives a webhook's alerts other groups or receivers.
+    pub(crate) fn regrouping(&self, webhook: usize) -> Times {
+        let is_affected = !self.role(webhook).is_in_rota();
+        if is_affected { self.cluster.regrouping.clone() } else { Times::default() }
     }
 
     pub(crate) fn flush_timeout(&self) -> f64 {
@@ -212,6 +222,6 @@ impl<'a> Facts<'a> {
     }
 
     fn key(&self, webhook: usize, group: usize) -> (usize, Option<usize>) {
-        (webhook, self.role(webhook).replaces().is_none().then_some(group))
+        (webhook, (!self.role(webhook).is_fallback()).then_some(group))
     }
 }

@@ -6,7 +6,7 @@ mod flushes;
 mod grid;
 mod phone;
 mod random;
-mod rota;
+mod side_paths;
 pub mod workload;
 
 use campana_core::cli;
@@ -44,6 +44,8 @@ pub struct Bounds {
     pub duration: f64,
     /// The faults that may occur.
     pub faults: Vec<FaultKind>,
+    /// Whether on-call schedules, phones, flaps, crash loops and long outages may occur.
+    pub has_side_paths: bool,
 }
 
 impl Profile {
@@ -62,7 +64,13 @@ impl Profile {
 impl Default for Bounds {
     fn default() -> Self {
         let faults = FaultKind::ALL.map(|(_, kind)| kind).to_vec();
-        Self { members: None, has_default_flags: false, duration: 1800.0, faults }
+        Self {
+            members: None,
+            has_default_flags: false,
+            duration: 1800.0,
+            faults,
+            has_side_paths: true,
+        }
     }
 }
 
@@ -73,20 +81,20 @@ pub fn generate(profile: Profile, seed: u64) -> Schedule {
 
 /// Generates the schedule of a seed within bounds.
 pub fn generate_within(profile: Profile, seed: u64, bounds: &Bounds) -> Schedule {
-    match profile {
-        Profile::Mixed | Profile::Schedules => rota::add(
-            phone::add(random::generate(&random::MIXED, seed, bounds), bounds.duration),
-            bounds,
-            if profile == Profile::Mixed { 1.0 / 3.0 } else { 1.0 },
-        ),
-        Profile::Swarm => random::generate(&random::SWARM, seed, bounds),
-        Profile::Delivery => random::generate(&random::DELIVERY, seed, bounds),
-        Profile::OnCall => random::generate(&random::ON_CALL, seed, bounds),
-        Profile::Flushes => flushes::generate(seed),
+    let (schedule, rota) = match profile {
+        Profile::Mixed => (random::generate(&random::MIXED, seed, bounds), 1.0 / 3.0),
+        Profile::Schedules => (random::generate(&random::MIXED, seed, bounds), 1.0),
+        Profile::Swarm => (random::generate(&random::SWARM, seed, bounds), 0.1),
+        Profile::Delivery => (random::generate(&random::DELIVERY, seed, bounds), 0.1),
+        Profile::OnCall => (random::generate(&random::ON_CALL, seed, bounds), 1.0 / 3.0),
+        Profile::Flushes => (flushes::generate(seed), 0.1),
         Profile::Workload => {
-            workload::Workload::new(seed, workload::Faults::ALL).with_on_call().schedule(None)
+            return workload::Workload::new(seed, workload::Faults::ALL)
+                .with_on_call()
+                .schedule(None);
         }
-    }
+    };
+    if bounds.has_side_paths { side_paths::add(schedule, bounds, rota) } else { schedule }
 }
 
 /// Returns a schedule without events for a cluster with default settings on a local network.

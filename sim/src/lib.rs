@@ -47,6 +47,7 @@ pub mod schedule;
 mod sender;
 pub mod shrink;
 mod streams;
+pub mod tamper;
 mod trace;
 mod world;
 
@@ -60,7 +61,7 @@ pub use self::{
     installation::Installation,
     network::{Fault, FaultId, Link, Network, Verdict},
     notification::{Notification, Received},
-    receivers::{Behaviour, Carrier, Receivers, chat_settings},
+    receivers::{Behaviour, Carrier, Receivers, chat_settings, phone_settings},
     rng::SimRng,
     sender::Sender,
     trace::Trace,

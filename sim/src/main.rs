@@ -5,6 +5,7 @@ mod report;
 mod soak;
 
 use std::{
+    fs,
     io::{self, Write as _},
     process::ExitCode,
     time::Duration,
@@ -16,6 +17,9 @@ use campana_sim::generate::{Bounds, FaultKind, Profile, generate_within, grid};
 const USAGE: &str = "\
 usage: campana-sim run --seed N [options]      one seed
        campana-sim many --seeds N [options]    many seeds, and a summary
+       campana-sim run --file PATH [options]   a schedule that --save has written
+       campana-sim tamper --seeds N [--at-least PERCENT] [options]
+                                               the share of falsified runs that the checker notices
        campana-sim courses [--count N] [--seed N] [options]
                                                the profile flushes; --seed shows one run
        campana-sim on-call [--seeds N] [--seed N] [options]
@@ -33,10 +37,12 @@ options: --profile NAME     mixed (the default), swarm, delivery, on-call, flush
          --duration TIME    how long alerts and faults begin at most (30m)
          --faults LIST      all, none, or some of
                             network,partitions,crashes,clocks,receivers,disks,prometheus,posts
+         --side-paths WORD  no leaves out schedules, phones, flaps, crash loops and long outages
          --invariant TEXT   report only the violations whose name contains the text
          --timeline         one run: show the timeline
          --trace            one run: with every packet, log line and file in it
          --shrink           one run: first remove the events that its first violation does not need
+         --save PATH        one run: write its schedule to a file
          --from N           many: the first seed (1)
          --within TIME      many: begin no run after this much real time
          --jobs N           many and membership: runs at the same time (2)
@@ -60,6 +66,10 @@ struct Arguments {
     timeline: bool,
     traces: bool,
     shrinks: bool,
+    file: Option<String>,
+    save: Option<String>,
+    /// The percentage of tamperings that must be noticed.
+    at_least: u64,
 }
 
 fn main() -> ExitCode {
@@ -87,7 +97,7 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
         "membership" => return membership::command(rest).map(|()| (String::new(), true)),
         "soak" => return soak::command(rest),
         "grid" => return run_grid(read(rest, 0)?),
-        "run" | "many" => ("mixed", 100),
+        "run" | "many" | "tamper" => ("mixed", 100),
         "courses" => ("flushes", 1000),
         "on-call" => ("on-call", 100),
         _ => return Err(format!("unknown command {verb:?}")),
@@ -101,15 +111,24 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
         let command = format!("run --profile {name} --seed {seed}{}", it.bound_options);
         (command, generate_within(profile, seed, &it.bounds))
     };
+    if verb == "tamper" {
+        return Ok(report::tampered(&it, case));
+    }
+    if let Some(path) = &it.file {
+        let text =
+            fs::read_to_string(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+        let schedule = serde_json::from_str(&text).map_err(|error| format!("{path}: {error}"))?;
+        return report::one(&it, schedule);
+    }
     let is_one = verb == "run" || verb != "many" && it.has_seed;
-    Ok(if is_one { report::one(&it, case(0).1) } else { report::many(&it, case) })
+    if is_one { report::one(&it, case(0).1) } else { Ok(report::many(&it, case)) }
 }
 
 fn run_grid(mut arguments: Arguments) -> Result<(String, bool), String> {
     arguments.timeline = true;
     if let Some(name) = &arguments.only {
         let cell = grid().find(|it| it.0 == *name).ok_or(format!("the grid has no {name:?}"))?;
-        return Ok(report::one(&arguments, cell.1));
+        return report::one(&arguments, cell.1);
     }
     let cells: Vec<_> = grid().map(|(name, it)| (format!("grid --only {name}"), it)).collect();
     arguments.seeds = cells.len() as u64;
@@ -137,6 +156,12 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
             "--jobs" => it.jobs = number()?.max(1),
             "--within" => it.within = Some(duration()?),
             "--profile" | "--only" => it.only = Some(value.to_owned()),
+            "--file" => it.file = Some(value.to_owned()),
+            "--save" => it.save = Some(value.to_owned()),
+            "--at-least" => it.at_least = number()?,
+            "--side-paths" => {
+                it.bounds.has_side_paths = find("answer", &[("yes", true), ("no", false)], value)?;
+            }
             "--invariant" => it.invariant = value.to_owned(),
             "--nodes" => match number()? {
                 nodes @ 1..=1000 => it.bounds.members = Some(nodes as usize),
@@ -155,7 +180,7 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
             }
             _ => return Err(format!("unknown option {arg:?}")),
         }
-        if matches!(arg, "--nodes" | "--duration" | "--faults" | "--settings") {
+        if matches!(arg, "--nodes" | "--duration" | "--faults" | "--settings" | "--side-paths") {
             it.bound_options += &format!(" {arg} {value}");
         }
     }

@@ -2,7 +2,6 @@
 
 mod phone;
 mod requests;
-mod rota;
 
 use std::time::Duration;
 
@@ -56,7 +55,7 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         silences: requests.silences,
         acknowledgements: requests.acknowledgements,
         pages: (0..schedule.pages.len()).map(|it| phone::log(&fleet, it)).collect(),
-        rota: rota::messages(&fleet),
+        substitute: requests.substitute,
         errors: errors(&fleet),
         disagreement: None,
         digest: fleet.world.trace().digest(),
@@ -163,7 +162,6 @@ fn inject(fleet: &mut Fleet, schedule: &Schedule, at: f64, event: Event<'_>) -> 
             world.disk_mut(id(member)).save_error = is_full.then(|| "no space left".to_owned());
         }
         Event::ClockStep(member, by) => world.clock_mut(id(member)).offset_ns += (by * 1e9) as i64,
-        Event::Reachable(person, works) => rota::set_reachable(fleet, person, works),
         Event::Network => set_network(fleet, schedule, at),
         _ => {}
     }

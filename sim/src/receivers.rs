@@ -4,6 +4,7 @@ mod attempts;
 mod behaviour;
 mod carrier;
 mod chat;
+mod phones;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,8 +13,10 @@ use campana_core::{
     time::Instant,
 };
 
-use self::attempts::AttemptLog;
-pub use self::{behaviour::Behaviour, carrier::Carrier, chat::chat_settings};
+use self::{attempts::AttemptLog, phones::Phones};
+pub use self::{
+    behaviour::Behaviour, carrier::Carrier, chat::chat_settings, phones::phone_settings,
+};
 use crate::{
     clock::START,
     host::HostId,
@@ -41,6 +44,7 @@ pub struct Receivers {
     body_overrides: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
     attempt_log: AttemptLog,
+    phones: Phones,
     /// The SMS service at the host name `carrier`.
     pub carrier: Carrier,
 }
@@ -97,7 +101,7 @@ impl Receivers {
     /// # Panics
     /// If a request has no alert, or one that is not in the schedule.
     pub(crate) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
-        self.attempt_log.attempts(schedule, urls)
+        self.attempt_log.attempts(schedule, urls, &self.phones)
     }
 
     /// Returns the index of the last HTTP request.
@@ -110,19 +114,31 @@ impl Receivers {
         self.attempt_log.mark_answered(request);
     }
 
-    pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
-        let converted = chat::as_webhook(exchange);
-        let exchange = converted.as_ref().unwrap_or(exchange);
-        let body = if converted.is_some() { "ok" } else { confirmation(exchange) };
+    pub(crate) fn take(&mut self, at: Instant, from: HostId, sent: &Exchange) -> Reaction {
+        let second = at.since(START).as_secs_f64();
+        if let Some(body) = self.phones.follow(second, sent) {
+            self.attempt_log.record(at, from, sent, &Behaviour::responds(200));
+            let response = HttpResponse { status: 200, headers: Vec::new(), body: body.into() };
+            return Reaction::After(Duration::ZERO, Ok(response));
+        }
+        let (to_phone, to_chat) = (phones::as_webhook(sent), chat::as_webhook(sent));
+        let exchange = to_phone.as_ref().or(to_chat.as_ref()).unwrap_or(sent);
+        let mut body = if to_chat.is_some() { "ok" } else { confirmation(exchange) }.to_owned();
         let name = host_name(exchange.url.expose());
         let scripted = self.attempt_log.scripted(at, from, exchange);
         let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
         self.attempt_log.record(at, from, exchange, &behaviour);
+        if let Some(index) = self.last_request()
+            && to_phone.is_some()
+            && behaviour.response().is_success()
+        {
+            body = self.phones.accept(second, index, exchange.url.expose(), sent);
+        }
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
             Behaviour::Responds { status: 200, .. } if name == "carrier" => {
-                return self.carrier.take(at.since(START).as_secs_f64(), from.0 as usize, exchange);
+                return self.carrier.take(second, from.0 as usize, exchange);
             }
             Behaviour::Responds { status, headers, after } => (
                 status,

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    fs,
     io::{self, Write as _},
     sync::{Mutex, PoisonError},
     time::Instant,
@@ -13,6 +14,7 @@ use campana_sim::{
     play::{play, play_on_fleet},
     schedule::Schedule,
     shrink::shrink,
+    tamper::{Reaction, Trial, trials},
 };
 
 use crate::Arguments;
@@ -23,13 +25,17 @@ const TWICE_EVERY: u64 = 50;
 const LISTED_MAX: usize = 30;
 
 /// Returns the description of one run, and whether it passed.
-pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> (String, bool) {
+pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(String, bool), String> {
     let violations = |schedule: &Schedule, twice| findings(arguments, schedule, twice).violations;
     if arguments.shrinks
         && let Some(first) = violations(&schedule, false).first()
     {
         schedule =
             shrink(schedule, |it| violations(it, false).iter().any(|it| it.name == first.name));
+    }
+    if let Some(path) = &arguments.save {
+        let text = serde_json::to_string(&schedule).expect("plain data encodes") + "\n";
+        fs::write(path, text).map_err(|error| format!("cannot write {path}: {error}"))?;
     }
     let violations = violations(&schedule, true);
     let mut lines = Vec::from_iter(violations.iter().map(|it| (it.at, format!("VIOLATION {it}"))));
@@ -41,6 +47,7 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> (String, boo
                 &schedule;
             text += &format!("members: {members}, {settings:?} {flags:?}\n{config:?}\n");
             text += &format!("{link:?}, clocks: {clocks:?}, disk delay: {disk_delay}\n");
+            text.extend(schedule.rota.iter().map(|it| format!("{it:?}\n")));
             text.extend(schedule.webhooks.iter().map(|it| format!("{it:?}\n")));
             lines.splice(..0, run.timeline());
         }
@@ -51,7 +58,7 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> (String, boo
     lines.sort_by(|a, b| a.0.total_cmp(&b.0));
     text.extend(lines.iter().map(|(at, line)| format!("{at:9.3} {line}\n")));
     text += &format!("trace {digest:016x}, violations: {}\n", violations.len());
-    (text, violations.is_empty())
+    Ok((text, violations.is_empty()))
 }
 
 /// Returns the summary of many runs, and whether all passed. `case` returns the schedule with a
@@ -82,6 +89,49 @@ pub(crate) fn many(
         text.extend(runs.values().take(LISTED_MAX).map(|it| format!("  {it}\n")));
     }
     (format!("{text}\n{}", summary.headline(began)), summary.failed == 0)
+}
+
+/// Returns how the checker reacts to falsified copies of many runs, and whether it notices enough.
+pub(crate) fn tampered(
+    arguments: &Arguments,
+    case: impl Fn(u64) -> (String, Schedule) + Sync,
+) -> (String, bool) {
+    let all = Mutex::new(BTreeMap::<_, BTreeMap<u64, String>>::new());
+    for_each(
+        arguments.seeds,
+        arguments.jobs,
+        || true,
+        |number| {
+            let (command, schedule) = case(number);
+            // `many` reports the runs that fail by themselves.
+            let Ok(run) = attempt(|| play(&schedule)) else { return };
+            let honest = check(&run);
+            let tried =
+                if honest.violations.is_empty() { trials(&run, &honest) } else { Vec::new() };
+            let mut all = all.lock().unwrap_or_else(PoisonError::into_inner);
+            for Trial { tampering, reaction, text } in tried {
+                all.entry((tampering, reaction))
+                    .or_default()
+                    .insert(number, format!("{command}: {text}"));
+            }
+        },
+    );
+    let all = all.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let mut text = "| Tampering | Reaction | Count |\n| --- | --- | ---: |\n".to_owned();
+    let (mut noticed, mut total, mut missed) = (0, 0, String::new());
+    for ((tampering, reaction), cases) in &all {
+        text += &format!("| {tampering:?} | {reaction:?} | {} |\n", cases.len());
+        total += cases.len();
+        if let Reaction::Noticed(_) = reaction {
+            noticed += cases.len();
+        } else {
+            missed += &format!("\n{tampering:?}, {reaction:?}\n");
+            missed.extend(cases.values().take(LISTED_MAX).map(|it| format!("  {it}\n")));
+        }
+    }
+    let share = 100.0 * noticed as f64 / total as f64;
+    let last = format!("noticed: {noticed} of {total}, {share:.1} %\n");
+    (format!("{text}{missed}\n{last}"), share >= arguments.at_least as f64)
 }
 
 #[derive(Default)]

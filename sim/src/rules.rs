@@ -9,8 +9,8 @@ pub const LATENESS_MAX: f64 = 10.0;
 /// The concurrent requests per integration.
 pub const SLOTS: usize = 64;
 
-/// Rule 1: how long a resolved alert stays pending at least.
-pub const PENDING_MIN: f64 = 900.0;
+/// Rule 1: how long a resolved alert stays pending after Alertmanager would have given up.
+pub const PENDING_GRACE: f64 = 900.0;
 
 /// Rule 2: the longest time between two attempts of a pending notification.
 pub const RETRY_INTERVAL_MAX: f64 = 60.0;
@@ -62,3 +62,21 @@ pub const RELEASE_TIME: f64 = 10.0;
 
 /// Rule 11: the minimum time between two summaries.
 pub const SUMMARY_INTERVAL: f64 = 60.0;
+
+/// Rule 11: the longest time that a notification waits for other calls to its phone.
+pub const CALL_WAIT_MAX: f64 = 300.0;
+
+/// Rule 11: how long a call counts as in progress without a receipt.
+pub const CALL_TIME_MAX: f64 = 90.0;
+
+/// How long a simulated call lasts.
+pub const CALL_LENGTH: f64 = 20.0;
+
+/// The length of a round of polls.
+pub const POLL_ROUND: f64 = 6.0;
+
+/// Rule 5: how much running time of a killed process may not count towards the warm-up.
+pub const RUN_PRECISION: f64 = 3.0;
+
+/// Rule 5: a run counts as at least this share of a warm-up or grace period.
+pub const RUN_SHARE_MIN: f64 = 1.0 / 31.0;

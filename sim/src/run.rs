@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::schedule::{Attempt, Event, PageLog, Response, RotaMessage, Schedule};
+use crate::schedule::{Attempt, Event, PageLog, Response, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -17,8 +17,8 @@ pub struct Run<'a> {
     pub acknowledgements: Vec<Receipt>,
     /// What happened to each page of the schedule.
     pub pages: Vec<PageLog>,
-    /// The requests to the receivers of the rota, in order.
-    pub rota: Vec<RotaMessage>,
+    /// The result of the rota's override.
+    pub substitute: Receipt,
     /// The log events of level error, each with its time by the member's clock, and the member.
     pub errors: Vec<(f64, usize, LoggedError)>,
     /// A difference between the members that remained after the run.
@@ -27,7 +27,7 @@ pub struct Run<'a> {
     pub digest: u64,
 }
 
-/// The responses to the requests for a silence or an acknowledgement.
+/// The responses to the requests for a silence, an acknowledgement or an override.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Receipt {
     /// Whether its creation was requested and not refused.
@@ -95,9 +95,7 @@ impl Run<'_> {
                     let active = schedule.partitions.iter().filter(|it| it.span.contains(at));
                     format!("partitions: {:?}", Vec::from_iter(active))
                 }
-                Event::Page(_, _, times) | Event::RotaPost(_, _, times)
-                    if times.from < at && at < times.until =>
-                {
+                Event::Page(_, _, times) if times.from < at && at < times.until => {
                     continue;
                 }
                 Event::Beat(it) => format!("beat to m{}", it.member),
@@ -105,7 +103,6 @@ impl Run<'_> {
             };
             lines.push((at, text));
         }
-        lines.extend(self.rota.iter().map(|it| (it.at, format!("  {it:?}"))));
         let mut last = BTreeMap::new();
         for it in &self.attempts {
             let text = self.describe(it);
@@ -127,6 +124,8 @@ impl Run<'_> {
                 alerts.iter().map(|it| format!(" {sign}{}", self.schedule.alerts[*it].label())),
             );
         }
+        text.extend(attempt.is_summary.then_some(" in a summary"));
+        text.extend(attempt.rings_until.map(|at| format!(", rings until {at:.3}")));
         match attempt.response {
             Response::Status { code, after, .. } => {
                 format!("{text} ({reason}) {code} in {after:.1} s")

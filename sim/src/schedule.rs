@@ -13,19 +13,22 @@ mod rota;
 mod span;
 mod webhook;
 
+use serde::{Deserialize, Serialize};
+
 pub use self::{
     actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
     config::{Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
     phone::{PHONE_RECEIVERS, PHONE_ROUTE, Page, PageLog},
     posts::{Ending, Sender},
-    rota::{Rota, RotaMessage},
+    rota::Rota,
     span::{Span, Times},
-    webhook::{Attempt, Fault, RateLimit, Responder, Response, Role, Webhook},
+    webhook::{Attempt, Fault, Medium, RateLimit, Responder, Response, Role, Webhook},
 };
 
 /// Everything that happens to a cluster from outside. A member that does not run gets no request.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Schedule {
     /// The seed of the nodes and of the network.
     pub seed: u64,
@@ -57,7 +60,7 @@ pub struct Schedule {
     pub pages: Vec<Page>,
     /// The periods in which the polls for their receipts and replies fail.
     pub poll_faults: Vec<Span>,
-    /// An on-call schedule with alerts of its own.
+    /// An on-call schedule.
     pub rota: Option<Rota>,
     /// The beats of the heartbeat.
     pub beats: Vec<Beat>,
@@ -86,14 +89,8 @@ pub enum Event<'a> {
     Post(&'a Post),
     /// A page is posted: the member, its index, and its `startsAt` and `endsAt`.
     Page(usize, usize, Span),
-    /// As [`Page`](Self::Page), for an alert of the rota.
-    RotaPost(usize, usize, Span),
     /// The rota's override is requested: the member, the person and the period.
     Override(usize, usize, Span),
-    /// The rota's alerts are acknowledged: the member and the period.
-    RotaAcknowledge(usize, Span),
-    /// The channels of a person begin to work, or to fail.
-    Reachable(usize, bool),
     /// An outage begins.
     Down(&'a Outage),
     /// An outage ends.
@@ -136,10 +133,6 @@ impl Schedule {
         }
         events.extend(self.clock_steps.iter().map(|it| (it.0, Event::ClockStep(it.1, it.2))));
         events.extend(self.withdrawals.iter().map(|at| (*at, Event::Withdraw)));
-        if let Some((person, span)) = self.rota.as_ref().and_then(|it| it.unreachable) {
-            events.push((span.from, Event::Reachable(person, false)));
-            events.push((span.until, Event::Reachable(person, true)));
-        }
         let mut request = |member, at, event| {
             events.extend(self.is_running(member, at).then_some((at, event)));
         };
@@ -150,21 +143,8 @@ impl Schedule {
                 (0..self.members).for_each(|it| request(it, at, Event::Page(it, index, times)));
             }
         }
-        if let Some(rota) = &self.rota {
-            for (index, firing) in rota.alerts.iter().enumerate() {
-                // Prometheus repeats a resolution, which a slow clock takes for a future end.
-                let again = [1.0, 2.0].map(|it| (firing.until + it * Page::RESEND, *firing));
-                for (at, times) in Page::posts(*firing).chain(again) {
-                    (0..self.members)
-                        .for_each(|it| request(it, at, Event::RotaPost(it, index, times)));
-                }
-            }
-            if let Some((member, person, span)) = rota.substitute {
-                request(member, span.from, Event::Override(member, person, span));
-            }
-            if let Some((member, span)) = rota.acknowledgement {
-                request(member, span.from, Event::RotaAcknowledge(member, span));
-            }
+        if let Some((member, person, span)) = self.rota.as_ref().and_then(|it| it.substitute) {
+            request(member, span.from, Event::Override(member, person, span));
         }
         for (index, it) in self.silences.iter().enumerate() {
             request(it.member, it.span.from, Event::Silence(index, it));
@@ -216,6 +196,13 @@ impl Schedule {
     /// Returns the configuration file at a time.
     pub fn config_at(&self, at: f64) -> &Config {
         self.reloads.iter().rfind(|it| it.0 <= at).map_or(&self.config, |it| &it.1)
+    }
+
+    /// Returns the largest error of a wall clock.
+    pub fn clock_error_max(&self) -> f64 {
+        let steps = self.clock_steps.iter().flat_map(|it| [it.0 - 0.001, it.0]);
+        let errors = |at| (0..self.members).map(move |it| self.clock_offset(it, at).abs());
+        steps.chain([0.0, self.end]).flat_map(errors).fold(0.0, f64::max)
     }
 
     /// Returns how far the wall clock of a member is ahead.

@@ -1,11 +1,11 @@
 //! Shrinks a failing schedule to the events that its failure needs.
 
-use crate::schedule::{Role, Schedule};
+use crate::schedule::{Role, Schedule, Webhook};
 
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 15] = [
+const REMOVALS: [Removal; 14] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -14,7 +14,14 @@ const REMOVALS: [Removal; 15] = [
     },
     |it, index| remove(&mut it.reloads, index),
     |it, index| {
-        remove(&mut it.webhooks, index + 1)?;
+        // A person keeps a channel.
+        let role = it.webhooks.get(index + 1)?.role;
+        if it.rota.is_some() && matches!(role, Role::Person(_)) && it.webhooks_of(role).count() < 2
+        {
+            it.webhooks[index + 1] = Webhook::new(role, true);
+            return Some(());
+        }
+        it.webhooks.remove(index + 1);
         if it.webhooks_of(Role::Step(0)).next().is_none() {
             it.webhooks.retain(|it| !matches!(it.role, Role::Step(_) | Role::StepFallback));
         }
@@ -22,7 +29,6 @@ const REMOVALS: [Removal; 15] = [
     },
     |it, index| remove(&mut it.outages, index),
     |it, index| remove(&mut it.pages, index),
-    |it, index| remove(&mut it.rota.as_mut()?.alerts, index),
     |it, index| remove(&mut it.poll_faults, index),
     |it, index| remove(&mut it.partitions, index),
     |it, index| remove(&mut it.silences, index),
@@ -39,8 +45,10 @@ const REMOVALS: [Removal; 15] = [
     },
 ];
 
-const SIMPLIFICATIONS: [fn(&mut Schedule); 10] = [
-    |it| it.rota = None,
+const SIMPLIFICATIONS: [fn(&mut Schedule); 12] = [
+    |it| it.rota.iter_mut().for_each(|it| it.substitute = None),
+    |it| it.rota.iter_mut().for_each(|it| (it.repeat, it.is_per_group) = (None, false)),
+    |it| it.settings.limit = None,
     |it| (it.settings.heartbeat_timeout, it.beats) = (None, Vec::new()),
     |it| it.clocks.clear(),
     |it| it.disk_delay = 0.0,
@@ -54,13 +62,19 @@ const SIMPLIFICATIONS: [fn(&mut Schedule); 10] = [
 
 /// Removes one item after the other, and keeps each removal after which the schedule still `fails`.
 pub fn shrink(mut schedule: Schedule, fails: impl Fn(&Schedule) -> bool) -> Schedule {
+    let mut without_rota = Schedule { rota: None, ..schedule.clone() };
+    without_rota.webhooks.retain(|it| !it.role.is_in_rota());
+    if schedule.rota.is_some() && fails(&without_rota) {
+        schedule = without_rota;
+    }
     for removal in REMOVALS {
         let (mut smaller, mut index) = (schedule.clone(), 0);
         while removal(&mut smaller, index).is_some() {
-            if fails(&smaller) {
-                schedule = smaller
-            } else {
-                index += 1
+            let is_shorter = size(&smaller) < size(&schedule);
+            let keeps = fails(&smaller);
+            index += usize::from(!keeps || !is_shorter);
+            if keeps {
+                schedule = smaller;
             }
             smaller = schedule.clone();
         }
@@ -70,6 +84,10 @@ pub fn shrink(mut schedule: Schedule, fails: impl Fn(&Schedule) -> bool) -> Sche
         simplify(&mut simpler);
         if fails(&simpler) { simpler } else { schedule }
     })
+}
+
+fn size(schedule: &Schedule) -> usize {
+    serde_json::to_string(schedule).map_or(0, |it| it.len())
 }
 
 fn remove<T>(items: &mut Vec<T>, index: usize) -> Option<()> {

@@ -7,9 +7,10 @@ use super::{
     findings::{describe, first},
 };
 use crate::{
-    facts::{Facts, State},
+    facts::{Facts, NEVER, State},
     rules,
-    schedule::{Attempt, OutageKind, Response, Role, Span},
+    run::LoggedError,
+    schedule::{Attempt, Medium, OutageKind, Response, Role, Span},
 };
 
 /// The way of an alert from a member to a webhook.
@@ -42,8 +43,9 @@ impl<'a> Path<'a> {
     /// Returns whether the webhook accepts the member's requests for the alert in the end.
     pub(super) fn is_open(&self) -> bool {
         let schedule = self.facts.schedule;
-        !schedule.webhooks[self.webhook]
-            .is_unreachable(self.member, schedule.alerts[self.alert].group)
+        let (webhook, group) =
+            (&schedule.webhooks[self.webhook], schedule.alerts[self.alert].group);
+        schedule.reaches(webhook.role, self.alert) && !webhook.is_unreachable(self.member, group)
     }
 
     /// Requires a notification that becomes due within a period, and was delivered at `met_at`.
@@ -95,7 +97,7 @@ impl<'a> Path<'a> {
     pub(super) fn withdrawal(&self, waiting: Span) -> Option<Allowance> {
         let Self { facts, webhook, alert, member, state } = *self;
         let valid = state.firing.valid.must.last(waiting.from).map_or(waiting.from, |it| it.until);
-        let is_step = matches!(facts.role(webhook), Role::Step(_) | Role::StepFallback);
+        let role = facts.role(webhook);
         let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
         // Without `send_resolved`, a peer records a resolution without a request.
         let has_ended_at = |peer: usize| {
@@ -113,19 +115,31 @@ impl<'a> Path<'a> {
             let is_newer =
                 it.member != member && facts.finished(it) + 2.0 * facts.cluster.skew > posted;
             let reposted = state.firing.next_post(facts.cluster.running[member].next(it.at));
+            // An alert that only this member had is not in the entries of its peers.
+            let is_dropped = is_restored && facts.shown(webhook, alert, it.at).is_some();
             is_newer
+                && it.response.is_success()
                 && it.at < waiting.until
-                && (it.resolved.contains(&alert) || is_restored)
+                && (it.resolved.contains(&alert) || is_dropped)
                 && reposted > waiting.from
         };
+        let gives_up = valid + facts.flush_timeout() + rules::PENDING_GRACE;
+        let is_abandoned = facts.run.errors.iter().any(|(at, by, error)| {
+            matches!(error, LoggedError::Abandoned)
+                && *by == member
+                && at + 2.0 * facts.cluster.skew + rules::RUNNING_PRECISION > gives_up
+        });
         first([
             (Allowance::Muted, state.muted.may.overlaps(waiting)),
-            (Allowance::Acknowledged, is_step && state.acknowledged.may.overlaps(waiting)),
             (
-                Allowance::Reload,
-                !facts.role(webhook).is_routed() && facts.cluster.regrouping.overlaps(waiting),
+                Allowance::Acknowledged,
+                role.has_duties() && state.acknowledged.may.overlaps(waiting),
             ),
-            (Allowance::Abandoned, valid + rules::PENDING_MIN < waiting.until),
+            (
+                Allowance::OffDuty,
+                role.is_in_rota() && !facts.on_duty(role, member).must.covers(waiting),
+            ),
+            (Allowance::Abandoned, gives_up < waiting.until && is_abandoned),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
             (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
         ])
@@ -170,10 +184,12 @@ impl<'a> Path<'a> {
             .filter(|it| Self { member: it.member, ..*self }.is_open())
         {
             let (allowance, pause) = match it.response {
+                // A later request has the alert.
+                Response::Status { code: 200..=299, .. } if facts.decided(it).from > due => {
+                    continue;
+                }
                 Response::Status { code: 200..=299 | 429, .. } => (Allowance::InFlight, 0.0),
-                Response::Status { code: ..500, .. }
-                    if facts.role(webhook).replaces().is_none() =>
-                {
+                Response::Status { code: ..500, .. } if !facts.role(webhook).is_fallback() => {
                     // The retry at the next flush can wait for the lease of each peer.
                     let leases = (facts.schedule.members - 1) as f64 * facts.settings.peer_timeout;
                     (Allowance::Retry, facts.settings.group_interval + leases)
@@ -194,9 +210,15 @@ impl<'a> Path<'a> {
                     ),
                 ));
             }
-            if it.is_summary && it.member == member {
-                let until = facts.finished(it) + rules::SUMMARY_INTERVAL;
-                waits.push((Allowance::Summary, Span::new(it.at, until)));
+            if it.is_summary {
+                // The summaries of peers delay an alert for one interval in all.
+                let from = facts.finished(it).min(if it.member == member { NEVER } else { due });
+                waits.push((Allowance::Summary, Span::new(it.at, from + rules::SUMMARY_INTERVAL)));
+            }
+            if facts.schedule.webhooks[webhook].medium == Medium::Call && it.response.is_success() {
+                let last = due + rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX;
+                let until = (it.at + rules::CALL_TIME_MAX).min(last);
+                waits.push((Allowance::OtherCall, Span::new(it.at, until)));
             }
             in_flight.retain(|until| *until > it.at);
             in_flight.push(facts.finished(it));
@@ -208,7 +230,7 @@ impl<'a> Path<'a> {
             facts.cluster.ready[member].complement().iter().map(|it| (Allowance::Restart, it)),
         );
         waits.extend(state.warming.may.iter().map(|it| (Allowance::WarmUp, it)));
-        let new_groups = facts.cluster.regrouping.widened(0.0, facts.settings.group_wait);
+        let new_groups = facts.regrouping(webhook).widened(0.0, facts.settings.group_wait);
         waits.extend(new_groups.iter().map(|it| (Allowance::Reload, it)));
         waits.sort_by(|a, b| a.1.from.total_cmp(&b.1.from));
         waits

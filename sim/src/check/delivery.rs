@@ -19,7 +19,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         repeats(&path, found);
         new_firings(&path, found);
     }
-    paths(facts, |role| role.replaces().is_none()).iter().for_each(|path| pending(path, found));
+    paths(facts, |role| !role.is_fallback()).iter().for_each(|path| pending(path, found));
 }
 
 /// Checks each period in which a flush must find the alert. The check starts again with the first
@@ -67,8 +67,7 @@ pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allow
         (
             Allowance::Reload,
             facts
-                .cluster
-                .regrouping
+                .regrouping(webhook)
                 .overlaps(Span { from: facts.decided(last).from - facts.lateness(), ..waiting }),
         ),
         (Allowance::Unreachable, !is_own && !facts.known(last, member).covers(waiting)),
@@ -119,12 +118,12 @@ fn new_firings(path: &Path<'_>, found: &mut Findings) {
 
 /// Returns when a repeat is due. Above a limit, that is once per window (rule 11).
 fn repeat_due(path: &Path<'_>, last: f64) -> f64 {
-    let Path { facts, webhook, member, .. } = *path;
+    let Path { facts, webhook, .. } = *path;
     let due = last + facts.settings.repeat_interval;
     let Some((count, per)) = facts.schedule.limit(facts.role(webhook)) else { return due };
     let window =
         Span::new(due - per, due + facts.tick() + facts.lateness() + 2.0 * facts.cluster.skew);
-    let own = facts.run.attempts.iter().filter(|it| (it.webhook, it.member) == (webhook, member));
+    let own = facts.run.attempts.iter().filter(|it| it.webhook == webhook);
     let counted =
         own.filter(|it| !it.is_summary && !it.firing.is_empty() && window.contains(it.at));
     if counted.count() < count { due } else { due.max(last + per) }

@@ -56,10 +56,7 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
         .is_some_and(|(started, known)| started + skew > known.at);
     let is_repeat = between.length() >= facts.settings.repeat_interval
         && state.notifiable.may.minus(&state.acknowledged.must).overlaps(decided);
-    has_refired
-        || is_newer
-        || is_repeat
-        || escalation::due(path).iter().any(|it| between.contains(it.from))
+    has_refired || is_newer || is_repeat || escalation::may_fall_due(path, between)
 }
 
 fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
@@ -113,13 +110,13 @@ pub(super) fn uncertainty(
 ) -> Option<Allowance> {
     let (cluster, decided) = (&facts.cluster, facts.decided(attempt));
     let between = Span::new(facts.decided(before).from, decided.until);
-    if cluster.regrouping.overlaps(between.widened(facts.lateness(), 0.0)) {
+    if facts.regrouping(attempt.webhook).overlaps(between.widened(facts.lateness(), 0.0)) {
         return Some(Allowance::Reload);
     }
     // An expired entry is not passed on to a returning member or to a new group key.
     let is_steady = |it: usize| cluster.running[it].minus(&cluster.reloading[it]).covers(between);
     if between.length() > 2.0 * (facts.settings.repeat_interval - cluster.skew)
-        && facts.role(attempt.webhook).replaces().is_none()
+        && !facts.role(attempt.webhook).is_fallback()
         && !(0..facts.schedule.members).all(is_steady)
         && (facts.schedule.members > 1 || cluster.reloading[0].overlaps(between))
     {

@@ -1,4 +1,5 @@
-//! Escalation: a step is sent once an alert has been unattended for its `after`, and only then.
+//! Escalation: a step is sent once an alert has been unattended for its `after`, and only then. The
+//! person on call gets a step without a delay, and again in each shift and each round.
 
 use super::{
     Allowance, Findings,
@@ -8,14 +9,31 @@ use super::{
     memory,
 };
 use crate::{
-    facts::{Facts, NEVER, PROCESSING},
+    facts::{Duty, Facts, NEVER, PROCESSING},
     rules,
     schedule::{Attempt, Role, Span, Times},
 };
 
+/// A page that a member must send.
+#[derive(Clone, Copy)]
+pub(super) struct Required {
+    pub(super) name: &'static str,
+    /// When it is due at the latest.
+    pub(super) due: f64,
+    /// When its count has started at the latest.
+    started: f64,
+    /// The start of the unattended period, shift or round.
+    from: f64,
+    /// A notification that the receiver still shows at `from` counts if it is from after this time.
+    pub(super) renewed: f64,
+}
+
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
-    for (it, path) in memory::first_notifications(facts, |role| step(role).is_some()) {
+    for (it, path) in memory::first_notifications(facts, Role::has_duties) {
         let decided = facts.decided(it);
+        // Good news lists the alerts that the receiver may have got from a request that failed.
+        let mut earlier = facts.attempts(it.webhook, path.alert).filter(|other| other.at < it.at);
+        let is_listed = it.is_good_news() && earlier.any(|it| it.fires(path.alert));
         let (name, holds) = if path.state.acknowledged.must.covers(decided) {
             ("escalation: an acknowledged alert has no step", false)
         } else {
@@ -25,18 +43,21 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             )
         };
         // A member that takes the alert for delivered lists it with the others.
-        let holds = holds || found.excuses(unknown_resolution(&path, decided));
+        let holds = holds
+            || found.excuses(first([(Allowance::Unconfirmed, is_listed)]))
+            || found.excuses(unknown_resolution(&path, decided));
         found.require(facts, name, (it, path.alert), holds);
     }
-    paths(facts, |role| matches!(role, Role::Step(_))).iter().for_each(|path| steps(path, found));
+    for path in paths(facts, Role::is_step) {
+        for page in duties(&path).iter().flat_map(|duty| required(&path, duty)) {
+            let due = Span::new(page.due, page.due);
+            path.expect(found, page.name, due, page.met_at(&path), |it| page.waiver(&path, it));
+        }
+    }
 }
 
-const fn step(role: Role) -> Option<usize> {
-    match role {
-        Role::Step(step) => Some(step),
-        Role::StepFallback => Some(0),
-        _ => None,
-    }
+fn duties(path: &Path<'_>) -> Vec<Duty> {
+    path.facts.duties(path.facts.role(path.webhook), path.member)
 }
 
 /// Returns the periods in which a count has certainly stopped. A flush must find a mute or an end.
@@ -74,11 +95,29 @@ fn stops(path: &Path<'_>) -> Times {
     found.into_iter().map(|it| it.widened(-facts.tick(), 0.0)).chain(delivered).collect()
 }
 
-/// Returns when the step of a webhook may be due at a member.
-pub(super) fn due(path: &Path<'_>) -> Times {
-    let Path { facts, webhook, alert, member, state } = *path;
-    let Some(step) = step(facts.role(webhook)) else { return Times::default() };
-    let after = facts.settings.steps[step] - 2.0 * facts.cluster.skew - PROCESSING;
+/// Returns when a step to a webhook may be due at a member.
+fn due(path: &Path<'_>) -> Times {
+    duties(path).iter().map(|duty| due_by(path, duty)).collect()
+}
+
+/// Returns whether a page may fall due again within a period.
+pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
+    duties(path).iter().any(|duty| {
+        let due = due_by(path, duty);
+        // The phase of the rounds depends on the flush that started the count.
+        let may_recur = duty.round.is_some() || duty.is_per_group;
+        // A shift can begin at any time between the earliest and the latest.
+        let may_begin = duty.shifts.may.minus(&duty.shifts.must);
+        let begins = |it: Span| duty.shifts.must.contains(it.until) && it.overlaps(period);
+        due.iter().any(|it| period.contains(it.from))
+            || due.overlaps(period) && (may_recur || may_begin.iter().any(begins))
+    })
+}
+
+fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
+    let Path { facts, alert, member, state, .. } = *path;
+    let after = if duty.is_per_group { 0.0 } else { duty.after };
+    let after = after - 2.0 * facts.cluster.skew - PROCESSING;
     // Members agree on the earliest start of a count.
     let counting = facts.anywhere(alert, |it| &it.notifiable.may);
     let early = |stop: Span| {
@@ -100,7 +139,7 @@ pub(super) fn due(path: &Path<'_>) -> Times {
     });
     let firsts = facts.certain_new_starts(alert).map(|it| Span::new(it.until, it.from + after));
     let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
-    memory::current(path)
+    (memory::current(path).and(&duty.shifts.may))
         .minus(&stops(path).iter().map(early).chain(acknowledged).chain(firsts).collect())
 }
 
@@ -108,12 +147,14 @@ pub(super) fn due(path: &Path<'_>) -> Times {
 /// the webhook got the alert by an older one.
 pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
     let Path { facts, webhook, alert, member, state } = *path;
-    let Some(after) = step(facts.role(webhook)).map(|it| facts.settings.steps[it]) else {
+    if !facts.role(webhook).has_duties() {
         return false;
-    };
+    }
     let counting =
         state.notifiable.must.and(&facts.cluster.ready[member]).minus(&state.warming.may);
-    counting.minus(&resets(path)).complement().iter().any(|it| {
+    let stops = counting.minus(&resets(path)).complement();
+    let afters = duties(path).into_iter().map(|it| it.after);
+    afters.flat_map(|after| stops.iter().map(move |it| (after, it))).any(|(after, it)| {
         let due = it.widened(
             2.0 * facts.cluster.skew - after,
             after + facts.tick() + 2.0 * facts.cluster.skew,
@@ -144,13 +185,12 @@ fn resets(path: &Path<'_>) -> Times {
             .collect())
         .or(&state.muted.may)
         .or(&state.acknowledged.may)
-        .or(&facts.cluster.regrouping)
 }
 
-/// Checks each period in which a member's count must run.
-fn steps(path: &Path<'_>, found: &mut Findings) {
+/// Returns the pages of each period in which a member's count must run.
+pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
     let Path { facts, webhook, alert, member, state } = *path;
-    let (cluster, Some(step)) = (&facts.cluster, step(facts.role(webhook))) else { return };
+    let (cluster, skew, mut pages) = (&facts.cluster, 2.0 * facts.cluster.skew, Vec::new());
     // A step is sent again if the count has stopped at every member since the last one.
     let mut stopped = Times::between(0.0, NEVER);
     for (peer, it) in facts.states[alert].iter().enumerate() {
@@ -167,27 +207,55 @@ fn steps(path: &Path<'_>, found: &mut Findings) {
     for span in unattended.minus(&resets(path)).iter() {
         let flushing = flushing.and(&Times::from_iter([span]));
         let started = flushing.lasting(facts.tick()).next(0.0) + facts.tick();
-        let due = started + facts.settings.steps[step] * 1.002 + 2.0 * cluster.skew;
-        let due = flushing.widened(0.0, -rules::RUNNING_PRECISION).next(due);
-        if due > facts.schedule.end {
-            continue;
-        }
         let restarted = stopped.last(span.from).map_or(0.0, |it| it.from);
-        let shown =
-            facts.shown(webhook, alert, span.from).filter(|it| facts.finished(it) > restarted);
-        let met_at = shown.map_or_else(|| facts.next_firing(webhook, alert, span.from), |it| it.at);
-        path.expect(found, "escalation: a due step is sent", Span::new(due, due), met_at, |it| {
-            first([
-                // A receiver that already has the alert gets only its resolution.
-                (
-                    Allowance::Superseded,
-                    facts.shown(webhook, alert, due).is_some()
-                        && !state.firing.valid.must.covers(it),
-                ),
-                (Allowance::StateLost, cluster.lost_at(member, started) < it.until),
-            ])
-            .or_else(|| path.withdrawal(it))
-            .or_else(|| unknown_resolution(path, it))
-        });
+        for shift in duty.shifts.must.iter() {
+            let paging = flushing.and(&Times::from_iter([shift]));
+            let paging = paging.widened(0.0, -rules::RUNNING_PRECISION);
+            let began = duty.shifts.may.last(shift.from).map_or(shift.from, |it| it.from) - skew;
+            let mut page = Required {
+                name: match facts.role(webhook) {
+                    Role::Step(_) => "escalation: a due step is sent",
+                    _ => "schedules: an unattended alert pages",
+                },
+                due: paging.next(started + duty.after * 1.002 + skew),
+                started,
+                from: span.from.max(began),
+                renewed: restarted.max(began),
+            };
+            while page.due <= facts.schedule.end {
+                pages.push(page);
+                let (from, round) = (page.due - skew, duty.round.unwrap_or(NEVER));
+                let due = paging.next(page.due + round * 1.002 + skew);
+                page =
+                    Required { name: "schedules: pages repeat", due, from, renewed: from, ..page };
+            }
+        }
+    }
+    pages
+}
+
+impl Required {
+    /// Returns when the webhook of a path has got this page.
+    pub(super) fn met_at(&self, path: &Path<'_>) -> f64 {
+        let Path { facts, webhook, alert, .. } = *path;
+        let shown = facts.shown(webhook, alert, self.from);
+        let shown = shown.filter(|it| facts.finished(it) > self.renewed);
+        shown.map_or_else(|| facts.next_firing(webhook, alert, self.from), |it| it.at)
+    }
+
+    /// Returns why the webhook of a path may lack this page after a period.
+    pub(super) fn waiver(&self, path: &Path<'_>, waiting: Span) -> Option<Allowance> {
+        let Path { facts, webhook, alert, member, state } = *path;
+        first([
+            // A receiver that already has the alert gets only its resolution.
+            (
+                Allowance::Superseded,
+                facts.shown(webhook, alert, self.due).is_some()
+                    && !state.firing.valid.must.covers(waiting),
+            ),
+            (Allowance::StateLost, facts.cluster.lost_at(member, self.started) < waiting.until),
+        ])
+        .or_else(|| path.withdrawal(waiting))
+        .or_else(|| unknown_resolution(path, waiting))
     }
 }

@@ -45,6 +45,8 @@ pub enum Allowance {
     RateLimit,
     /// The notification was above the receiver's limit, and waited for the next summary.
     Summary,
+    /// The phone was in another call.
+    OtherCall,
     /// The member stopped running, or had not settled yet.
     Restart,
     /// The warm-up held the alert.
@@ -55,11 +57,13 @@ pub enum Allowance {
     SilenceEdit,
     /// The alert was acknowledged.
     Acknowledged,
+    /// The person's shift was over.
+    OffDuty,
     /// A step's receiver still showed another alert of the group, which fired.
     GroupFiring,
     /// The alert fired again or resolved before the deadline.
     Superseded,
-    /// The alert had resolved more than 15 minutes before the deadline.
+    /// The alert had been resolved for longer than it stays pending, and the member logged that.
     Abandoned,
     /// A peer's newer log entry overrode the alert.
     PeerOverride,

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     facts::{Facts, NEVER},
-    schedule::{Attempt, Role, Span, Times},
+    schedule::{Attempt, Medium, Role, Span, Times},
 };
 
 const FIRST: &str = "first notification";
@@ -35,13 +35,14 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                 fits,
             );
         }
-        if it.is_regrouped || facts.role(it.webhook).replaces().is_some() {
+        if it.is_regrouped || facts.role(it.webhook).is_fallback() {
             continue;
         }
         let path = Path::new(facts, it.webhook, alert, it.member);
         if it.firing.is_empty() {
             resolved(&path, it, found)
-        } else if !it.is_summary {
+        } else if !it.is_summary && facts.schedule.webhooks[it.webhook].medium != Medium::Sms {
+            // The numbers of one integration share their reason.
             reason(&path, it, found)
         }
     }
@@ -58,7 +59,10 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
         let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
             let flush = decided.widened(facts.flush_timeout() + facts.lateness(), 0.0);
             let excuse = first([(Allowance::Reload, facts.cluster.regrouping.overlaps(flush))])
-                .or_else(|| path.withdrawal(decided).filter(|it| *it != Allowance::Acknowledged));
+                .or_else(|| {
+                    path.withdrawal(decided)
+                        .filter(|it| ![Allowance::Acknowledged, Allowance::OffDuty].contains(it))
+                });
             // A step's receiver has only the alerts that have reached the step.
             match facts.shown(webhook, other, attempt.at).filter(|it| it.at > firing.from) {
                 _ if facts.role(webhook).is_routed() => found.excuses(excuse),

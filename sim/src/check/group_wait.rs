@@ -16,6 +16,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let lasts_until = |end: f64| {
             let flushed = facts.cluster.ready[path.member].next(end) + 2.0 * facts.tick();
             let all = (0..facts.schedule.webhooks.len())
+                .filter(|it| !facts.role(*it).is_in_rota())
                 .map(|webhook| super::deadline::Path { webhook, ..path });
             all.map(|it| if it.is_open() { it.deadline(flushed, NEVER).0 } else { NEVER })
                 .fold(0.0, f64::max)

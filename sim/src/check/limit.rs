@@ -1,18 +1,29 @@
-//! Limits: a process exceeds no limit, and sends a summary at most once a minute (rule 11).
+//! Limits: a process exceeds no limit, and sends a summary at most once a minute. A healthy cluster
+//! sends as few summaries, and its calls to one phone do not overlap (rule 11).
 
-use super::Findings;
+use super::{Findings, phone::is_calm};
 use crate::{
-    facts::Facts,
+    facts::{Facts, NEVER, State},
     rules,
-    schedule::{Attempt, Layout, Span},
+    schedule::{Attempt, Layout, Medium, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for webhook in 0..facts.schedule.webhooks.len() {
         let Some((count, per)) = facts.schedule.limit(facts.role(webhook)) else { continue };
+        healthy(facts, webhook, found);
         for member in 0..facts.schedule.members {
             let own =
                 facts.run.attempts.iter().filter(|it| (it.webhook, it.member) == (webhook, member));
+            // A number that has missed a message gets its own retries and summaries.
+            let numbers = Vec::from_iter(facts.schedule.webhooks_of(facts.role(webhook)));
+            let is_sms = facts.schedule.webhooks[webhook].medium == Medium::Sms;
+            let missed = facts
+                .run
+                .attempts
+                .iter()
+                .find(|it| is_sms && numbers.contains(&it.webhook) && !facts.is_confirmed(it));
+            let own = own.filter(move |it| missed.is_none_or(|missed| it.at < missed.at));
             let mut summaries: Vec<_> =
                 own.clone().filter(|it| it.is_summary && facts.is_confirmed(it)).collect();
             summaries.dedup_by_key(|it| it.at);
@@ -35,10 +46,59 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                         old.at < it.at && old.group == it.group && !facts.is_confirmed(old)
                     })
             };
-            let firing =
-                own.clone().filter(|it| !it.is_summary && !it.reason.ends_with("resolved"));
+            let firing = own.clone().filter(|it| !it.is_summary && !it.is_good_news());
             let counted: Vec<_> = firing.filter(|it| is_first(it)).collect();
             spaced(facts, "limit: the excess is not sent alone", &counted, (count, per), found);
+        }
+    }
+}
+
+/// Checks the messages of all members to a webhook, for as long as nothing has failed.
+fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
+    let role = facts.role(webhook);
+    let all = facts.run.attempts.iter().filter(|it| facts.role(it.webhook) == role);
+    let failure = all.clone().find(|it| !it.response.is_success()).map_or(NEVER, |it| it.at);
+    let own = all.filter(|it| it.webhook == webhook && it.at < failure);
+    let is_quick = facts.schedule.webhooks[webhook].response_time
+        + facts.cluster.gossip_time(0.0)
+        + 2.0 * facts.cluster.skew
+        < facts.settings.peer_timeout / 2.0;
+    let is_healthy = |first: &Attempt, last: &Attempt| {
+        let span = Span::new(first.at - facts.lateness(), last.at);
+        // A member that has an alert before the others does not wait for them.
+        let is_shared = |alert: usize| {
+            let since =
+                |it: &State| it.firing.last_post(last.at - facts.lateness()).map(|it| it.fires());
+            facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
+        };
+        is_calm(facts, span.widened(rules::CALL_WAIT_MAX.min(span.from - 70.0), 0.0))
+            && !facts.cluster.reloading[last.member].overlaps(span)
+            && (first.member == last.member
+                || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
+    };
+    let mut summaries = Vec::from_iter(own.clone().filter(|it| it.is_summary));
+    summaries.dedup_by_key(|it| (it.at, it.member));
+    for pair in
+        summaries.windows(2).filter(|it| it[0].member < it[1].member && is_healthy(it[0], it[1]))
+    {
+        let holds = pair[1].at - pair[0].at >= rules::SUMMARY_INTERVAL - facts.lateness();
+        let name = "limit: a healthy cluster sends one summary a minute";
+        found.case(name, pair[1].at, holds, || facts.run.describe(pair[1]));
+    }
+    let mut calls = Vec::from_iter(own);
+    calls.dedup_by_key(|it| (it.at, it.member));
+    calls.retain(|_| facts.schedule.webhooks[webhook].medium == Medium::Call);
+    for (index, pair) in calls.windows(2).enumerate().filter(|it| is_healthy(it.1[0], it.1[1])) {
+        // After a long run of calls, the wait of this one may have reached its bound.
+        let mut earlier = calls[..=index + 1].windows(2).rev();
+        let gap = earlier.find(|it| it[1].at - it[0].at > rules::CALL_TIME_MAX + facts.lateness());
+        if pair[1].at - gap.map_or(calls[0].at, |it| it[1].at)
+            < rules::CALL_WAIT_MAX - facts.lateness()
+        {
+            let holds = pair[1].rings_until.is_some();
+            found.case("limit: calls do not overlap", pair[1].at, holds, || {
+                facts.run.describe(pair[1])
+            });
         }
     }
 }

@@ -8,8 +8,7 @@ use crate::{
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
-    for (it, path) in first_notifications(facts, |role| role.is_routed() || role == Role::Fallback)
-    {
+    for (it, path) in first_notifications(facts, |role| !role.has_duties()) {
         if facts.schedule.alerts[path.alert].group != Alert::HEARTBEAT {
             let holds = has_cause(&path, it, &current(&path), found);
             found.require(
@@ -76,8 +75,10 @@ pub(super) fn has_cause(
             return None;
         }
         // A step that is still pending takes a new firing to its fallback.
-        let mut steps = facts.schedule.webhooks_of(Role::Step(0));
-        if facts.role(path.webhook) == Role::StepFallback
+        let role = facts.role(path.webhook);
+        let mut steps = role.replaces().into_iter().flat_map(|it| facts.schedule.webhooks_of(it));
+        if role.is_fallback()
+            && role.has_duties()
             && state.notifiable.may.overlaps(decided.widened(facts.lateness(), 0.0))
             && steps
                 .all(|it| facts.next_firing(it, alert, last.from) > decided.from - facts.lateness())

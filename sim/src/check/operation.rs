@@ -12,7 +12,6 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let is_explained = match error {
             LoggedError::Notification | LoggedError::Abandoned => {
                 !cluster.running[*member].minus(&cluster.reloading[*member]).covers(past)
-                    || run.rota.iter().any(|it| past.contains(it.at) && !it.is_accepted)
                     || run.attempts.iter().any(|it| past.contains(it.at) && !facts.is_confirmed(it))
             }
             // A write that a pause interrupts looks like a disk that hangs.

@@ -4,11 +4,11 @@
 use super::Findings;
 use crate::{
     facts::{Facts, PROCESSING},
+    rules::POLL_ROUND as ROUND,
     schedule::{Page, PageLog, Span},
 };
 
-/// The seconds of a round of polls, and within which a reply acknowledges.
-const ROUND: f64 = 6.0;
+/// The seconds within which a reply acknowledges.
 const REPLY_TIME: f64 = 15.0;
 /// `group_interval` and `on_failure.after` of pages, and the pause between two digests.
 const FLUSH: f64 = 30.0;

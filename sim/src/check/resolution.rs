@@ -8,7 +8,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER},
     rules,
-    schedule::{Attempt, Role, Span, Times},
+    schedule::{Attempt, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -67,11 +67,8 @@ pub(super) fn gone(facts: &Facts<'_>, alert: usize) -> Times {
 /// Checks the last firing notification before or within each period in which the alert is gone.
 fn ends(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
-    let tick = if facts.role(webhook).replaces().is_some() {
-        rules::FALLBACK_INTERVAL
-    } else {
-        facts.tick()
-    };
+    let tick =
+        if facts.role(webhook).is_fallback() { rules::FALLBACK_INTERVAL } else { facts.tick() };
     for gap in gone(facts, alert).minus(&state.firing.kept.may).iter() {
         let all = facts.deliveries(webhook, alert);
         let Some(last) = all.clone().rfind(|it| it.at < gap.until && it.fires(alert)) else {
@@ -85,7 +82,7 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
             path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
                 let holds_group = |other: usize| {
                     other != alert
-                        && matches!(facts.role(webhook), Role::Step(_))
+                        && facts.role(webhook).is_step()
                         && facts.states[other][member].firing.kept.may.overlaps(it)
                         && facts
                             .attempts(webhook, other)
@@ -118,7 +115,7 @@ pub(super) fn waiver(path: &Path<'_>, last: &Attempt, waiting: Span) -> Option<A
     let quiet = Times::from_iter(configs.filter_map(|it| it.quiet))
         .widened(facts.cluster.skew, facts.cluster.skew);
     let muted = if facts.settings.resolve_muted { &quiet } else { &state.muted.may };
-    let is_reloaded = facts.cluster.regrouping.overlaps(since)
+    let is_reloaded = facts.regrouping(webhook).overlaps(since)
         || !facts.configured(webhook, member).must.covers(since);
     first([
         (Allowance::Muted, muted.overlaps(ending)),

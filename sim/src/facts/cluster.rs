@@ -118,6 +118,38 @@ impl<'a> Cluster<'a> {
         later.find(|it| self.durable_until(it) < written).map_or(NEVER, |it| it.span.from)
     }
 
+    /// Returns the least and the most of a warm-up or grace `period` that is left for a process
+    /// that starts `at` a time. The runs that it continues began after some time `since`.
+    pub(crate) fn left_of(&self, member: usize, at: f64, period: f64, since: Span) -> Span {
+        let schedule = self.schedule;
+        let stops = Vec::from_iter(
+            schedule
+                .outages_of(member)
+                .filter(|it| it.kind != OutageKind::Pause && it.span.until <= at),
+        );
+        let starts = [0.0].into_iter().chain(stops.iter().map(|it| it.span.until));
+        let runs = Vec::from_iter(starts.zip(&stops));
+        let is_counted = schedule.settings.heartbeat_timeout.is_some();
+        let is_counted = self.with_config(member, |it| it.inhibits || is_counted).must;
+        let (mut least, mut most) = (period, period);
+        // Whether the runs so far may continue each other, and whether they must.
+        let (mut may, mut must) = (true, true);
+        for (from, stop) in runs.into_iter().rev() {
+            let exit = if stop.kind == OutageKind::Stop { rules::SHUTDOWN_WAIT } else { 0.0 };
+            let longest = (stop.span.from - from + exit) * 1.002 + PROCESSING;
+            let durable = self.durable_until(stop).min(stop.span.from);
+            let is_paused = self.paused[member].overlaps(Span::new(from, stop.span.from));
+            let shortest =
+                if is_paused { 0.0 } else { (durable - from) * 0.998 - rules::RUN_PRECISION };
+            may &= durable > -NEVER && shortest < period && from + self.skew > since.from;
+            must &= durable > -NEVER && longest < period && from - self.skew > since.until;
+            must &= is_counted.contains(from);
+            least -= if may { longest.max(period * rules::RUN_SHARE_MIN) } else { 0.0 };
+            most -= if must { shortest.max(0.0) } else { 0.0 };
+        }
+        Span::new(least.max(0.0), most.max(0.0))
+    }
+
     /// Returns how long a record takes to a connected peer. If its packets are lost, it needs a
     /// state exchange.
     pub(crate) fn gossip_time(&self, at: f64) -> f64 {

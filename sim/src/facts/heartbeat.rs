@@ -29,6 +29,12 @@ pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
     let of_member = |(member, mut must_live): (usize, Times)| {
         let mut may_wait = Vec::new();
         for it in schedule.outages_of(member) {
+            let beats = schedule.beats.iter().filter(|beat| beat.at < it.span.until + grace);
+            let last_beat = Span::new(-NEVER, beats.map(|it| it.at).fold(0.0, f64::max));
+            let left = match it.kind {
+                OutageKind::Pause => Span::new(grace, grace),
+                _ => cluster.left_of(member, it.span.until, grace, last_beat),
+            };
             // On an empty disk, the timeout counts from the start.
             let durable = cluster.durable_until(it).min(it.span.from);
             may_wait.push(
@@ -41,14 +47,14 @@ pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
                         {
                             timeout
                         } else {
-                            grace
+                            left.until
                         },
                 ),
             );
             let was_live = must_live.covers(Span::new(durable - margin, it.span.from - 0.001));
             if it.kind != OutageKind::Pause && (was_live || durable == -NEVER) {
-                must_live =
-                    must_live.or(&Times::between(it.span.until, it.span.until + grace - margin));
+                must_live = must_live
+                    .or(&Times::between(it.span.until, it.span.until + left.from - margin));
             }
         }
         let steps = schedule.clock_steps.iter().filter(|it| it.1 == member);

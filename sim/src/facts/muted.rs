@@ -92,11 +92,18 @@ pub(super) fn warming(
     for (at, is_start) in starts.chain([(0.0, true)]) {
         let is_old =
             |skew: f64| move |it: &super::firing::Update| it.times.from.min(it.at) < at + skew;
-        if firing.posts.iter().any(is_old(cluster.skew)) {
-            may.push(Span::new(at, at + warm_up * 1.002 + PROCESSING));
+        let old = firing.posts.iter().filter(|it| is_old(cluster.skew)(it));
+        let starts = old.map(|it| it.times.from.min(it.at));
+        let began = starts.fold(Span::new(NEVER, -NEVER), |all, it| {
+            Span::new(all.from.min(it), all.until.max(it))
+        });
+        let left = cluster.left_of(member, at, warm_up, began);
+        if began.from < NEVER {
+            let left = if is_start { left.until } else { warm_up };
+            may.push(Span::new(at, at + left * 1.002 + PROCESSING));
         }
         let newer = firing.posts.iter().find(|it| !it.has_start || !is_old(-cluster.skew)(it));
-        let until = newer.map_or(NEVER, |it| it.at).min(at + warm_up * 0.998);
+        let until = newer.map_or(NEVER, |it| it.at).min(at + left.from * 0.998);
         must.extend(is_start.then_some(Span::new(at, until)));
     }
     let rule = cluster.with_config(member, |it| it.inhibits && schedule.alerts[alert].is_target());

@@ -4,11 +4,11 @@ use std::ops::Range;
 
 use super::{FaultKind, random::Generator};
 use crate::schedule::{
-    Acknowledgement, Alert, Beat, Ending, Selector, Sender, Silence, Span, Times, Timestamps,
+    Acknowledgement, Alert, Beat, Ending, Rota, Selector, Sender, Silence, Span, Times, Timestamps,
 };
 
 /// The groups that ordinary alerts fall into. A storm has groups of its own after them.
-pub(super) const GROUPS: usize = 5;
+pub(super) const GROUPS: usize = Rota::GROUPS;
 
 impl Generator<'_> {
     /// Adds the alerts, and returns the sets of those that are posted together.

@@ -5,14 +5,9 @@ use crate::{
     schedule::{Page, Schedule, Span},
 };
 
-/// Adds pages to a third of the schedules.
-pub(super) fn add(mut schedule: Schedule, duration: f64) -> Schedule {
-    let mut rng = SimRng::new(schedule.seed, 4821);
-    if !rng.happens(1.0 / 3.0) {
-        return schedule;
-    }
+pub(super) fn add(schedule: &mut Schedule, rng: &mut SimRng, duration: f64) {
     for _ in 0..=rng.below(5) {
-        let mut at = (rng.unit() * duration * 0.6).floor() + 0.25;
+        let mut at = (rng.unit() * duration).floor() + 0.25;
         let firings = [(); 2].map(|()| {
             let firing = Span::new(at, at + rng.pick(&[20.0, 200.0, 500.0]));
             at = firing.until + rng.pick(&[4.0, 50.0, 200.0]);
@@ -21,12 +16,11 @@ pub(super) fn add(mut schedule: Schedule, duration: f64) -> Schedule {
         let status = *rng.pick(&["delivered", "delivered", "undelivered", "sent"]);
         let reply_after = Some(*rng.pick(&[2, 30, 100, 260])).filter(|_| rng.happens(0.8));
         let reply_after = reply_after.filter(|_| status != "undelivered");
-        let page = Page { firings, status, reply_after };
+        let page = Page { firings, status: status.into(), reply_after };
         schedule.pages.extend((at < schedule.end).then_some(page));
     }
     for _ in 0..rng.below(3) {
         let from = rng.unit() * duration;
         schedule.poll_faults.push(Span::new(from, from + rng.unit() * 120.0));
     }
-    schedule
 }

@@ -25,6 +25,7 @@ pub(super) struct Requests<'a> {
     acknowledged: Vec<(usize, String)>,
     pub(super) silences: Vec<Receipt>,
     pub(super) acknowledgements: Vec<Receipt>,
+    pub(super) substitute: Receipt,
 }
 
 impl<'a> Requests<'a> {
@@ -36,6 +37,7 @@ impl<'a> Requests<'a> {
             acknowledged: Vec::new(),
             silences: vec![Receipt::default(); schedule.silences.len()],
             acknowledgements: vec![Receipt::default(); schedule.acknowledgements.len()],
+            substitute: Receipt::default(),
         }
     }
 
@@ -114,19 +116,11 @@ impl<'a> Requests<'a> {
             Event::Page(member, index, times) => {
                 alert(member, Value::from_iter(schedule.pages[index].labels(index)), times)
             }
-            Event::RotaPost(member, index, times) => {
-                alert(member, json!({"alertname": "Duty", "instance": format!("d{index}")}), times)
-            }
             Event::Override(member, person, span) => {
+                self.substitute.may_exist = true;
                 let mut body = lasting(span);
                 (body["schedule"], body["person"]) = ("db".into(), format!("p{person}").into());
                 post(member, "overrides", body)
-            }
-            Event::RotaAcknowledge(member, span) => {
-                let mut body = lasting(span);
-                body["matchers"] =
-                    json!([{"name": "alertname", "value": "Duty", "isRegex": false}]);
-                post(member, "acknowledgements", body)
             }
             Event::Beat(it) if it.is_alert => {
                 post(it.member, "alerts", json!([{"labels": {"alertname": "Watchdog"}}]))
@@ -182,11 +176,9 @@ impl<'a> Requests<'a> {
                 let own = self.acknowledgements.iter_mut().filter(|it| it.expired_at == Some(at));
                 own.for_each(|it| it.is_expiry_confirmed = true);
             }
+            (Event::Override(..), 200) => self.substitute.is_confirmed = true,
             (_, 200) => {}
-            (Event::RotaAcknowledge(..), _) if text.contains("no firing alert matches") => {}
-            (Event::Post(_) | Event::Page(..) | Event::RotaPost(..), _)
-                if !has_taken_alerts(response) =>
-            {
+            (Event::Post(_) | Event::Page(..), _) if !has_taken_alerts(response) => {
                 return false;
             }
             (_, 503) => return schedule.disk_delay > 0.5 || !schedule.full_disks.is_empty(),

@@ -9,12 +9,12 @@ use std::{
 
 use campana_core::{client::Exchange, time::Instant};
 
-use super::behaviour::Behaviour;
+use super::{behaviour::Behaviour, phones::Phones};
 use crate::{
     clock::START,
     host::HostId,
     notification,
-    schedule::{Alert, Attempt, Layout, Responder, Response, Schedule},
+    schedule::{Alert, Attempt, Layout, Medium, Responder, Response, Schedule},
 };
 
 /// An HTTP request and the response to it.
@@ -95,7 +95,12 @@ impl AttemptLog {
         })
     }
 
-    pub(super) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
+    pub(super) fn attempts(
+        &self,
+        schedule: &Schedule,
+        urls: &[String],
+        phones: &Phones,
+    ) -> Vec<Attempt> {
         let labels = schedule.alerts.iter().enumerate().map(|(index, it)| (it.label(), index));
         let labels: BTreeMap<String, usize> = labels.collect();
         let indices = |alerts: Vec<String>| {
@@ -103,14 +108,19 @@ impl AttemptLog {
             indices.sort_unstable();
             indices
         };
-        let attempts = self.requests.iter().filter_map(
-            |Request { at, from, url, body, response, is_answered }| {
+        let attempts = self.requests.iter().enumerate().filter_map(
+            |(index, Request { at, from, url, body, response, is_answered })| {
                 let webhook = urls.iter().position(|known| known == url)?;
                 let body = serde_json::from_slice(body).expect("a webhook gets JSON");
                 let [firing, resolved] = notification::labels(&body).map(indices);
                 let first =
                     firing.iter().chain(&resolved).next().expect("a notification has alerts");
+                let rings_until = phones.fates.get(&index).and_then(|it| it.rings_until);
+                // A call that gets the busy tone is repeated like a request without a response.
+                let is_busy =
+                    schedule.webhooks[webhook].medium == Medium::Call && rings_until.is_none();
                 Some(Attempt {
+                    rings_until,
                     at: at.since(START).as_secs_f64(),
                     member: from.0 as usize,
                     webhook,
@@ -118,7 +128,7 @@ impl AttemptLog {
                     firing,
                     resolved,
                     response: *response,
-                    is_answered: *is_answered,
+                    is_answered: *is_answered && !is_busy,
                     reason: notification::text(&body["notification_reason"]),
                     status: notification::text(&body["status"]),
                     is_regrouped: body["groupLabels"]["instance"].is_string(),
@@ -136,8 +146,11 @@ fn split(schedule: &Schedule, attempt: Attempt) -> Vec<Attempt> {
         return vec![attempt];
     }
     let groups: BTreeSet<usize> = attempt.alerts().map(|it| schedule.alerts[it].group).collect();
-    let is_regrouped =
-        schedule.reloads.iter().any(|(at, it)| *at <= attempt.at && it.layout == Layout::Regrouped);
+    let is_regrouped = !schedule.webhooks[attempt.webhook].role.is_in_rota()
+        && schedule
+            .reloads
+            .iter()
+            .any(|(at, it)| *at <= attempt.at && it.layout == Layout::Regrouped);
     let part = |group| {
         let mut part = Attempt { group, is_regrouped, ..attempt.clone() };
         for alerts in [&mut part.firing, &mut part.resolved] {

@@ -1,22 +1,25 @@
 //! The alerts of a schedule, and the requests of senders and users.
 
+use serde::{Deserialize, Serialize};
+
 use super::Span;
 
 /// An alert with the labels `alertname=Group<group>` and `instance=i<instance>`.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Alert {
     /// The alert's group.
     pub group: usize,
     /// The alert's number within its group.
     pub instance: usize,
     /// Further labels.
+    #[serde(skip)]
     pub labels: Vec<(&'static str, &'static str)>,
     /// The periods in which the alert's condition holds, in order.
     pub episodes: Vec<Span>,
 }
 
 /// One `POST /api/v2/alerts`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Post {
     /// When the request arrives.
     pub at: f64,
@@ -29,7 +32,7 @@ pub struct Post {
 }
 
 /// The timestamps that a sender sets.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timestamps {
     /// `startsAt` and `endsAt`.
     #[default]
@@ -41,7 +44,7 @@ pub enum Timestamps {
 }
 
 /// The matchers of a silence, an acknowledgement or a maintenance window.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Selector {
     /// The alerts of a group.
     Group(usize),
@@ -50,7 +53,7 @@ pub enum Selector {
 }
 
 /// A silence, which is created when it starts.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Silence {
     /// The member that gets all requests for the silence.
     pub member: usize,
@@ -65,7 +68,7 @@ pub struct Silence {
 }
 
 /// An acknowledgement.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Acknowledgement {
     /// The member that gets the request.
     pub member: usize,
@@ -76,7 +79,7 @@ pub struct Acknowledgement {
 }
 
 /// A beat of the heartbeat `job`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Beat {
     /// When the request arrives.
     pub at: f64,

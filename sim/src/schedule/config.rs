@@ -1,12 +1,15 @@
 //! The flags and the configuration files of a schedule.
 
-use super::{PHONE_RECEIVERS, PHONE_ROUTE, Role, Schedule, Selector, Span, rota};
+use serde::{Deserialize, Serialize};
+
+use super::{Medium, PHONE_RECEIVERS, PHONE_ROUTE, Role, Rota, Schedule, Selector, Span};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
 pub(super) const BEGINS_AT: f64 = 33_400.0;
 
 /// The settings that no reload changes. Durations are in seconds.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Settings {
     /// `group_wait`.
     pub group_wait: f64,
@@ -51,7 +54,8 @@ pub struct Settings {
 }
 
 /// The settings that a reload can change.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Config {
     /// The route and its receiver.
     pub layout: Layout,
@@ -66,7 +70,7 @@ pub struct Config {
 }
 
 /// The variants of the route and its receiver. Each differs from `Plain` in one respect.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Layout {
     /// Groups by `alertname`, for the primary receiver.
     #[default]
@@ -110,8 +114,9 @@ impl Schedule {
         if !self.pages.is_empty() {
             text = text.replace("  routes:\n", &format!("  routes:\n{PHONE_ROUTE}"));
         }
-        if self.rota.is_some() {
-            text = text.replace("  routes:\n", &format!("  routes:\n{}", rota::ROUTE));
+        if let Some(rota) = &self.rota {
+            let routes = rota.routes(config.quiet.map_or("", |_| "quiet"));
+            text = text.replace("  routes:\n", &format!("  routes:\n{routes}"));
         }
         if config.inhibits {
             text += "inhibit_rules:\n- {source_matchers: [alertname=Group0], \
@@ -122,9 +127,11 @@ impl Schedule {
         text.extend(config.window.map(|(_, span)| time_interval("work", span)));
         text += "receivers:\n- name: nobody\n";
         text.extend(self.pages.first().map(|_| PHONE_RECEIVERS));
-        for role in Role::ALL.into_iter().filter(|it| self.has_role(*it)) {
-            text += &self.receiver(role, layout, &url);
-        }
+        text.extend(self.rota.as_ref().map(|_| "- name: duty\n- name: backup\n"));
+        let mut roles = Vec::from_iter(self.webhooks.iter().map(|it| it.role));
+        roles.sort_unstable();
+        roles.dedup();
+        text.extend(roles.into_iter().map(|role| self.receiver(role, layout, &url)));
         text
     }
 
@@ -143,8 +150,9 @@ impl Schedule {
             text.clear();
         }
         if let Some(rota) = &self.rota {
-            text.extend(text.is_empty().then_some("escalations:\n"));
-            text += &rota.extensions();
+            let escalation = rota.escalation();
+            text.extend((text.is_empty() && !escalation.is_empty()).then_some("escalations:\n"));
+            text += &(escalation + &rota.sections(self));
         }
         if let Some(timeout) = self.settings.heartbeat_timeout {
             text += &format!(
@@ -159,13 +167,29 @@ impl Schedule {
         text
     }
 
-    /// Returns the `limit` of a receiver. One whose faults affect single groups has none, because a
-    /// summary gets one response for all groups.
+    /// Returns the `limit` of a receiver.
     pub fn limit(&self, role: Role) -> Option<(usize, f64)> {
-        let mut faults = self.webhooks_of(role).flat_map(|it| &self.webhooks[it].faults);
-        self.settings
-            .limit
-            .filter(|_| role.replaces().is_none() && faults.all(|it| it.groups.is_none()))
+        match self.medium(role) {
+            Medium::Call => Some(self.settings.limit.unwrap_or((2, 120.0))),
+            _ => self.settings.limit.filter(|_| !role.is_fallback()),
+        }
+    }
+
+    /// Returns the service of a receiver.
+    pub fn medium(&self, role: Role) -> Medium {
+        self.webhooks.iter().find(|it| it.role == role).map_or(Medium::Webhook, |it| it.medium)
+    }
+
+    /// Returns whether the routes of a receiver lead an alert to it.
+    pub fn reaches(&self, role: Role, alert: usize) -> bool {
+        !role.is_in_rota() || self.alerts[alert].group < Rota::GROUPS
+    }
+
+    /// Returns the key `on_failure` that names a fallback receiver, if that exists.
+    pub(super) fn on_failure(&self, fallback: Role) -> String {
+        let (receiver, after) = (name(fallback, Layout::Plain), self.settings.fallback_after);
+        let text = format!("  on_failure: {{receiver: {receiver}, after: {after}s}}\n");
+        if self.has_role(fallback) { text } else { String::new() }
     }
 
     fn has_role(&self, role: Role) -> bool {
@@ -175,17 +199,18 @@ impl Schedule {
     fn receiver(&self, role: Role, layout: Layout, url: impl Fn(usize) -> String) -> String {
         let mut text = format!("- name: {}\n", name(role, layout));
         text.extend(self.settings.resolve_muted.then_some("  resolve_muted: true\n"));
-        if let Some(fallback) = self.webhooks.iter().find(|it| it.role.replaces() == Some(role)) {
-            let (receiver, after) = (name(fallback.role, layout), self.settings.fallback_after);
-            text += &format!("  on_failure: {{receiver: {receiver}, after: {after}s}}\n");
-        }
+        let fallback = self.webhooks.iter().find(|it| it.role.replaces() == Some(role));
+        text.extend(fallback.map(|it| self.on_failure(it.role)));
         let limit = self.limit(role);
-        text += &match limit {
-            Some((count, per)) => {
-                format!("  limit: {{notifications: {count}, per: {per}s}}\n  slack_configs:\n")
-            }
-            None => "  webhook_configs:\n".to_owned(),
-        };
+        text.extend(
+            limit.map(|it| format!("  limit: {{notifications: {}, per: {}s}}\n", it.0, it.1)),
+        );
+        if self.medium(role) != Medium::Webhook {
+            let own = Vec::from_iter(self.webhooks_of(role));
+            let send_resolved = self.webhooks[own[0]].send_resolved;
+            return text + &crate::phone_settings(self.medium(role), &own, send_resolved);
+        }
+        text += if limit.is_some() { "  slack_configs:\n" } else { "  webhook_configs:\n" };
         for index in self.webhooks_of(role) {
             let is_wrong = index == 0 && layout == Layout::WrongAddress;
             let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) };
@@ -204,14 +229,18 @@ impl Schedule {
     }
 }
 
-fn name(role: Role, layout: Layout) -> &'static str {
+fn name(role: Role, layout: Layout) -> String {
     match role {
-        Role::Primary if layout == Layout::Renamed => "crew",
-        Role::Primary => "team",
-        Role::Other => "others",
-        Role::Step(step) => ["step0", "step1"][step],
-        Role::Fallback => "fallback",
-        Role::StepFallback => "step-fallback",
+        Role::Primary if layout == Layout::Renamed => "crew".into(),
+        Role::Primary => "team".into(),
+        Role::Other => "others".into(),
+        Role::Step(step) => format!("step{step}"),
+        Role::Fallback => "fallback".into(),
+        Role::StepFallback => "step-fallback".into(),
+        Role::LastResort => "last-resort".into(),
+        Role::Person(person) => format!("person{person}"),
+        Role::PersonFallback(person) => format!("person{person}-fallback"),
+        Role::LevelFallback(level) => format!("{}-fallback", Rota::LEVELS[level]),
     }
 }
 

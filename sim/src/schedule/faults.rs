@@ -1,9 +1,11 @@
 //! The faults of processes, networks and clocks in a schedule.
 
+use serde::{Deserialize, Serialize};
+
 use super::Span;
 
 /// A period in which a member does not run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Outage {
     /// The member.
     pub member: usize,
@@ -14,7 +16,7 @@ pub struct Outage {
 }
 
 /// The cause of an [`Outage`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OutageKind {
     /// SIGTERM, then a start.
     Stop,
@@ -31,7 +33,7 @@ pub enum OutageKind {
 }
 
 /// A period in which some members are cut off from the others.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Partition {
     /// The members on one side.
     pub inside: Vec<usize>,
@@ -42,7 +44,7 @@ pub struct Partition {
 }
 
 /// The effect of a [`Partition`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Cut {
     /// All traffic is dropped.
     Both,
@@ -53,7 +55,7 @@ pub enum Cut {
 }
 
 /// The links between members.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Link {
     /// The minimum one-way delay.
     pub delay: f64,
@@ -70,7 +72,7 @@ pub struct Link {
 }
 
 /// The error of a member's clocks.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct ClockError {
     /// How far the wall clock is ahead at the start.
     pub offset: f64,

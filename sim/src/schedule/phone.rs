@@ -1,5 +1,7 @@
 //! Alerts that are sent by SMS, with the receipts and replies that they get.
 
+use serde::{Deserialize, Serialize};
+
 use super::Span;
 
 /// The route for alerts with the name `Phone`.
@@ -20,12 +22,12 @@ pub const PHONE_RECEIVERS: &str = "\
 ";
 
 /// An alert that fires twice, and is posted to all members.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Page {
     /// Its firings.
     pub firings: [Span; 2],
     /// The final status of its messages.
-    pub status: &'static str,
+    pub status: String,
     /// After how many seconds the person answers its first message. A stranger does so at once.
     pub reply_after: Option<u64>,
 }

@@ -1,101 +1,106 @@
-//! An on-call schedule of three people, with the alerts that page them.
+//! An on-call schedule of three people, who are paged for the ordinary alerts.
 
-use super::{Span, config::BEGINS_AT};
+use serde::{Deserialize, Serialize};
 
-/// The route for alerts with the name `Duty`.
-pub(super) const ROUTE: &str = "  - {receiver: duty, matchers: [alertname=Duty], \
-    group_by: [alertname], group_wait: 1s, group_interval: 30s, repeat_interval: 4h}\n";
+use super::{Role, Schedule, Span, config::BEGINS_AT};
 
-/// The rotations, the escalation and the actions of a team.
-#[derive(Clone, Debug)]
+/// The rotations and the escalation of a team. It has a route of its own, whose groups no reload
+/// changes. Its channels are the webhooks of [`Role::Person`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Rota {
     /// When each rotation begins, in whole seconds and in order. Rotation `n` begins with person
     /// `n % 3`. Before the first one, there is a gap.
     pub rotations: Vec<f64>,
+    /// Whether the next person is paged at once by a twin route, and not by a step.
+    pub has_twin: bool,
     /// `repeat` of the escalation.
     pub repeat: Option<f64>,
     /// Whether the escalation has `per: group`.
     pub is_per_group: bool,
-    /// The firing of each alert. They form one group, and are posted to all members.
-    pub alerts: Vec<Span>,
     /// An override: the member that gets the request at its start, the person, and its period.
     pub substitute: Option<(usize, usize, Span)>,
-    /// An acknowledgement of all alerts: the member that gets the request, and its period.
-    pub acknowledgement: Option<(usize, Span)>,
-    /// A person whose channels fail for a period.
-    pub unreachable: Option<(usize, Span)>,
-}
-
-/// A request to a channel of a person, or to the fallback receiver.
-#[derive(Clone, Debug)]
-pub struct RotaMessage {
-    /// The time of arrival.
-    pub at: f64,
-    /// The name of the receiver.
-    pub receiver: &'static str,
-    /// Whether it was accepted.
-    pub is_accepted: bool,
-    /// The firing alerts.
-    pub firing: Vec<usize>,
-    /// The resolved alerts.
-    pub resolved: Vec<usize>,
 }
 
 impl Rota {
-    /// The receivers of the people when they are on call, and when they are next.
-    pub const CHANNELS: [[&str; 3]; 2] = [["push0", "push1", "push2"], ["call0", "call1", "call2"]];
-    /// The fallback receiver.
-    pub const FALLBACK: &str = "everyone";
+    /// The number of the person who stands for the schedule's fallback receiver.
+    pub const EVERYONE: usize = 3;
+    /// The `on_call` receivers, by level: for the person on call, and for the next one.
+    pub const LEVELS: [&str; 2] = ["duty", "backup"];
+    /// The number of groups that page. Those of a storm do not.
+    pub const GROUPS: usize = 5;
     /// `after` of the step to the next person.
-    pub const STEP: f64 = 70.0;
+    const STEP: f64 = 70.0;
 
-    /// Returns the names of all receivers with integrations, which are their hosts too.
-    pub fn receivers() -> impl Iterator<Item = &'static str> {
-        Self::CHANNELS.into_iter().flatten().chain([Self::FALLBACK])
+    /// Returns how long after the start of a count a level is paged.
+    pub const fn after(&self, level: usize) -> f64 {
+        if level == 0 || self.has_twin { 0.0 } else { Self::STEP }
     }
 
-    /// Returns the receivers of the person on call and of the next one, for a member that `knows`
-    /// the override or not.
-    pub fn on_duty(&self, at: f64, knows: bool) -> [&'static str; 2] {
+    /// Returns the `repeat` that applies to a level.
+    pub fn round(&self, level: usize) -> Option<f64> {
+        self.repeat.filter(|_| level == 0 || !self.has_twin)
+    }
+
+    /// Returns the person of each level, with the override or without it.
+    pub fn on_duty(&self, at: f64, is_overridden: bool) -> [usize; 2] {
         let rotation = self.rotations.iter().rposition(|from| *from <= at);
         let turn = rotation.map(|it| it + ((at - self.rotations[it]) / 3600.0) as usize);
-        let substitute = self.substitute.filter(|it| knows && it.2.contains(at));
+        let substitute = self.substitute.filter(|_| is_overridden);
         let first = substitute.map(|it| it.1).or(turn.map(|it| it % 3));
         let next =
             turn.and_then(|turn| (1..3).map(|it| (turn + it) % 3).find(|it| Some(*it) != first));
-        [(0, first), (1, next)]
-            .map(|(role, person)| person.map_or(Self::FALLBACK, |it| Self::CHANNELS[role][it]))
+        [first, next].map(|it| it.unwrap_or(Self::EVERYONE))
     }
 
-    /// Divides the time until `end` into periods without a handoff.
-    pub fn shifts(&self, end: f64) -> Vec<Span> {
+    /// Divides all time into periods without a handoff of a rotation before `end`.
+    pub fn turns(&self, end: f64) -> Vec<Span> {
         let hours = |from: f64| {
             (0..).map(move |it| from + 3600.0 * f64::from(it)).take_while(|at| *at < end)
         };
         let mut edges: Vec<f64> = self.rotations.iter().copied().flat_map(hours).collect();
-        edges.extend(self.substitute.iter().flat_map(|it| [it.2.from, it.2.until]));
-        edges.retain(|at| (0.0..end).contains(at));
-        edges.extend([0.0, end]);
+        edges.extend([f64::NEG_INFINITY, f64::INFINITY]);
         edges.sort_by(f64::total_cmp);
         edges.windows(2).map(|it| Span::new(it[0], it[1])).collect()
     }
 
-    /// Returns its element of `escalations`, followed by its other sections.
-    pub(super) fn extensions(&self) -> String {
-        let mut text =
-            format!("- receiver: duty\n  steps: [{{after: {}s, receiver: backup}}]\n", Self::STEP);
+    /// Returns its routes. `quiet` names their mute time interval.
+    pub(super) fn routes(&self, quiet: &str) -> String {
+        let route = |receiver| {
+            format!(
+                "  - {{receiver: {receiver}, matchers: ['alertname=~\"Group[0-{}]\"'], \
+                 group_by: [alertname], mute_time_intervals: [{quiet}], continue: true}}\n",
+                Self::GROUPS - 1
+            )
+        };
+        Self::LEVELS.into_iter().take(1 + usize::from(self.has_twin)).map(route).collect()
+    }
+
+    /// Returns its element of `escalations`, if it has one.
+    pub(super) fn escalation(&self) -> String {
+        if self.has_twin && self.repeat.is_none() {
+            return String::new();
+        }
+        let mut text = "- receiver: duty\n".to_owned();
+        let step = format!("  steps: [{{after: {}s, receiver: backup}}]\n", Self::STEP);
+        text.extend((!self.has_twin).then_some(step));
         text.extend(self.repeat.map(|it| format!("  repeat: {it}s\n")));
         text.extend(self.is_per_group.then_some("  per: group\n"));
-        text += "receivers:\n- {name: duty, on_call: {schedule: db, via: push}}\n";
-        text += "- {name: backup, on_call: {schedule: db, via: call, next: true}}\n";
-        for name in Self::receivers() {
-            text += &format!("- {{name: {name}, webhook_configs: [{{url: 'http://{name}/'}}]}}\n");
+        text
+    }
+
+    /// Returns its other sections of the extensions file.
+    pub(super) fn sections(&self, schedule: &Schedule) -> String {
+        let mut text = "receivers:\n".to_owned();
+        for (level, name) in Self::LEVELS.into_iter().enumerate() {
+            let on_call = format!("{{schedule: db, via: page, next: {}}}", level > 0);
+            text += &format!("- name: {name}\n  on_call: {on_call}\n");
+            text += &schedule.on_failure(Role::LevelFallback(level));
         }
         text += "people:\n";
-        for it in 0..3 {
-            text += &format!("- {{name: p{it}, via: {{push: push{it}, call: call{it}}}}}\n");
+        for it in 0..Self::EVERYONE {
+            text += &format!("- {{name: p{it}, via: {{page: person{it}}}}}\n");
         }
-        text += "schedules:\n- name: db\n  location: UTC\n  fallback: everyone\n  rotations:\n";
+        text += "schedules:\n- name: db\n  location: UTC\n  fallback: person3\n  rotations:\n";
         for (index, from) in self.rotations.iter().enumerate() {
             let at = (BEGINS_AT + from) as u64;
             let from = format!("2026-01-05T{:02}:{:02}:{:02}", at / 3600, at / 60 % 60, at % 60);

@@ -2,8 +2,11 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// A period that includes its start and excludes its end, which may be infinite.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(from = "[Option<f64>; 2]", into = "[Option<f64>; 2]")]
 pub struct Span {
     /// The start.
     pub from: f64,
@@ -43,6 +46,19 @@ impl Span {
     /// Returns the period with the millisecond precision that timestamps have in the API.
     pub fn in_millis(self) -> Self {
         Self::new((self.from * 1000.0).floor() / 1000.0, (self.until * 1000.0).floor() / 1000.0)
+    }
+}
+
+/// JSON has no infinite numbers.
+impl From<[Option<f64>; 2]> for Span {
+    fn from([from, until]: [Option<f64>; 2]) -> Self {
+        Self::new(from.unwrap_or(f64::NEG_INFINITY), until.unwrap_or(f64::INFINITY))
+    }
+}
+
+impl From<Span> for [Option<f64>; 2] {
+    fn from(span: Span) -> Self {
+        [span.from, span.until].map(|it| it.is_finite().then_some(it))
     }
 }
 

@@ -1,13 +1,19 @@
 //! How the webhooks of a schedule respond.
 
+use serde::{Deserialize, Serialize};
+
 use super::Span;
 
-/// One integration of a receiver, and the server behind it.
-#[derive(Clone, Debug, Default)]
+/// One integration of a receiver, or one number of it, and the server behind that.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Webhook {
     /// The receiver.
     pub role: Role,
+    /// The service. All webhooks of a receiver have the same.
+    pub medium: Medium,
     /// The URL, if the configuration is not generated.
+    #[serde(skip)]
     pub url: Option<&'static str>,
     /// `send_resolved`.
     pub send_resolved: bool,
@@ -19,8 +25,22 @@ pub struct Webhook {
     pub rate_limit: Option<RateLimit>,
 }
 
+/// The service that a notification goes through.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Medium {
+    /// A webhook, or a chat if the receiver has a limit.
+    #[default]
+    Webhook,
+    /// A Pushover emergency message, which rings until it is canceled.
+    Push,
+    /// An SMS. The webhooks of the receiver are the numbers of one integration.
+    Sms,
+    /// A call under a limit, to a phone that takes one at a time.
+    Call,
+}
+
 /// A receiver.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {
     /// The receiver of the route.
     #[default]
@@ -33,6 +53,14 @@ pub enum Role {
     Fallback,
     /// The fallback of the first step's receiver.
     StepFallback,
+    /// The fallback of [`Fallback`](Self::Fallback).
+    LastResort,
+    /// The channel of a person of the [rota](super::Rota).
+    Person(usize),
+    /// The fallback of a person's channel.
+    PersonFallback(usize),
+    /// The fallback of the rota's `on_call` receiver for a level.
+    LevelFallback(usize),
 }
 
 /// An attempt to deliver a notification, as the webhook sees it.
@@ -62,10 +90,12 @@ pub struct Attempt {
     pub is_regrouped: bool,
     /// Whether this is one group's part of a summary.
     pub is_summary: bool,
+    /// Until when the message rang or the call lasted, if it did.
+    pub rings_until: Option<f64>,
 }
 
 /// A period in which a webhook responds differently.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Fault {
     /// The period.
     pub span: Span,
@@ -78,7 +108,7 @@ pub struct Fault {
 }
 
 /// A fixed-window rate limit. Requests above it get a 429.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct RateLimit {
     /// The period in which the limit applies.
     pub span: Span,
@@ -91,7 +121,7 @@ pub struct RateLimit {
 }
 
 /// A webhook's reaction to a request.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum Response {
     /// An HTTP response.
     Status {
@@ -118,23 +148,35 @@ pub struct Responder {
 }
 
 impl Role {
-    /// All receivers.
-    pub const ALL: [Self; 6] = [
-        Self::Primary,
-        Self::Other,
-        Self::Step(0),
-        Self::Step(1),
-        Self::Fallback,
-        Self::StepFallback,
-    ];
-
-    /// Returns the receiver whose fallback this is.
+    /// Returns the receiver with integrations whose fallback this is.
     pub const fn replaces(self) -> Option<Self> {
         match self {
             Self::Fallback => Some(Self::Primary),
             Self::StepFallback => Some(Self::Step(0)),
+            Self::LastResort => Some(Self::Fallback),
+            Self::PersonFallback(person) => Some(Self::Person(person)),
             _ => None,
         }
+    }
+
+    /// Returns whether this receiver gets digests.
+    pub const fn is_fallback(self) -> bool {
+        self.replaces().is_some() || matches!(self, Self::LevelFallback(_))
+    }
+
+    /// Returns whether this receiver gets its alerts by the rota's routes.
+    pub const fn is_in_rota(self) -> bool {
+        matches!(self, Self::Person(_) | Self::PersonFallback(_) | Self::LevelFallback(_))
+    }
+
+    /// Returns whether a count pages this receiver, or the one that it replaces.
+    pub const fn has_duties(self) -> bool {
+        self.is_in_rota() || matches!(self, Self::Step(_) | Self::StepFallback)
+    }
+
+    /// Returns whether a count pages this receiver itself.
+    pub const fn is_step(self) -> bool {
+        matches!(self, Self::Step(_) | Self::Person(_))
     }
 
     /// Returns whether this is the receiver of a route.
@@ -147,6 +189,11 @@ impl Attempt {
     /// Returns all alerts.
     pub fn alerts(&self) -> impl Iterator<Item = usize> {
         self.firing.iter().chain(&self.resolved).copied()
+    }
+
+    /// Returns whether its only news are resolutions.
+    pub fn is_good_news(&self) -> bool {
+        self.reason.ends_with("resolved")
     }
 
     /// Returns whether an alert is sent as firing.

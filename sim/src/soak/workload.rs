@@ -137,7 +137,7 @@ impl Workload {
 fn page(wave: u64) -> Option<Labels> {
     let fates = [("delivered", Some(60)), ("undelivered", None), ("sent", Some(600))];
     let (status, reply_after) = fates[(wave / (4 * WAVE_EVERY)) as usize % fates.len()];
-    let page = Page { firings: [Span::ALWAYS; 2], status, reply_after };
+    let page = Page { firings: [Span::ALWAYS; 2], status: status.into(), reply_after };
     wave.is_multiple_of(4 * WAVE_EVERY).then(|| Labels::from_pairs(page.labels(wave as usize)))
 }
 

@@ -1,0 +1,173 @@
+//! The features and faults that any profile can draw on top of its own: an on-call schedule with
+//! its phones and fallbacks, flaps, crash loops and long outages.
+//!
+//! Each draws from a stream of its own, so that the rest of a schedule does not depend on it.
+
+use super::{Bounds, FaultKind, phone};
+use crate::{
+    SimRng, rules,
+    schedule::{
+        Acknowledgement, Alert, Fault, Medium, Outage, OutageKind, Response, Role, Rota, Schedule,
+        Selector, Sender, Span, Webhook,
+    },
+};
+
+type Draw = fn(&mut Drawing<'_>);
+
+struct Drawing<'a> {
+    schedule: &'a mut Schedule,
+    rng: SimRng,
+    /// Faults and episodes begin before this time.
+    active: f64,
+}
+
+/// Adds the side paths. `rota` is the probability of an on-call schedule.
+pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedule {
+    let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
+    let draws: [(f64, Draw); 7] = [
+        (rota, |it| it.rota()),
+        (0.5, |it| it.chained_fallback()),
+        (0.15, |it| it.flaps()),
+        (0.7 * may_fail(FaultKind::Receivers), |it| it.channel_outages()),
+        (0.04 * may_fail(FaultKind::Receivers), |it| it.long_outage()),
+        (0.1 * may_fail(FaultKind::Crashes), |it| it.crash_loop()),
+        (rota.min(1.0 / 3.0), |it| phone::add(it.schedule, &mut it.rng, it.active)),
+    ];
+    let active = bounds.duration.min(0.6 * schedule.end);
+    for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
+        let mut rng = SimRng::new(schedule.seed, stream);
+        if rng.happens(odds) {
+            draw(&mut Drawing { schedule: &mut schedule, rng, active });
+        }
+    }
+    schedule
+}
+
+impl Drawing<'_> {
+    fn time(&mut self) -> f64 {
+        (self.rng.unit() * self.active).floor()
+    }
+
+    /// Returns a period that lasts whole seconds, and half of the time begins near an alert.
+    fn period(&mut self, lengths: &[f64]) -> Span {
+        let episodes = Vec::from_iter(self.schedule.alerts.iter().flat_map(|it| &it.episodes));
+        let from = if !episodes.is_empty() && self.rng.happens(0.5) {
+            (self.rng.pick(&episodes).from + 40.0 * self.rng.unit() - 20.0).max(1.0).floor()
+        } else {
+            self.time()
+        };
+        Span::new(from + 0.5, from + 0.5 + self.rng.pick(lengths))
+    }
+
+    fn below(&mut self, end: usize) -> usize {
+        self.rng.below(end as u64) as usize
+    }
+
+    fn add_webhook(&mut self, role: Role) {
+        self.schedule.webhooks.push(Webhook::new(role, self.rng.happens(0.7)));
+    }
+
+    fn rota(&mut self) {
+        let mut rotations: Vec<f64> = (0..=self.below(3)).map(|_| self.time()).collect();
+        rotations.extend(self.rng.happens(0.8).then(|| self.time() - 3600.0));
+        rotations.sort_by(f64::total_cmp);
+        let substitute =
+            (self.below(self.schedule.members), self.below(3), self.period(&[20.0, 100.0, 900.0]));
+        self.schedule.rota = Some(Rota {
+            rotations,
+            has_twin: self.rng.happens(0.3),
+            repeat: *self.rng.pick(&[None, None, Some(100.0), Some(240.0)]),
+            is_per_group: self.rng.happens(0.3),
+            substitute: self.rng.happens(0.5).then_some(substitute),
+        });
+        let settings = &mut self.schedule.settings;
+        settings.fallback_after = settings.fallback_after.max(20.0);
+        for person in 0..=Rota::EVERYONE {
+            use Medium::*;
+            let medium = *self.rng.pick(&[Webhook, Webhook, Webhook, Push, Sms, Call]);
+            let mut channel = self::Webhook::new(Role::Person(person), self.rng.happens(0.7));
+            channel.medium = medium;
+            let numbers = if medium == Sms { 2 } else { 1 };
+            self.schedule.webhooks.extend(vec![channel; numbers]);
+            if self.rng.happens(0.25) {
+                self.add_webhook(Role::PersonFallback(person));
+            }
+        }
+        for level in 0..Rota::LEVELS.len() {
+            if self.rng.happens(0.5) {
+                self.add_webhook(Role::LevelFallback(level));
+            }
+        }
+        for _ in 0..self.below(3) {
+            let (member, group) = (self.below(self.schedule.members), self.below(3));
+            let span = self.period(&[60.0, 200.0]).widened(-100.0, 100.0);
+            let selector = Selector::Group(group);
+            self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
+        }
+    }
+
+    /// Gives the primary receiver's fallback one of its own, and lets it fail with the primary.
+    fn chained_fallback(&mut self) {
+        let Some(fallback) = self.schedule.webhooks_of(Role::Fallback).next() else { return };
+        let last = self.schedule.webhooks[0].faults.last().filter(|it| it.span.until.is_finite());
+        let outage = last.map(|it| Fault::new(it.span, Response::status(500)));
+        self.schedule.webhooks[fallback].faults.extend(outage);
+        self.add_webhook(Role::LastResort);
+    }
+
+    /// Adds an alert that resolves and fires again between flushes, and acknowledges some firings.
+    fn flaps(&mut self) {
+        let (interval, group) = (self.schedule.settings.group_interval, self.below(3));
+        let (mut episodes, mut from) = (Vec::new(), 1.0 + self.time());
+        for _ in 0..3 + self.below(8) {
+            let until = from + 1.0 + interval * self.rng.unit() * self.rng.pick(&[0.3, 2.0]);
+            episodes.push(Span::new(from, until));
+            from = until + 0.5 + 0.3 * interval * self.rng.unit();
+        }
+        episodes.retain(|it| it.until < self.schedule.end);
+        let (instance, index) = (self.schedule.alerts.len(), self.schedule.alerts.len());
+        for it in &episodes {
+            let (member, at) = (self.below(self.schedule.members), it.from + 0.7 * it.length());
+            let (selector, span) = (Selector::Instance(instance), Span::new(at, at + 28_800.0));
+            let acknowledgement = Acknowledgement { member, selector, span };
+            self.schedule.acknowledgements.extend(self.rng.happens(0.4).then_some(acknowledgement));
+        }
+        self.schedule.alerts.push(Alert::new(group, instance, episodes));
+        let sender = Sender::prometheus(0..self.schedule.members);
+        sender.post(self.schedule, index..index + 1, || 0.001 + 0.1 * self.rng.unit());
+    }
+
+    /// Lets the channels of some people fail: all of their numbers, or the first one.
+    fn channel_outages(&mut self) {
+        for person in 0..=Rota::EVERYONE {
+            let span = self.period(&[20.0, 100.0, 400.0, 900.0]);
+            let response = *self.rng.pick(&[Response::Refused, Response::status(500)]);
+            let failing = *self.rng.pick(&[0, 0, 1, 2]);
+            let own =
+                self.schedule.webhooks.iter_mut().filter(|it| it.role == Role::Person(person));
+            own.take(failing).for_each(|it| it.faults.push(Fault::new(span, response)));
+        }
+    }
+
+    /// Lets the first webhook fail for longer than a resolved alert stays pending.
+    fn long_outage(&mut self) {
+        let interval = self.schedule.settings.group_interval;
+        let span = self.period(&[rules::PENDING_GRACE + interval + 300.0]);
+        self.schedule.webhooks[0].faults.push(Fault::new(span, Response::status(500)));
+        self.schedule.end = self.schedule.end.max(span.until + interval + 200.0);
+    }
+
+    /// Restarts a member again and again, mostly before its warm-up is over.
+    fn crash_loop(&mut self) {
+        let (member, mut at) = (self.below(self.schedule.members), self.period(&[1.0]).from);
+        let (runs, kind) = (*self.rng.pick(&[14.0, 60.0, 60.0]), self.rng.happens(0.7));
+        let kind = if kind { OutageKind::Kill } else { OutageKind::Stop };
+        for _ in 0..4 + self.below(8) {
+            let span = Span::new(at, at + 1.0 + 8.0 * self.rng.unit());
+            if span.until < 0.8 * self.schedule.end {
+                self.schedule.add_outage(Outage::new(member, span, kind));
+            }
+            at = span.until + runs * (0.8 + 0.2 * self.rng.unit());
+        }
+    }
+}
