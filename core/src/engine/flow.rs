@@ -685,13 +685,13 @@ impl Engine {
         self.drain(now, Scope::Changes);
     }
 
-    /// Withdraws the steps of alerts that were just acknowledged, and records the acknowledgements
+    /// Withdraws the pages of alerts that were just acknowledged, and records the acknowledgements
     /// that have run out.
     pub(super) fn follow_acknowledgements(&mut self, now: Now) {
         if let Some(hashes) = self.on_call.take_acknowledged() {
             self.nflog.mark_refired(now.wall, |_| true);
             let Parts { mut cx, notifier, .. } = self.parts(now);
-            notifier.withdraw_steps(&mut cx, hashes);
+            notifier.withdraw_acknowledged(&mut cx, hashes);
         }
         while let Some(expired) = self.on_call.pop_expired(now.wall, &self.records) {
             self.report(now, &Observation::AcknowledgementEnded(&expired));

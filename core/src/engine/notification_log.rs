@@ -1,11 +1,13 @@
-//! The notification log: the last notified state of each integration, and the alerts owed to it.
+//! The notification log: the last notified state of each integration, and the [`ledger`] of the
+//! alerts that are pending for it.
 //!
-//! Entries are shared with peers. An alert is *owed* from the flush that finds it due until it is
-//! delivered; that is local, and is stored with the entry so that it survives a restart. An alert
-//! is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may not consider it
-//! firing.
+//! Entries are shared with peers. An alert is pending (*owed*) from the flush that finds it due
+//! until it is delivered; that is local, and is stored with the entry so that it survives a
+//! restart. An alert is *unconfirmed* (see [`crate::nflog::notified`]) if the receiver may or may
+//! not consider it firing.
 
 mod inherit;
+mod ledger;
 mod positions;
 mod refired;
 mod successor;
@@ -13,15 +15,15 @@ mod successor;
 use alloc::{
     collections::{BTreeMap, VecDeque},
     string::String,
-    sync::Arc,
     vec::Vec,
 };
 use core::{cell::Cell, time::Duration};
 
-pub(super) use self::inherit::{
-    EntryGroups, alert_keys, group_key, group_keys, is_outside, is_same_integration,
+pub(super) use self::{
+    inherit::{EntryGroups, alert_keys, group_key, group_keys, is_outside, is_same_integration},
+    ledger::Cause,
 };
-use self::{refired::Refired, successor::Successor};
+use self::{ledger::Ledger, refired::Refired, successor::Successor};
 use crate::{
     alert::{
         self,
@@ -31,8 +33,8 @@ use crate::{
     delivery::Plan,
     id::DeliveryId,
     nflog::{
-        self, Entry, FollowUp, Key, Notified, Pending, Value, codec,
-        hashes::{has, union, with, without},
+        self, Entry, Key, Notified, Pending, Value, codec,
+        hashes::{has, union, without},
         notified::{self, Deferred, next},
         reconcile,
     },
@@ -52,7 +54,7 @@ const ENTRY_STEP: Duration = notified::SAME_WITHIN.saturating_mul(10);
 #[derive(Clone, Debug)]
 pub(super) struct NotificationLog {
     entries: nflog::Log,
-    pending: Sorted<Key, Pending>,
+    ledger: Ledger,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
     swept_until: Timestamp,
@@ -113,7 +115,7 @@ impl NotificationLog {
             absent: BTreeMap::new(),
             refired: Refired::default(),
             entries,
-            pending: Sorted::default(),
+            ledger: Ledger::default(),
             retention,
             changes: VecDeque::new(),
             swept_until: Timestamp::ZERO,
@@ -122,12 +124,12 @@ impl NotificationLog {
 
     /// Returns the pending notifications, shared until either side changes.
     pub(super) fn share_pending(&self) -> Sorted<Key, Pending> {
-        self.pending.clone()
+        self.ledger.pending().clone()
     }
 
     /// Continues with the pending notifications of another node.
     pub(super) fn adopt_pending(&mut self, pending: Sorted<Key, Pending>) {
-        self.pending = pending;
+        self.ledger.adopt(pending);
     }
 
     pub(super) const fn entries(&self) -> &nflog::Log {
@@ -143,16 +145,16 @@ impl NotificationLog {
     }
 
     pub(super) fn pending(&self, key: &Key) -> Option<&Pending> {
-        self.pending.get(key)
+        self.ledger.pending().get(key)
     }
 
     pub(super) fn all_pending(&self) -> impl Iterator<Item = (&Key, &Pending)> {
-        self.pending.iter()
+        self.ledger.pending().iter()
     }
 
     /// Returns the alerts that are owed under a key, ascending.
     pub(super) fn owed(&self, key: &Key) -> &[u64] {
-        self.pending.get(key).map_or(&[], |pending| &pending.owed)
+        self.pending(key).map_or(&[], |pending| &pending.owed)
     }
 
     /// Returns whether the receiver may consider an alert firing.
@@ -174,7 +176,7 @@ impl NotificationLog {
 
     /// Returns the record that is stored for a key.
     pub(super) fn record(&self, key: &Key) -> Entry {
-        codec::encode_stored(self.get(key), self.pending.get(key), self.retention)
+        codec::encode_stored(self.get(key), self.pending(key), self.retention)
     }
 
     /// Loads stored records.
@@ -185,64 +187,10 @@ impl NotificationLog {
             }
             let (entry, pending) = codec::decode_stored(record, has_peers);
             if let Some(pending) = pending {
-                self.pending.put(key.clone(), pending, |_, _| true);
+                self.ledger.put(key, pending);
             }
             entry
         });
-    }
-
-    /// Sets the alerts that are owed under a key. With `attempt`, also records which alerts that
-    /// delivery is about to change at the receiver, in case the process dies before the response.
-    pub(super) fn set_owed(
-        &mut self,
-        now: Timestamp,
-        key: &Key,
-        owed: Arc<[u64]>,
-        attempt: Option<(DeliveryId, &Plan)>,
-    ) {
-        let old = self.pending.get(key);
-        let mut sent = old.map_or_else(Arc::default, |old| old.sent.clone());
-        if let Some((_, plan)) = attempt {
-            sent = changed_by(plan, self.get(key), &sent);
-        }
-        let is_same = old
-            .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
-        if !is_same {
-            let (since, oldest) = old
-                .filter(|old| !old.owed.is_empty())
-                .map_or_else(|| (now, owed.clone()), |old| (old.since, old.oldest.clone()));
-            let follow_up = old.map(|old| old.follow_up).unwrap_or_default();
-            self.put_pending(key, Pending { since, oldest, owed, sent, follow_up });
-            self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
-        }
-    }
-
-    /// Records what follows the delivery of a pending notification.
-    pub(super) fn set_follow_up(&mut self, key: &Key, follow_up: FollowUp) {
-        if let Some(pending) = self.pending.get(key).filter(|it| it.follow_up != follow_up) {
-            self.put_pending(key, Pending { follow_up, ..pending.clone() });
-        }
-    }
-
-    /// Adds alerts to those that are owed under a key.
-    pub(super) fn add_owed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
-        self.set_owed(now, key, union(self.owed(key), hashes), None);
-    }
-
-    fn put_pending(&mut self, key: &Key, pending: Pending) {
-        if pending.owed.is_empty() && pending.sent.is_empty() {
-            self.pending.remove(key);
-        } else {
-            self.pending.put(key.clone(), pending, |_, _| true);
-        }
-    }
-
-    /// Moves a pending notification to its group's new key after a reload.
-    pub(super) fn rekey(&mut self, from: &Key, to: &Key) {
-        if let Some(pending) = self.pending.remove(from) {
-            self.put_pending(to, pending);
-            self.changes.extend([from, to].map(|key| (key.clone(), Change::Pending(None))));
-        }
     }
 
     /// Records that a delivery ended without success. If a request `was_cut_off`, the receiver may
@@ -255,10 +203,9 @@ impl NotificationLog {
         has_peers: bool,
     ) {
         let key = &plan.log_key;
-        let Some(pending) = self.pending.get(key).filter(|it| !it.sent.is_empty()) else { return };
+        let Some(pending) = self.pending(key).filter(|it| !it.sent.is_empty()) else { return };
         let sent = pending.sent.clone();
-        self.put_pending(key, Pending { sent: Arc::default(), ..pending.clone() });
-        self.changes.push_back((key.clone(), Change::Pending(None)));
+        self.apply(now, key, Cause::Failed);
         match self.get(key) {
             _ if !was_cut_off => {}
             None => {
@@ -340,19 +287,7 @@ impl NotificationLog {
             // It was renewed or marked, so only its unconfirmed alerts can be news.
             (revision.firing, revision.resolved) = Default::default();
         }
-        if let Some(pending) = self.pending.remove(key).filter(|it| it.owed != plan.hashes.firing) {
-            let owed = without(&pending.owed, &plan.hashes.firing);
-            self.put_pending(
-                key,
-                Pending {
-                    since: now,
-                    oldest: owed.clone(),
-                    owed,
-                    sent: Arc::default(),
-                    follow_up: FollowUp::default(),
-                },
-            );
-        }
+        self.apply(now, key, Cause::Delivered(&plan.hashes.firing));
         self.changes.push_back((key.clone(), Change::Shared));
         match unseen {
             // A peer's entry from after the decision is newer than this notification.
@@ -369,17 +304,6 @@ impl NotificationLog {
                 self.entries.put(key.clone(), entry);
                 unseen
             }
-        }
-    }
-
-    /// Replaces the deferred recipients of an entry.
-    pub(super) fn set_deferred(&mut self, now: Timestamp, key: &Key, mut deferred: Vec<Deferred>) {
-        deferred.retain(|it| !it.pending.is_empty() || !it.outdated.is_empty());
-        if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
-        {
-            entry.notes_mut().deferred = deferred;
-            let expires_at = entry.expires_at.max(now);
-            self.renew(now, key, entry, expires_at);
         }
     }
 
@@ -477,7 +401,7 @@ impl NotificationLog {
         change: Change,
     ) -> bool {
         let mut firing = entry.firing.clone();
-        if let Some(old) = self.pending.get(key).and_then(|_| self.get(key)) {
+        if let Some(old) = self.pending(key).and_then(|_| self.get(key)) {
             // A step stays owed if the entry only carries its alert over from the last one.
             let is_carried = |hash: u64| {
                 old.fires(hash)
@@ -491,18 +415,7 @@ impl NotificationLog {
         if entry.expires_at < now || !self.entries.put(key.clone(), entry) {
             return false;
         }
-
-        if let Some(old) = self.pending.get(key) {
-            let owed = without(&old.owed, &firing);
-            let is_as_old =
-                owed.len() == old.owed.len() || old.oldest.iter().any(|it| has(&owed, *it));
-            let (since, oldest) =
-                if is_as_old { (old.since, old.oldest.clone()) } else { (now, owed.clone()) };
-            self.put_pending(
-                key,
-                Pending { since, oldest, owed, sent: without(&old.sent, &firing), ..*old },
-            );
-        }
+        self.apply(now, key, Cause::Logged(&firing));
         self.changes.push_back((key.clone(), change));
         true
     }
@@ -640,14 +553,4 @@ pub(super) fn integration_data(
 ) -> BTreeMap<String, Value> {
     let entry = entry.filter(|_| reason != nflog::Reason::FirstNotification);
     entry.map(|it| it.data.clone()).unwrap_or_default()
-}
-
-/// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
-fn changed_by(plan: &Plan, entry: Option<&Notified>, earlier: &[u64]) -> Arc<[u64]> {
-    let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
-    let new = plan.hashes.firing.iter().filter(|it| !entry.is_open(**it));
-    let resolves = |hash: &&u64| plan.integration.send_resolved && entry.fires(**hash);
-    let changed: Vec<u64> =
-        new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();
-    union(earlier, &changed)
 }

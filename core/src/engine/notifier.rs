@@ -13,6 +13,7 @@ mod limit;
 mod news;
 mod on_call;
 mod pacing;
+mod page;
 mod peer_log;
 pub(crate) mod receiver_tests;
 mod recipients;
@@ -49,12 +50,12 @@ pub(super) use self::{
 use super::{
     context::Context,
     digest::is_digest,
-    notification_log::{Accepted, NotificationLog, is_same_integration},
+    notification_log::{Accepted, Cause, NotificationLog, is_same_integration},
     submission::Submission,
 };
 use crate::{
     cli::Settings,
-    client::Cause,
+    client,
     config::Config,
     decision_log::Note,
     delivery::{
@@ -346,7 +347,7 @@ impl Notifier {
         if open.as_ref().or(self.failed.get(&key)).is_some_and(|it| it.group != group) {
             return;
         }
-        cx.log.set_owed(cx.state.now.wall, &key, Arc::default(), None);
+        cx.log.apply(cx.state.now.wall, &key, Cause::Decided(Arc::default()));
         if let Some(open) = self.open.get_mut(&key) {
             open.is_withdrawn = true;
             self.deliveries.decide_now(open.id);
@@ -364,6 +365,10 @@ impl Notifier {
     pub(super) fn poll(&mut self, cx: &mut Context<'_>, ids: &mut Ids) -> Option<Report> {
         let now = cx.state.now.instant;
         loop {
+            while let Some((receiver, since)) = cx.log.pop_newly_due() {
+                let since = now.before(cx.state.now.wall.since(since));
+                self.fallbacks.on_due(since, cx.state.config, &receiver);
+            }
             if let Some(report) = self.reports.pop_front() {
                 return Some(report);
             }
@@ -554,7 +559,7 @@ impl Notifier {
                 && let Some(open) = self.open.remove(&key)
             {
                 self.deliveries.rekey(id, moved.group_key.clone());
-                cx.log.rekey(&key, &moved);
+                cx.log.apply(cx.state.now.wall, &key, Cause::Moved(&moved));
                 self.leases.forget(&key);
                 self.open.insert(moved.clone(), open);
                 key = moved;
@@ -648,7 +653,7 @@ impl Notifier {
             }
         } else {
             cx.log.end_attempts(now.wall, plan, finished.is_unsure, cx.has_peers());
-            cx.log.set_follow_up(&plan.log_key, FollowUp::default());
+            cx.log.apply(now.wall, &plan.log_key, Cause::Followed(FollowUp::default()));
         }
         if !self.audiences.is_empty() {
             self.audiences.remove(&open.id);
@@ -661,9 +666,9 @@ impl Notifier {
         }
         if let End::Failed { cause, .. } = finished.end {
             cx.log.keep_alive(now.wall, plan);
-            let failed_at = open
-                .failed_at
-                .or((finished.attempts > 0 && cause != Cause::RateLimited).then_some(now.instant));
+            let failed_at =
+                open.failed_at.or((finished.attempts > 0 && cause != client::Cause::RateLimited)
+                    .then_some(now.instant));
             self.failed.insert(plan.log_key.clone(), Open { failed_at, ..open });
         }
         if let Some(cluster) = cx.cluster
@@ -696,7 +701,7 @@ impl Notifier {
         let failed = store.as_mut().map(recipients::take_failed).unwrap_or_default();
         let (audience, mut deferred) = (self.audiences.get(&open.id), Vec::new());
         if audience.is_some() || !failed.is_empty() {
-            let old = cx.log.get(key).map(|it| it.notes().deferred.clone()).unwrap_or_default();
+            let old = cx.log.deferred(key).to_vec();
             let owed = cx.log.owed(key).iter().copied();
             let news: Vec<u64> = owed.filter(|it| has(&plan.hashes.firing, *it)).collect();
             let everybody = Audience::AllBut(Vec::new());
@@ -706,7 +711,7 @@ impl Notifier {
             deferred.retain_mut(|it| it.retain(|hash| has(&members, hash)));
         }
         if let Some(Audience::Only(..)) = audience {
-            return cx.log.set_deferred(now, key, deferred);
+            return cx.log.apply(now, key, Cause::Deferred(deferred));
         }
         let resolve_timeout = cx.state.config.resolve_timeout;
         let accepted = Accepted { plan, reason, store, deferred, has_peers, resolve_timeout };

@@ -39,7 +39,7 @@ pub(super) struct OnCall {
     heartbeats: HeartbeatMonitor,
     /// When acknowledgements run out, with their IDs.
     expiries: BTreeSet<(Timestamp, Arc<str>)>,
-    /// The alerts that were just acknowledged, whose pending steps are to be withdrawn.
+    /// The alerts that were just acknowledged, whose pages are to be withdrawn.
     acknowledged: Vec<u64>,
     /// Whether steps wait for the state of the peers.
     awaits_sync: bool,
@@ -128,9 +128,7 @@ impl OnCall {
                 } else {
                     self.expiries
                         .extend((now.wall < new.ends_at).then(|| (new.ends_at, new.id.clone())));
-                    if config.extensions().has_steps() {
-                        self.acknowledged.extend(&*new.alerts);
-                    }
+                    self.acknowledged.extend(&*new.alerts);
                 }
                 self.escalator.recheck(now.instant, config);
             }

@@ -3,7 +3,7 @@
 //! campana's own values are stored in the receiver data of an entry, under the keys below.
 //! Implementations that do not know a key pass it on.
 
-use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::time::Duration;
 
 use campana_integrations::nflog::DEFERRED;
@@ -117,8 +117,7 @@ pub(crate) fn decode_stored(
             entry.notes_mut().lineage.extend(has_peers.then_some(NEVER_NOTIFIED));
         }
         let owed = without(&sorted(owed.to_vec()).into(), &entry.firing);
-        let (sent, follow_up) = (Arc::default(), Default::default());
-        (!owed.is_empty()).then_some(Pending { since, oldest: owed.clone(), owed, sent, follow_up })
+        (!owed.is_empty()).then(|| Pending::new(since, owed))
     });
     ((entry.timestamp != NO_ENTRY).then_some(entry), pending)
 }

@@ -2,6 +2,7 @@
 
 use alloc::sync::Arc;
 
+use super::hashes::{has, without};
 use crate::time::Timestamp;
 
 /// A notification that has not been delivered yet. Hashes are ascending.
@@ -17,6 +18,25 @@ pub(crate) struct Pending {
     pub(crate) sent: Arc<[u64]>,
     /// The reasons to flush again after delivery. Only forecasts read this, and it is not stored.
     pub(crate) follow_up: FollowUp,
+}
+
+impl Pending {
+    /// Creates a notification that has had no attempt.
+    pub(crate) fn new(since: Timestamp, owed: Arc<[u64]>) -> Self {
+        let (sent, follow_up) = Default::default();
+        Self { since, oldest: owed.clone(), owed, sent, follow_up }
+    }
+
+    /// Returns the rest after some alerts were delivered. It counts from `now` if those were all
+    /// of the oldest ones.
+    pub(crate) fn without(&self, now: Timestamp, delivered: &[u64]) -> Self {
+        let (owed, sent) = (without(&self.owed, delivered), without(&self.sent, delivered));
+        if owed.len() == self.owed.len() || self.oldest.iter().any(|it| has(&owed, *it)) {
+            Self { owed, sent, ..self.clone() }
+        } else {
+            Self { sent, follow_up: self.follow_up, ..Self::new(now, owed) }
+        }
+    }
 }
 
 /// Why a group flushes again as soon as a notification is delivered.

@@ -11,7 +11,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Change, NotificationLog};
+use super::{Cause, Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -132,7 +132,8 @@ impl NotificationLog {
         if names.is_empty() {
             return Vec::new();
         }
-        let keys = self.entries.keys_of(group_key).chain(log::keys_of(&self.pending, group_key));
+        let keys =
+            self.entries.keys_of(group_key).chain(log::keys_of(self.ledger.pending(), group_key));
         let indexes: BTreeSet<_> =
             keys.filter_map(|it| names.binary_search(&it.receiver).ok()).collect();
         indexes.into_iter().map(|it| &names[it]).collect()
@@ -417,7 +418,7 @@ impl NotificationLog {
                 .copied()
                 .filter(|it| !from.get(it).is_some_and(|keys| keys.contains(&key)))
                 .collect();
-            self.set_owed(state.now.wall, &key, union(&own, &hashes), None);
+            self.apply(state.now.wall, &key, Cause::Decided(union(&own, &hashes)));
         }
         let orphans = orphans.into_iter().map(|(key, ids)| {
             let reason = if exists(&key) {

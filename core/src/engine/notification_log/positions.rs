@@ -6,7 +6,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Change, NotificationLog};
+use super::{Cause, Change, NotificationLog};
 use crate::{
     config::Config,
     nflog::{Key, Notified, notified::next},
@@ -86,14 +86,14 @@ impl NotificationLog {
             .all_pending()
             .filter_map(|(key, it)| Some((key.clone(), changes.destination(key)?, it.owed.clone())))
             .collect();
-        moves.iter().for_each(|(from, ..)| self.set_owed(now, from, Arc::default(), None));
+        moves.iter().for_each(|(from, ..)| self.apply(now, from, Cause::Decided(Arc::default())));
         if is_first {
             self.move_entries(now, &changes);
         }
         for (_, to, owed) in moves {
             // The entry may still be another integration's.
             self.mark_unconfirmed(now, &to, &owed);
-            self.add_owed(now, &to, &owed);
+            self.apply(now, &to, Cause::Due(&owed, now));
         }
     }
 

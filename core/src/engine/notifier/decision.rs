@@ -1,6 +1,6 @@
 //! The decision whether a notification is sent now, later or never.
 
-use alloc::{boxed::Box, collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{
@@ -19,7 +19,10 @@ use crate::{
     alert::{Mark, firing},
     delivery::{Basis, Plan},
     engine::{
-        context::Context, dispatcher, notification_log::integration_data, on_call,
+        context::Context,
+        dispatcher,
+        notification_log::{Cause, integration_data},
+        on_call,
         submission::hashes,
     },
     id::{DeliveryId, GroupId},
@@ -36,6 +39,8 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Send(Reason),
+    /// Send it in the attempt that this summary is about to make.
+    Join(Reason, DeliveryId),
     /// Decide again at that time; without one, when the wait is over.
     Wait(Wait, Option<Instant>),
     Skip(SkipReason),
@@ -117,103 +122,146 @@ impl Notifier {
 
     /// Brings a delivery's notification up to date, decides about it, and acts on the verdict.
     pub(super) fn decide(&mut self, cx: &mut Context<'_>, id: DeliveryId) {
-        let now = cx.state.now;
-        let Some(plan) = self.deliveries.plan(id).filter(|_| self.deliveries.is_undecided(id))
-        else {
-            return;
-        };
-        let mut plan = plan.clone();
+        let now = cx.state.now.wall;
+        let plan = self.deliveries.plan(id).filter(|_| self.deliveries.is_undecided(id));
+        let Some(mut plan) = plan.cloned() else { return };
         let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
-        cx.log.mark_refired(now.wall, |key| *key == plan.log_key);
+        cx.log.mark_refired(now, |key| *key == plan.log_key);
         let is_fresh = core::mem::take(&mut open.is_fresh);
+        let mut draft = self.redraft(cx, &mut open, &mut plan, is_fresh);
+        let need = need(cx, &plan, draft.as_ref());
+        let verdict = self.pass_gates(cx, &mut open, (&plan, draft.as_ref()), need);
+        let stored = self.prepare(cx, &open, (&plan, draft.as_ref()), verdict);
+        let warms_until = draft.as_ref().and_then(|it| it.warms_until);
+        if let Some(Draft { owed, audience, .. }) = draft.take() {
+            let cause = match verdict {
+                // A follow-up changes nothing for the integration as a whole.
+                _ if matches!(audience, Some(Audience::Only(..))) => Cause::Decided(owed),
+                Verdict::Send(_) => Cause::Attempted(owed, id, &plan),
+                Verdict::Join(_, summary) => Cause::Attempted(owed, summary, &plan),
+                Verdict::Wait(..) | Verdict::Skip(_) => Cause::Decided(owed),
+            };
+            cx.log.apply(now, &plan.log_key, cause);
+        }
+        if !is_fresh || open.resolution_follows {
+            cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
+        }
+        self.open.get_mut(&plan.log_key).into_iter().for_each(|it| *it = open);
+        self.act(cx, (&open, &plan), verdict, warms_until, stored);
+    }
+
+    /// Gives a plan the alerts and recipients that are due now. Returns `None` if it stays as it is.
+    #[inline]
+    fn redraft(
+        &mut self,
+        cx: &mut Context<'_>,
+        open: &mut Open,
+        plan: &mut Plan,
+        is_fresh: bool,
+    ) -> Option<Draft> {
         // If a peer delivered what the flush found, newer alerts are for the next flush: the first
         // member may be sending them right now.
         let is_current = is_fresh
             || !cx.has_peers()
             || self.cluster_wait(cx, open.since).is_none()
-                && has_news(cx, &plan, cx.log.owed(&plan.log_key));
-        let mut audience = None;
-        let draft = is_current.then(|| {
-            let old = (!is_fresh).then(|| plan.hashes.clone());
-            if !is_fresh {
-                self.refresh(cx, &open, &mut plan);
-            }
-            let draft = self.apply_rules(cx, &mut open, &mut plan, &[]);
-            if draft.has_deferred {
-                audience = self.choose_audience(cx, &open, &mut plan, &draft);
-            }
-            let new = &plan.hashes;
-            if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
-                // Services deduplicate retries by the tick, so other content needs another one.
-                Arc::make_mut(&mut plan.notification).tick = now.wall;
-            }
-            open.resolution_follows = draft.has_revived && (is_fresh || open.resolution_follows);
-            self.deliveries.renew(id, plan.notification.clone(), plan.hashes.clone(), plan.as_of);
-            draft
-        });
-        let entry = cx.log.get(&plan.log_key);
-        let is_follow_up = matches!(audience, Some(Audience::Only(..)));
-        let mut dedup_result = match &draft {
-            _ if is_follow_up && plan.hashes.firing.is_empty() => {
-                Decision::Notify(Reason::AllAlertsResolved)
-            }
-            _ if is_follow_up => Decision::Notify(Reason::NewAlertsAdded),
-            Some(draft) => dedup_draft(cx, &plan, entry, draft),
-            None => dedup(cx, &plan, entry, cx.log.owed(&plan.log_key)),
-        };
-        let warms_until = draft.as_ref().and_then(|it| it.warms_until);
-        self.throttles.leave_queue(id);
+                && has_news(cx, plan, cx.log.owed(&plan.log_key));
+        if !is_current {
+            return None;
+        }
+        let old = (!is_fresh).then(|| plan.hashes.clone());
+        if !is_fresh {
+            self.refresh(cx, open, plan);
+        }
+        let mut draft = self.apply_rules(cx, open, plan, &[]);
+        if !cx.log.deferred(&plan.log_key).is_empty() {
+            draft.audience = self.choose_audience(cx, open, plan, &draft);
+        }
+        let new = &plan.hashes;
+        if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
+            // Services deduplicate retries by the tick, so other content needs another one.
+            Arc::make_mut(&mut plan.notification).tick = cx.state.now.wall;
+        }
+        open.resolution_follows = draft.has_revived && (is_fresh || open.resolution_follows);
+        self.deliveries.renew(open.id, plan.notification.clone(), plan.hashes.clone(), plan.as_of);
+        Some(draft)
+    }
+
+    /// Passes a notification through the cluster's waits, the throttles and the limit, and reports
+    /// the result.
+    #[inline]
+    fn pass_gates(
+        &mut self,
+        cx: &mut Context<'_>,
+        open: &mut Open,
+        (plan, draft): (&Plan, Option<&Draft>),
+        mut need: Decision,
+    ) -> Verdict {
+        self.throttles.leave_queue(open.id);
         let limit = cx.state.config.limit(&plan.log_key.receiver);
         if limit.is_none() {
             open.admission = Admission::Undecided;
         }
-        let mut verdict = self.verdict(cx, &open, dedup_result, warms_until.is_some());
-        let (mut entry, mut summary) = (entry, None);
+        let is_warming = draft.is_some_and(|it| it.warms_until.is_some());
+        let mut verdict = self.verdict(cx, open, need, is_warming);
         if let (Some(limit), Verdict::Send(reason)) = (limit, verdict) {
-            (verdict, summary) =
-                self.apply_limit(cx, limit, &mut open, (&plan, reason), audience.as_ref());
-            entry = cx.log.get(&plan.log_key);
+            let audience = draft.and_then(|it| it.audience.as_ref());
+            verdict = self.apply_limit(cx, limit, open, (plan, reason), audience);
             if let Verdict::Skip(reason) = verdict {
-                dedup_result = Decision::Skip(reason);
+                need = Decision::Skip(reason);
             }
         }
-        self.report(&mut open, entry.is_some(), dedup_result, verdict);
-        let basis = Basis { wall: now.wall, entry: entry.map(|entry| entry.timestamp) };
-        let mut stored = match verdict {
-            Verdict::Send(reason) => integration_data(entry, reason),
-            Verdict::Wait(..) | Verdict::Skip(_) => BTreeMap::new(),
-        };
-        if matches!(verdict, Verdict::Send(_)) {
-            let owed = draft.as_ref().map(|it| &it.owed);
-            let mut news = news::collect(cx, &open, &plan, entry, owed, audience.as_ref());
+        self.report(open, cx.log.get(&plan.log_key).is_some(), need, verdict);
+        verdict
+    }
+
+    /// Gives a delivery the changes and the recipients of its next attempt. Returns the data for
+    /// the integration.
+    #[inline]
+    fn prepare(
+        &mut self,
+        cx: &Context<'_>,
+        open: &Open,
+        (plan, draft): (&Plan, Option<&Draft>),
+        verdict: Verdict,
+    ) -> BTreeMap<String, nflog::Value> {
+        let (mut stored, audience) = (BTreeMap::new(), draft.and_then(|it| it.audience.as_ref()));
+        if let Verdict::Send(reason) | Verdict::Join(reason, _) = verdict {
+            let entry = cx.log.get(&plan.log_key);
+            stored = integration_data(entry, reason);
+            let mut news = news::collect(cx, open, plan, entry, draft.map(|it| &it.owed), audience);
             if cx.state.config.takes_replies(&plan.log_key.receiver) {
-                news.reply_code = self.reply_code(cx, &plan);
+                news.reply_code = self.reply_code(cx, plan);
             }
-            self.deliveries.set_news(id, news);
-            if Pacing::applies_to(&plan.log_key) && summary.is_none() {
-                self.pacing.on_send(cx, &self.deliveries, id);
+            self.deliveries.set_news(open.id, news);
+            if Pacing::applies_to(&plan.log_key) && verdict == Verdict::Send(reason) {
+                self.pacing.on_send(cx, &self.deliveries, open.id);
             }
         }
         if let Some(audience) = audience {
             audience.write(&mut stored);
-            self.audiences.insert(id, audience);
+            self.audiences.insert(open.id, audience.clone());
         } else if !self.audiences.is_empty() {
-            self.audiences.remove(&id);
+            self.audiences.remove(&open.id);
         }
-        if let Some(draft) = draft {
-            let attempt = (matches!(verdict, Verdict::Send(_)) && !is_follow_up)
-                .then_some((summary.unwrap_or(id), &plan));
-            cx.log.set_owed(now.wall, &plan.log_key, draft.owed, attempt);
-        }
-        if !is_fresh || open.resolution_follows {
-            cx.log.set_follow_up(&plan.log_key, open.follow_up());
-        }
-        if let Some(stored) = self.open.get_mut(&plan.log_key) {
-            *stored = open;
-        }
+        stored
+    }
+
+    /// Lets a delivery make its attempt, wait or end.
+    #[inline]
+    fn act(
+        &mut self,
+        cx: &mut Context<'_>,
+        (open, plan): (&Open, &Plan),
+        verdict: Verdict,
+        warms_until: Option<Instant>,
+        stored: BTreeMap<String, nflog::Value>,
+    ) {
+        let (now, id) = (cx.state.now, open.id);
+        let basis =
+            Basis { wall: now.wall, entry: cx.log.get(&plan.log_key).map(|it| it.timestamp) };
         let decision = match verdict {
-            Verdict::Send(_) if summary.is_some() => return self.deliveries.attach(id, basis),
-            Verdict::Wait(Wait::Limit, _) => return self.deliveries.wait(id, None),
+            Verdict::Join(..) => return self.deliveries.attach(id, basis),
+            Verdict::Wait(Wait::Limit, until) => return self.deliveries.wait(id, until),
             Verdict::Send(reason) => Decision::Notify(reason),
             Verdict::Skip(reason) => Decision::Skip(reason),
             // The delivery ends, so that it does not delay other alerts. The group flushes again.
@@ -251,7 +299,7 @@ impl Notifier {
         draft: &Draft,
     ) -> Option<Audience> {
         let (now, limit) = (cx.state.now.wall, self.gives_up_after(cx, plan));
-        let mut deferred = cx.log.get(&plan.log_key)?.notes().deferred.clone();
+        let mut deferred = cx.log.deferred(&plan.log_key).to_vec();
         let expired = plan
             .notification
             .alerts
@@ -262,7 +310,7 @@ impl Notifier {
         self.abandon(plan, lost.cloned().collect());
         let expired = sorted(expired.map(|it| it.hash).collect());
         deferred.retain_mut(|it| it.retain(|hash| !has(&expired, hash)));
-        cx.log.set_deferred(now, &plan.log_key, deferred);
+        cx.log.apply(now, &plan.log_key, Cause::Deferred(deferred));
 
         let entry = cx.log.get(&plan.log_key)?;
         let has_news = matches!(dedup_draft(cx, plan, Some(entry), draft), Decision::Notify(_));
@@ -335,8 +383,8 @@ impl Notifier {
             open.flush_again = group;
             open.resolution_follows |= draft.has_revived;
         }
-        cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
-        cx.log.set_follow_up(&plan.log_key, open.follow_up());
+        cx.log.apply(cx.state.now.wall, &plan.log_key, Cause::Decided(draft.owed));
+        cx.log.apply(cx.state.now.wall, &plan.log_key, Cause::Followed(open.follow_up()));
         (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
         // A resolution that waits for a summary must not delay an alert within the limit.
         let has_first_alert =
@@ -416,18 +464,15 @@ impl Notifier {
             on_call: &on_call,
         };
         let mut draft = rules.apply(plan);
-        draft.has_deferred = entry.is_some_and(|it| !it.notes().deferred.is_empty());
         if draft.owed.iter().any(|hash| !has(owed, *hash)) {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
-            self.fallbacks.on_owed(now.instant, cx.state.config, &plan.log_key.receiver);
         }
-        if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len()
-            || !on_call.quiet.is_empty()
-        {
+        let quiet = Vec::from_iter(on_call.alerts(|it| !it.repeats()));
+        if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len() || !quiet.is_empty() {
             // No repeat renews the entry, and a new member would notify again without it.
             cx.log.keep_alive(now.wall, plan);
-            cx.log.keep_carried(now.wall, plan, &on_call.quiet);
+            cx.log.keep_carried(now.wall, plan, &quiet);
         }
         if draft.keeps_resolved {
             cx.state.groups.hold(plan.flight);
@@ -447,6 +492,22 @@ impl Notifier {
             self.abandon(plan, core::mem::take(&mut draft.expired));
         }
         draft
+    }
+}
+
+/// Returns whether a plan has anything that its recipients lack. `draft` is its last revision.
+#[inline]
+fn need(cx: &Context<'_>, plan: &Plan, draft: Option<&Draft>) -> Decision {
+    let entry = cx.log.get(&plan.log_key);
+    match draft {
+        Some(Draft { audience: Some(Audience::Only(..)), .. }) if plan.hashes.firing.is_empty() => {
+            Decision::Notify(Reason::AllAlertsResolved)
+        }
+        Some(Draft { audience: Some(Audience::Only(..)), .. }) => {
+            Decision::Notify(Reason::NewAlertsAdded)
+        }
+        Some(draft) => dedup_draft(cx, plan, entry, draft),
+        None => dedup(cx, plan, entry, cx.log.owed(&plan.log_key)),
     }
 }
 

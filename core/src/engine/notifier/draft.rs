@@ -1,10 +1,15 @@
-//! Which alerts a notification has, and in which state: owed alerts are sent as firing, some are
-//! held back, and a peer's newer facts replace older local ones.
+//! Builds a notification: collects the facts about each [`Page`], and includes or leaves out its
+//! alert as [`Page::want`] says.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{on_call::OnCall, peer_log::PeerLog};
+use super::{
+    on_call::OnCall,
+    page::{Duty, Evidence, Page, Record, Want},
+    peer_log::PeerLog,
+    recipients::Audience,
+};
 use crate::{
     alert::{self, firing},
     delivery::Plan,
@@ -61,20 +66,8 @@ pub(super) struct Draft {
     pub(super) keeps_resolved: bool,
     /// Whether a firing alert is current enough to cause a repeat.
     pub(super) may_repeat: bool,
-    /// Whether some recipients lack an earlier notification.
-    pub(super) has_deferred: bool,
-}
-
-/// What happens to one alert of a notification.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Treatment {
-    /// It is included as it is.
-    Included,
-    /// It is owed, and is sent as firing.
-    Due,
-    /// It is left out, and keeps the group from being reported as resolved.
-    Withheld,
-    LeftOut,
+    /// The recipients of the next attempt, if some lack an earlier notification.
+    pub(super) audience: Option<Audience>,
 }
 
 impl Rules<'_> {
@@ -89,28 +82,32 @@ impl Rules<'_> {
             let is_old = copy.alert.updated_at <= state.downtime.period().start;
             let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
             let restored = stored.filter(|it| it.restored.is_unconfirmed);
-            let mut treatment = if copy.resolved {
+            let page = if copy.resolved {
                 self.resolved(&plan.log_key, copy, restored, &mut draft)
             } else {
-                self.firing(copy, restored, is_repeat_due, &mut draft)
+                self.firing(copy, restored, is_repeat_due)
             };
-            if treatment == Treatment::Due {
+            let want = page.want();
+            if matches!(want, Want::Fire | Want::FireAfterWarmUp) {
                 // One allocation, however many of the remaining alerts are due.
                 owed.reserve(alerts.len() - index);
                 owed.push(copy.hash);
                 draft.keeps_resolved |= copy.resolved;
-                if state.awaits_source(&copy.alert) {
+            }
+            draft.awaits_post |= matches!(page.evidence, Evidence::Awaited | Evidence::Stale);
+            match want {
+                Want::Fire => draft.has_revived |= copy.resolved,
+                Want::Repeat => draft.may_repeat = true,
+                Want::FireAfterWarmUp | Want::RepeatAfterWarmUp => {
                     draft.warm_until(state.downtime.warm_up_ends());
-                    draft.warming.push(copy.hash);
-                    treatment = Treatment::Withheld;
-                } else {
-                    draft.has_revived |= copy.resolved;
+                    draft.warming.extend((want == Want::FireAfterWarmUp).then_some(copy.hash));
                 }
+                Want::HoldForPost => draft.warm_until(state.downtime.awaits_posts_until()),
+                Want::List | Want::Hold | Want::Resolve | Want::Omit => {}
             }
-            is_open |= treatment == Treatment::Withheld;
-            if matches!(treatment, Treatment::Withheld | Treatment::LeftOut) {
-                left_out.push(copy.hash);
-            }
+            let holds = matches!(want, Want::FireAfterWarmUp | Want::Hold | Want::HoldForPost);
+            is_open |= holds;
+            left_out.extend((holds || want == Want::Omit).then_some(copy.hash));
         }
         owed.sort_unstable();
         if draft.has_revived || !left_out.is_empty() {
@@ -127,74 +124,60 @@ impl Rules<'_> {
         draft
     }
 
-    /// Decides about a firing alert. `restored` is the stored one, if it awaits its first post.
+    /// Returns the facts of a firing alert. `restored` is the stored one, if it awaits a post.
     fn firing(
         &self,
         copy: &NotificationAlert,
         restored: Option<&alert::Entry>,
         is_repeat_due: bool,
-        draft: &mut Draft,
-    ) -> Treatment {
-        let (state, hash) = (&self.cx.state, copy.hash);
+    ) -> Page {
+        let duty = self.on_call.duty(copy.hash);
+        let record = self.record(copy, duty);
+        // A repeat may be inhibited by now. The alerts that inhibit a restored one were restored too.
+        let may_warm = record != Record::Delivered || is_repeat_due && restored.is_none();
+        let is_warming = may_warm && self.cx.state.awaits_source(&copy.alert);
+        Page { evidence: self.evidence(copy, restored, record), record, duty, is_warming }
+    }
+
+    fn evidence(
+        &self,
+        copy: &NotificationAlert,
+        restored: Option<&alert::Entry>,
+        record: Record,
+    ) -> Evidence {
+        let (state, peers, hash) = (&self.cx.state, self.peers.as_ref(), copy.hash);
         let (memory, is_owed) =
             (restored.map(|it| it.restored).unwrap_or_default(), has(self.owed, hash));
         // The entry of a step lacks the alerts that had not reached it.
         let is_expected = !is_owed && !self.on_call.is_step_receiver;
-        if self.peers.as_ref().is_some_and(|it| {
+        if peers.is_some_and(|it| {
             it.overrules_firing(copy, memory, is_owed)
                 || is_expected && it.has_dropped(copy, memory)
         }) {
-            return Treatment::LeftOut;
+            return Evidence::Overruled;
         }
-        let hold = restored.filter(|_| !is_owed).and_then(|it| state.hold(it));
+        let current = if self.cx.is_synced { Evidence::Firing } else { Evidence::Doubtful };
+        let Some(restored) = restored else { return current };
+        let hold = state.hold(restored).filter(|_| !is_owed);
+        let is_stale = restored.is_stale(state.now.wall);
         if hold == Some(Hold::Muted) {
-            draft.warm_until(state.downtime.awaits_posts_until());
-            return Treatment::Withheld;
+            return Evidence::MutedAtStop;
         }
-        if !self.is_delivered(copy) {
-            // It was undelivered at the stop, but the receiver has had it since.
-            let was_delivered = || {
-                self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
-                    || self.peers.as_ref().is_some_and(|it| it.has_resolved_firing(copy))
-            };
-            let is_stale = hold == Some(Hold::Stale)
-                || !is_owed
-                    && restored.is_some_and(|it| it.is_stale(state.now.wall))
-                    && was_delivered();
-            draft.awaits_post |= is_stale;
-            if !is_stale && !has(&self.on_call.waiting, hash) {
-                return Treatment::Due;
-            }
-            let Some(entry) = self.entry.filter(|it| it.is_open(hash)) else {
-                return Treatment::LeftOut;
-            };
-            if is_stale && !entry.fires(hash) {
-                // Neither the receiver nor a sender is known to have it as firing.
-                let until = state.downtime.awaits_posts_until();
-                if state.now.instant >= until {
-                    return Treatment::LeftOut;
-                }
-                draft.warm_until(until);
-            }
-            return Treatment::Withheld;
-        }
-        let is_in_doubt = restored.is_some_and(|it| {
+        if record == Record::Delivered {
             let awaits_posts = state.now.wall < state.downtime.started_at() + RESEND_DELAY;
-            it.is_stale(state.now.wall)
-                || self
-                    .peers
-                    .as_ref()
-                    .is_some_and(|it| awaits_posts || it.is_left_to_peer(copy, memory))
-        });
-        if !is_in_doubt && self.cx.is_synced && !has(&self.on_call.quiet, hash) {
-            // It may be inhibited by now. The alerts that inhibit a restored one were restored too.
-            if is_repeat_due && restored.is_none() && state.awaits_source(&copy.alert) {
-                draft.warm_until(state.downtime.warm_up_ends());
-            } else {
-                draft.may_repeat = true;
-            }
+            let is_left = peers.is_some_and(|it| awaits_posts || it.is_left_to_peer(copy, memory));
+            return if is_stale || is_left { Evidence::Doubtful } else { current };
         }
-        Treatment::Included
+        // It was undelivered at the stop, but the receiver has had it since.
+        let was_delivered = || {
+            self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
+                || peers.is_some_and(|it| it.has_resolved_firing(copy))
+        };
+        match hold == Some(Hold::Stale) || !is_owed && is_stale && was_delivered() {
+            true if state.now.instant < state.downtime.awaits_posts_until() => Evidence::Awaited,
+            true => Evidence::Stale,
+            false => current,
+        }
     }
 
     /// As [`firing`](Self::firing), for a resolved alert.
@@ -204,42 +187,44 @@ impl Rules<'_> {
         copy: &NotificationAlert,
         restored: Option<&alert::Entry>,
         draft: &mut Draft,
-    ) -> Treatment {
+    ) -> Page {
         let (state, peers) = (&self.cx.state, self.peers.as_ref());
-        if has(self.owed, copy.hash)
-            && !self.is_delivered(copy)
-            && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)))
-        {
-            if state.now.wall <= copy.alert.ends_at.at + self.gives_up_after {
-                return Treatment::Due;
-            }
-            draft.expired.push(copy.clone());
-        }
+        let record = self.record(copy, Duty::Open);
+        let is_pending = has(self.owed, copy.hash)
+            && record != Record::Delivered
+            && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)));
+        let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.gives_up_after;
+        draft.expired.extend((is_pending && !is_missed).then(|| copy.clone()));
         let memory = restored.map(|it| it.restored).unwrap_or_default();
-        if peers.is_some_and(|it| it.fired_since_resolution(copy, memory)) {
+        let evidence = if is_missed {
+            Evidence::Missed
+        } else if peers.is_some_and(|it| it.fired_since_resolution(copy, memory)) {
             // The peer may leave before it resolves the alert.
             draft.keeps_resolved |= !firing::is_posted_resolved(&copy.alert);
             draft.disputed.extend(state.find(copy));
-            return Treatment::LeftOut;
-        }
+            Evidence::Overruled
+        } else {
+            Evidence::Resolved
+        };
         // Only the receiver of a route learns of alerts that it has never got, and only of those
         // that this process has seen.
-        let needs_firing =
-            restored.is_some() || self.on_call.is_step_receiver || self.group.is_none();
-        if needs_firing && !self.entry.is_some_and(|it| it.awaits(copy.hash)) {
-            return Treatment::LeftOut;
-        }
-        Treatment::Included
+        let is_own = restored.is_none() && !self.on_call.is_step_receiver && self.group.is_some();
+        let duty = if is_own { Duty::Open } else { Duty::Waiting };
+        Page { evidence, record, duty, is_warming: is_missed && state.awaits_source(&copy.alert) }
     }
 
     /// Returns whether the integration has got an alert's current firing, and all of its steps.
-    fn is_delivered(&self, copy: &NotificationAlert) -> bool {
-        self.entry.is_some_and(|it| it.fires(copy.hash))
-            && !has(self.resolving, copy.hash)
-            && !has(&self.on_call.escalated, copy.hash)
-            && !self.peers.as_ref().is_some_and(|it| {
-                it.is_earlier_firing(copy) && !has(&self.on_call.waiting, copy.hash)
-            })
+    fn record(&self, copy: &NotificationAlert, duty: Duty) -> Record {
+        let (Some(entry), hash) = (self.entry, copy.hash) else { return Record::Nothing };
+        if !entry.fires(hash) {
+            // A deferred recipient may lack only the resolution.
+            let is_open = if copy.resolved { entry.awaits(hash) } else { entry.is_open(hash) };
+            return if is_open { Record::Unconfirmed } else { Record::Nothing };
+        }
+        let is_earlier = has(self.resolving, hash)
+            || duty == Duty::Step
+            || duty.pages() && self.peers.as_ref().is_some_and(|it| it.is_earlier_firing(copy));
+        if is_earlier { Record::Earlier } else { Record::Delivered }
     }
 
     /// Returns whether the receiver has firing alerts that may not have been posted here yet.

@@ -64,10 +64,10 @@ impl Fallbacks {
         self.0.values().filter_map(|digest| digest.next_flush).min()
     }
 
-    /// Records that more alerts are owed to a receiver.
-    pub(super) fn on_owed(&mut self, now: Instant, config: &Config, receiver: &Arc<str>) {
+    /// Records that more alerts have been pending for a receiver `since` a time.
+    pub(super) fn on_due(&mut self, since: Instant, config: &Config, receiver: &Arc<str>) {
         let wake = |digest: &mut Digest| {
-            let due = (now + digest.after).max(digest.quiet_until);
+            let due = (since + digest.after).max(digest.quiet_until);
             digest.next_flush = earliest(digest.next_flush, Some(due));
         };
         self.0.get_mut(receiver).into_iter().for_each(wake);

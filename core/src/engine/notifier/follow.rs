@@ -135,7 +135,6 @@ impl Notifier {
             self.on_receipts(cx, id, &old, new.as_deref(), true);
         }
         let acknowledged = sorted(core::mem::take(&mut self.following.acknowledged));
-        receipts::withdraw(cx, &acknowledged);
         replies::close_acknowledged(cx, &acknowledged);
         self.send_notices(cx);
         self.send_handoffs(cx);
@@ -318,7 +317,7 @@ fn has_ended(cx: &Context<'_>, acknowledgement: &Arc<str>, hash: u64) -> bool {
     cx.records.acknowledgements().end_by_id(acknowledgement, hash).is_some_and(|it| it.holds())
 }
 
-fn is_acknowledged(cx: &Context<'_>, hash: u64) -> bool {
+pub(super) fn is_acknowledged(cx: &Context<'_>, hash: u64) -> bool {
     cx.records.acknowledgements().all_active(hash, cx.state.now.wall).next().is_some()
 }
 

@@ -84,7 +84,7 @@ impl Limits {
         open.admission == Admission::Undecided
             && open.group.is_some()
             && !is_resolution(reason)
-            && cx.log.get(&plan.log_key).is_none_or(|it| it.notes().deferred.is_empty())
+            && cx.log.deferred(&plan.log_key).is_empty()
             && self.is_full(cx.state.now.instant, &summary_key(plan), limit)
     }
 
@@ -112,8 +112,7 @@ impl Notifier {
         self.open.get(key).is_some_and(|it| it.admission == Admission::Summarized)
     }
 
-    /// Applies a limit to a notification that is ready to be sent. Also returns the summary whose
-    /// next attempt includes it, if any.
+    /// Applies a limit to a notification that is ready to be sent.
     #[cold]
     pub(super) fn apply_limit(
         &mut self,
@@ -122,8 +121,8 @@ impl Notifier {
         open: &mut Open,
         (plan, reason): (&Plan, Reason),
         audience: Option<&Audience>,
-    ) -> (Verdict, Option<DeliveryId>) {
-        let (now, alone) = (cx.state.now, (Verdict::Send(reason), None));
+    ) -> Verdict {
+        let (now, alone) = (cx.state.now, Verdict::Send(reason));
         let is_silent = plan.integration.sent_alerts(&plan.notification).next().is_none();
         // A fallback digest is a summary already.
         if open.admission == Admission::Alone || is_silent || open.group.is_none() {
@@ -150,7 +149,7 @@ impl Notifier {
             && due_at > now.wall
         {
             cx.log.keep_alive(now.wall, plan);
-            return (Verdict::Skip(SkipReason::RepeatNotDue { due_at }), None);
+            return Verdict::Skip(SkipReason::RepeatNotDue { due_at });
         }
         open.admission = Admission::Summarized;
         self.throttles.remove(now.instant, open.id);
@@ -161,8 +160,8 @@ impl Notifier {
         let destination = self.deliveries.job_for(plan).destination(now.wall);
         let scope = Scope { key, destination, audience };
         match self.join_summary(now.instant, scope, open.id, (plan, reason)) {
-            None => (Verdict::Wait(Wait::Limit, None), None),
-            summary => (Verdict::Send(reason), summary),
+            None => Verdict::Wait(Wait::Limit, None),
+            Some(summary) => Verdict::Join(reason, summary),
         }
     }
 }

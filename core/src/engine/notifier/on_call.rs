@@ -5,7 +5,8 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use super::{
     Notifier, Report,
     draft::{self, Draft},
-    follow::receipts,
+    follow::{is_acknowledged, receipts},
+    page::Duty,
 };
 use crate::{
     alert,
@@ -13,47 +14,54 @@ use crate::{
     delivery::Plan,
     engine::{
         context::Context,
-        notification_log::{alert_keys, group_key},
+        notification_log::{Cause, alert_keys, group_key},
         on_call,
     },
     id::GroupId,
     nflog::{
         Key,
-        hashes::{has, sorted, without},
+        hashes::{has, sorted},
     },
     on_call::escalation,
     route::Route,
 };
 
-/// The firing alerts of a notification that are treated specially. The hashes are ascending.
+/// The effect of acknowledgements, steps and shifts on a notification.
 #[derive(Debug, Default)]
 pub(super) struct OnCall {
     /// Whether the receiver gets the group's alerts only as steps.
     pub(super) is_step_receiver: bool,
-    /// The alerts with a step that is due and not delivered. They are sent even if the receiver has
-    /// had them before.
-    pub(super) escalated: Vec<u64>,
-    /// Whether one of these steps is more than the first notification of a person.
+    /// The duties other than [`Duty::Open`] for the firing alerts, by ascending hash.
+    duties: Vec<(u64, Duty)>,
+    /// Whether an overdue step is more than the first notification of a person.
     pub(super) is_escalation: bool,
-    /// The alerts that cause no repeat: they are acknowledged, or wait for a step to this receiver.
-    pub(super) quiet: Vec<u64>,
-    /// Those among them that wait for a step. Only an integration that has them gets them.
-    pub(super) waiting: Vec<u64>,
     /// Whether a step is overdue, but waits for the peers' state or for a post of its alert.
     pub(super) is_postponed: bool,
     /// Whether the receiver is the channel of a person who is no longer on call.
     pub(super) is_off_duty: bool,
-    /// Whether one of the quiet alerts is not acknowledged.
-    has_unacknowledged: bool,
 }
 
 impl OnCall {
+    #[inline]
+    pub(super) fn duty(&self, hash: u64) -> Duty {
+        let index = self.duties.binary_search_by_key(&hash, |it| it.0);
+        index.map_or(Duty::Open, |it| self.duties[it].1)
+    }
+
+    /// Returns the alerts whose duty has a property, ascending.
+    pub(super) fn alerts(&self, has: impl Fn(Duty) -> bool) -> impl Iterator<Item = u64> {
+        self.duties.iter().filter(move |it| has(it.1)).map(|it| it.0)
+    }
+
     /// Returns why none of the firing alerts causes a repeat, if that is so.
     #[inline]
     pub(super) fn no_repeat(&self, plan: &Plan) -> Option<Note> {
         let firing = || plan.notification.alerts.iter().filter(|it| !it.resolved).count();
-        let note = if self.has_unacknowledged { Note::StepNotDue } else { Note::Acknowledged };
-        (!self.quiet.is_empty() && self.quiet.len() == firing()).then_some(note)
+        if self.duties.is_empty() || self.alerts(|it| !it.repeats()).count() < firing() {
+            return None;
+        }
+        let mut unacknowledged = self.alerts(|it| matches!(it, Duty::Waiting | Duty::Elsewhere));
+        Some(if unacknowledged.next().is_some() { Note::StepNotDue } else { Note::Acknowledged })
     }
 }
 
@@ -62,7 +70,7 @@ impl Notifier {
     /// successor. Firing alerts get there as steps.
     #[cold]
     pub(super) fn hand_over(
-        &mut self,
+        &self,
         cx: &mut Context<'_>,
         id: GroupId,
         plan: &mut Plan,
@@ -87,8 +95,7 @@ impl Notifier {
             let lacks =
                 |hash: &u64| entry.is_none_or(|it| !it.fires(*hash) && !has(&it.resolved, *hash));
             let lacking = Vec::from_iter(moved.iter().copied().filter(lacks));
-            cx.log.add_owed(now.wall, &key, &lacking);
-            self.fallbacks.on_owed(now.instant, config, &key.receiver);
+            cx.log.apply(now.wall, &key, Cause::Due(&lacking, now.wall));
         }
         draft::change(plan, &moved, &[]);
         draft.has_revived = false;
@@ -128,8 +135,7 @@ impl Notifier {
         found.is_off_duty = is_off_duty;
         for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
             let (hash, stored) = (copy.hash, || cx.state.find(copy).map(|id| cx.state.alert(id)));
-            let is_acknowledged =
-                cx.records.acknowledgements().all_active(hash, now).next().is_some();
+            let is_acknowledged = is_acknowledged(cx, hash);
             let steps = source.map(|it| schedule.steps(it, hash, &copy.alert)).unwrap_or_default();
             let (due_at, step) = schedule.last_due(&steps, &recipient).unzip();
             let first = step.filter(|it| it.is_first());
@@ -146,7 +152,6 @@ impl Notifier {
             let is_postponed = is_overdue && !has(owed, hash) && is_in_doubt();
             found.is_escalation |= is_overdue && !is_postponed && first.is_none();
             found.is_postponed |= is_postponed;
-            found.escalated.extend((is_overdue && !is_postponed).then_some(hash));
             let waits = if is_step_receiver {
                 // A pending step survives a new firing, but not an end that the peers have handled.
                 let stays = || {
@@ -167,23 +172,33 @@ impl Notifier {
                 let failed = self.replaced_receiver(key).filter(|_| is_acknowledged);
                 failed.is_some_and(|it| stored().is_some_and(|alert| !lacks_first(cx, alert, it)))
             };
-            if waits || is_acknowledged {
-                found.has_unacknowledged |= !is_acknowledged;
-                found.quiet.push(hash);
-                found.waiting.extend(waits.then_some(hash));
-            }
+            let duty = match (waits, is_acknowledged) {
+                (true, true) => Duty::Withdrawn,
+                (true, false) if is_off_duty => Duty::Elsewhere,
+                (true, false) => Duty::Waiting,
+                (false, true) => Duty::Acknowledged,
+                (false, false) if is_overdue && !is_postponed => Duty::Step,
+                (false, false) => continue,
+            };
+            found.duties.push((hash, duty));
         }
-        found.escalated.sort_unstable();
-        found.quiet.sort_unstable();
-        found.waiting.sort_unstable();
+        found.duties.sort_unstable_by_key(|it| it.0);
         found
     }
 
-    /// Withdraws the pending steps of alerts that were acknowledged: for every integration, every
-    /// deferred recipient and every fallback receiver. Poll afterwards.
-    pub(in crate::engine) fn withdraw_steps(&mut self, cx: &mut Context<'_>, hashes: Vec<u64>) {
-        let (now, config, hashes) = (cx.state.now.wall, cx.state.config, sorted(hashes));
-        let mut steps: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
+    /// Withdraws the pages of alerts that were acknowledged, from every integration, deferred
+    /// recipient and fallback receiver: steps, and retries after a failed receipt. Poll afterwards.
+    pub(in crate::engine) fn withdraw_acknowledged(
+        &mut self,
+        cx: &mut Context<'_>,
+        hashes: Vec<u64>,
+    ) {
+        let (config, hashes) = (cx.state.config, sorted(hashes));
+        let has_steps = config.extensions().has_steps();
+        if !has_steps && cx.records.messages().is_empty() {
+            return;
+        }
+        let mut pages: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
         for (_, alert) in cx.state.alerts.iter().filter(|(_, it)| has(&hashes, it.nflog_hash)) {
             let hash = alert.nflog_hash;
             let is_step = |key: &Key| {
@@ -193,28 +208,28 @@ impl Notifier {
                     || has(cx.log.owed(key), hash)
                         && cx.log.get(key).is_some_and(|it| it.fires(hash))
             };
-            let digests = self.fallbacks.keys(config).filter(|it| !lacks_first(cx, alert, it.0));
-            for key in alert_keys(config, alert).filter(is_step).chain(digests.map(|it| it.1)) {
-                steps.entry(key).or_default().push(hash);
+            let own = alert_keys(config, alert).map(|key| (is_step(&key), key));
+            let digests = self.fallbacks.keys(config);
+            let digests = digests.map(|(failed, key)| (!lacks_first(cx, alert, failed), key));
+            for (is_step, key) in own.chain(digests).filter(|it| cx.log.is_pending(&it.1, hash)) {
+                let is_retry = || is_acknowledged(cx, hash) && receipts::has_failed(cx, &key, hash);
+                if has_steps && is_step || is_retry() {
+                    pages.entry(key).or_default().push(hash);
+                }
             }
         }
-        for (key, hashes) in steps {
-            let hashes = sorted(hashes);
-            let mut deferred =
-                cx.log.get(&key).map(|it| it.notes().deferred.clone()).unwrap_or_default();
-            deferred.iter_mut().for_each(|it| it.pending.retain(|hash| !has(&hashes, *hash)));
-            cx.log.set_deferred(now, &key, deferred);
-            let Some(pending) = cx.log.pending(&key) else { continue };
-            let owed = without(&pending.owed, &hashes);
-            if owed.len() == pending.owed.len() {
-                continue;
-            }
-            // A queued notification has its content already.
-            self.deliveries.invalidate_decisions();
-            let is_settled = owed.is_empty() && self.failed.remove(&key).is_some();
-            cx.log.set_owed(now, &key, owed, None);
-            self.reports.extend(is_settled.then_some(Report::Settled(key)));
-        }
+        pages.into_iter().for_each(|(key, hashes)| self.withdraw_pages(cx, key, &sorted(hashes)));
+    }
+
+    /// Ends the pages of some alerts under a key, between two decisions. Poll afterwards.
+    fn withdraw_pages(&mut self, cx: &mut Context<'_>, key: Key, alerts: &[u64]) {
+        cx.log.apply(cx.state.now.wall, &key, Cause::Withdrawn(alerts));
+        // A queued notification has its content already.
+        self.deliveries.invalidate_decisions();
+        let is_settled = cx.log.owed(&key).is_empty()
+            && cx.log.deferred(&key).is_empty()
+            && self.failed.remove(&key).is_some();
+        self.reports.extend(is_settled.then_some(Report::Settled(key)));
     }
 }
 

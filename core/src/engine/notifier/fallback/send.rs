@@ -15,6 +15,7 @@ use crate::{
     engine::{
         context::Context,
         digest::{PREFIX, is_digest},
+        notification_log::Cause,
         notifier::{Notifier, peer_log::has_outlasted, retention::is_past_retention},
         submission::{NO_FLUSH, Submission, hashes},
     },
@@ -214,11 +215,8 @@ impl Notifier {
             handoff.map_or(FALLBACK_INTERVAL, |at| at.since(now.wall).min(FALLBACK_INTERVAL));
         digest.next_flush = earliest(next_due, is_active.then(|| now.instant + pause));
         let group_key = digest.group_key.clone();
-        for receiver in current.iter().filter(|_| !joined.is_empty()) {
-            receiver
-                .log_keys(group_key.clone())
-                .for_each(|key| cx.log.add_owed(now.wall, &key, &joined));
-            self.fallbacks.on_owed(now.instant, cx.state.config, &receiver.name);
+        for key in current.iter().flat_map(|it| it.log_keys(group_key.clone())) {
+            cx.log.apply(now.wall, &key, Cause::Due(&joined, now.wall));
         }
         group_key
     }

@@ -2,22 +2,17 @@
 
 use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 
-use super::{has_ended, integration_of, is_acknowledged, known, unanswered};
+use super::{has_ended, integration_of, known, unanswered};
 use crate::{
     alert::firing::POST_SPREAD,
     engine::{
         context::Context,
         naming::integration_id_of,
-        notification_log::{alert_keys, is_same_integration},
+        notification_log::{Cause, alert_keys, is_same_integration},
         notifier::{Notifier, Report},
     },
-    hash::Fingerprint,
     health::{Check, IntegrationKey},
-    nflog::{
-        Key,
-        hashes::{has, sorted, without},
-        notified::Deferred,
-    },
+    nflog::{Key, hashes::sorted},
     notify::{NotificationAlert, follow::Reference},
     on_call::message::{Message, MessageId, Receipt},
     time::Timestamp,
@@ -94,13 +89,16 @@ impl Notifier {
             };
             self.reports.push_back(Report::Undelivered(Box::new(report)));
             for (key, hashes) in self.current_keys(cx, id, new, &key) {
+                let (now, hashes) = (cx.state.now.wall, sorted(hashes));
                 // The peer may have tried again already.
                 let is_current =
                     cx.log.get(&key).is_some_and(|it| it.timestamp <= new.as_of + POST_SPREAD);
                 if new.has_reached_nobody() && (is_current || !is_from_peer) {
-                    self.reopen(cx, &key, &sorted(hashes), new);
+                    // They are pending as before the message, so `on_failure` counts from then.
+                    let since = new.pending_since.min(now);
+                    cx.log.apply(now, &key, Cause::Undelivered(&hashes, since));
                 } else if !is_from_peer {
-                    defer(cx, &key, hashes, &copy.to);
+                    cx.log.apply(now, &key, Cause::Missed(&hashes, &copy.to));
                 }
             }
         }
@@ -125,65 +123,14 @@ impl Notifier {
         }
         found
     }
-
-    /// Makes alerts pending as before the message, so that `on_failure` counts from the first one.
-    fn reopen(&mut self, cx: &mut Context<'_>, key: &Key, hashes: &[u64], message: &Message) {
-        let (now, since) = (cx.state.now, message.pending_since.min(cx.state.now.wall));
-        if cx.log.get(key).is_none_or(|entry| hashes.iter().any(|it| entry.fires(*it))) {
-            cx.log.mark_unconfirmed(now.wall, key, hashes);
-        }
-        cx.log.add_owed(since, key, hashes);
-        self.fallbacks.on_owed(
-            now.instant.before(now.wall.since(since)),
-            cx.state.config,
-            &key.receiver,
-        );
-    }
-}
-
-/// Makes alerts pending for one recipient.
-fn defer(cx: &mut Context<'_>, key: &Key, hashes: Vec<u64>, recipient: &str) {
-    let mut all = cx.log.get(key).map(|it| it.notes().deferred.clone()).unwrap_or_default();
-    let old = all.extract_if(.., |it| it.recipient == recipient).next().unwrap_or_default();
-    let pending = sorted([old.pending, hashes].concat());
-    all.push(Deferred { recipient: recipient.into(), pending, outdated: old.outdated });
-    cx.log.set_deferred(cx.state.now.wall, key, all);
-}
-
-/// Ends the retries that failed receipts have caused for alerts that were just acknowledged.
-pub(super) fn withdraw(cx: &mut Context<'_>, acknowledged: &[u64]) {
-    let (now, mut keys) = (cx.state.now.wall, BTreeMap::<Key, Vec<u64>>::new());
-    for &hash in acknowledged.iter().filter(|it| is_acknowledged(cx, **it)) {
-        for message in failures(cx, hash) {
-            let index = message.alerts.partition_point(|it| it.0 < hash);
-            let alert = message
-                .alerts
-                .get(index)
-                .and_then(|it| cx.state.alerts.find_hashed(Fingerprint(it.1), hash));
-            let current =
-                alert.into_iter().flat_map(|it| alert_keys(cx.state.config, cx.state.alert(it)));
-            let own = current
-                .filter(|it| is_same_integration(it, &message.key))
-                .chain([message.key.clone()]);
-            own.for_each(|it| keys.entry(it).or_default().push(hash));
-        }
-    }
-    for (key, hashes) in keys {
-        let mut all = cx.log.get(&key).map(|it| it.notes().deferred.clone()).unwrap_or_default();
-        all.iter_mut().for_each(|it| it.pending.retain(|hash| !has(&hashes, *hash)));
-        cx.log.set_deferred(now, &key, all);
-        cx.log.set_owed(now, &key, without(&cx.log.owed(&key).into(), &hashes), None);
-    }
 }
 
 /// Returns whether an integration has sent an alert's current firing in a message that failed.
 #[inline]
 pub(in crate::engine::notifier) fn has_failed(cx: &Context<'_>, key: &Key, hash: u64) -> bool {
-    !cx.records.messages().is_empty()
-        && failures(cx, hash).any(|it| is_same_integration(&it.key, key))
-}
-
-fn failures<'a>(cx: &'a Context<'_>, hash: u64) -> impl Iterator<Item = &'a Arc<Message>> {
-    let failed = cx.records.messages().naming(hash).filter(|it| it.1.failed().next().is_some());
-    failed.filter(move |it| !has_ended(cx, &it.0.acknowledgement(), hash)).map(|it| it.1)
+    cx.records.messages().naming(hash).any(|(id, it)| {
+        it.failed().next().is_some()
+            && is_same_integration(&it.key, key)
+            && !has_ended(cx, &id.acknowledgement(), hash)
+    })
 }

@@ -1,0 +1,217 @@
+//! The ledger: the pages that are due and have not been delivered.
+//!
+//! A *page* is one firing, due to one recipient, in one round. Until an integration accepts it, it
+//! is [`Pending`] under that integration's key, on this member only. If some of the integration's
+//! mailboxes or phone numbers accept it, it stays pending for the others as [`Deferred`], in the
+//! shared log entry. [`NotificationLog::apply`] makes every transition of both.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::{sync::Arc, vec::Vec};
+
+use super::{Change, NotificationLog};
+use crate::{
+    cow::Sorted,
+    delivery::Plan,
+    id::DeliveryId,
+    nflog::{
+        FollowUp, Key, Notified, Pending,
+        hashes::{has, sorted, union, with, without},
+        notified::Deferred,
+    },
+    time::Timestamp,
+};
+
+/// The pending notifications of this member.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Ledger {
+    pending: Sorted<Key, Pending>,
+    /// The receivers that have got more pending pages, each with the time at which they fell due.
+    newly_due: Vec<(Arc<str>, Timestamp)>,
+}
+
+/// A reason for the pages under one key to change. Alerts are given by their hashes, ascending.
+#[derive(Debug)]
+pub(in crate::engine) enum Cause<'a> {
+    /// A decision has found that exactly these alerts are pending.
+    Decided(Arc<[u64]>),
+    /// As `Decided`, and this delivery is about to send the plan. The alerts whose state that would
+    /// change at the receiver are recorded, in case the process dies before the response.
+    Attempted(Arc<[u64]>, DeliveryId, &'a Plan),
+    /// The attempts have ended without success.
+    Failed,
+    /// This member has delivered these alerts as firing.
+    Delivered(&'a [u64]),
+    /// A new log entry, which may be a peer's, has these alerts as delivered.
+    Logged(&'a [u64]),
+    /// The alerts fell due at this time outside of a decision, for example by a handoff.
+    Due(&'a [u64], Timestamp),
+    /// As `Due`, although the log entry may have them as delivered.
+    Undelivered(&'a [u64], Timestamp),
+    /// The alerts have not reached this mailbox or phone number.
+    Missed(&'a [u64], &'a str),
+    /// An attempt has left these recipients behind.
+    Deferred(Vec<Deferred>),
+    /// The pages of these alerts have ended, for every recipient.
+    Withdrawn(&'a [u64]),
+    /// A reload has given the group this key.
+    Moved(&'a Key),
+    /// The group flushes again after the delivery.
+    Followed(FollowUp),
+}
+
+impl Ledger {
+    pub(super) const fn pending(&self) -> &Sorted<Key, Pending> {
+        &self.pending
+    }
+
+    /// Continues with the pending notifications of another node.
+    pub(super) fn adopt(&mut self, pending: Sorted<Key, Pending>) {
+        self.pending = pending;
+    }
+
+    /// Sets a key's pending notification, or removes it if nothing is left of it.
+    pub(super) fn put(&mut self, key: &Key, pending: Pending) {
+        let ascends = |list: &[u64]| list.is_sorted_by(|a, b| a < b);
+        debug_assert!(ascends(&pending.owed) && ascends(&pending.sent), "{key}: {pending:?}");
+        if pending.owed.is_empty() && pending.sent.is_empty() {
+            self.pending.remove(key);
+        } else {
+            self.pending.put(key.clone(), pending, |_, _| true);
+        }
+    }
+}
+
+impl NotificationLog {
+    /// Applies a cause to the pages under a key.
+    pub(in crate::engine) fn apply(&mut self, now: Timestamp, key: &Key, cause: Cause<'_>) {
+        match cause {
+            Cause::Decided(owed) => self.set_pending(now, key, owed, None),
+            Cause::Attempted(owed, id, plan) => self.set_pending(now, key, owed, Some((id, plan))),
+            Cause::Failed => {
+                self.revise(key, |old| Pending { sent: Arc::default(), ..old.clone() });
+                self.changes.push_back((key.clone(), Change::Pending(None)));
+            }
+            // The entry that causes these two is journaled, and the pending alerts with it.
+            Cause::Delivered(firing) => {
+                if let Some(old) = self.ledger.pending.remove(key).filter(|it| *it.owed != *firing)
+                {
+                    self.ledger.put(key, Pending::new(now, without(&old.owed, firing)));
+                }
+            }
+            Cause::Logged(firing) => self.revise(key, |old| old.without(now, firing)),
+            Cause::Due(alerts, since) => {
+                self.set_pending(since, key, union(self.owed(key), alerts), None);
+                debug_assert!(alerts.iter().all(|it| has(self.owed(key), *it)));
+            }
+            Cause::Undelivered(alerts, since) => {
+                if self.get(key).is_none_or(|entry| alerts.iter().any(|it| entry.fires(*it))) {
+                    self.mark_unconfirmed(now, key, alerts);
+                }
+                self.apply(now, key, Cause::Due(alerts, since));
+            }
+            Cause::Missed(alerts, recipient) => {
+                let mut all = self.deferred(key).to_vec();
+                let old = all.extract_if(.., |it| it.recipient == recipient).next();
+                let Deferred { pending, outdated, .. } = old.unwrap_or_default();
+                let pending = sorted([&pending, alerts].concat());
+                all.push(Deferred { recipient: recipient.into(), pending, outdated });
+                self.set_deferred(now, key, all);
+            }
+            Cause::Deferred(all) => self.set_deferred(now, key, all),
+            Cause::Withdrawn(alerts) => {
+                let mut all = self.deferred(key).to_vec();
+                all.iter_mut().for_each(|it| it.pending.retain(|hash| !has(alerts, *hash)));
+                self.set_deferred(now, key, all);
+                if let Some(old) = self.pending(key) {
+                    self.set_pending(now, key, without(&old.owed, alerts), None);
+                }
+                debug_assert!(!alerts.iter().any(|it| self.is_pending(key, *it)));
+            }
+            Cause::Moved(to) => {
+                if let Some(pending) = self.ledger.pending.remove(key) {
+                    self.ledger.put(to, pending);
+                    self.changes.extend([key, to].map(|it| (it.clone(), Change::Pending(None))));
+                }
+            }
+            Cause::Followed(follow_up) => {
+                if self.pending(key).is_some_and(|it| it.follow_up != follow_up) {
+                    self.revise(key, |old| Pending { follow_up, ..old.clone() });
+                }
+            }
+        }
+    }
+
+    /// Returns whether an alert is pending under a key, for any of its recipients.
+    pub(in crate::engine) fn is_pending(&self, key: &Key, hash: u64) -> bool {
+        has(self.owed(key), hash) || self.deferred(key).iter().any(|it| has(&it.pending, hash))
+    }
+
+    /// Returns the recipients under a key that lack a notification which the others have got.
+    pub(in crate::engine) fn deferred(&self, key: &Key) -> &[Deferred] {
+        self.get(key).map_or(&[], |it| &it.notes().deferred)
+    }
+
+    /// Takes a receiver that has got more pending pages, with the time at which they fell due.
+    #[inline]
+    pub(in crate::engine) fn pop_newly_due(&mut self) -> Option<(Arc<str>, Timestamp)> {
+        self.ledger.newly_due.pop()
+    }
+
+    fn revise(&mut self, key: &Key, change: impl FnOnce(&Pending) -> Pending) {
+        if let Some(new) = self.pending(key).map(change) {
+            self.ledger.put(key, new);
+        }
+    }
+
+    /// Sets the pending alerts. They count from `since` unless others were pending already.
+    fn set_pending(
+        &mut self,
+        since: Timestamp,
+        key: &Key,
+        owed: Arc<[u64]>,
+        attempt: Option<(DeliveryId, &Plan)>,
+    ) {
+        let old = self.ledger.pending.get(key);
+        let mut sent = old.map_or_else(Arc::default, |old| old.sent.clone());
+        if let Some((_, plan)) = attempt {
+            sent = changed_by(plan, self.get(key), &sent);
+        }
+        let is_same = old
+            .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
+        if is_same {
+            return;
+        }
+        if owed.iter().any(|hash| old.is_none_or(|old| !has(&old.owed, *hash))) {
+            self.ledger.newly_due.push((key.receiver.clone(), since));
+        }
+        let new = match old {
+            Some(old) if !old.owed.is_empty() => Pending { owed, sent, ..old.clone() },
+            Some(old) => Pending { sent, follow_up: old.follow_up, ..Pending::new(since, owed) },
+            None => Pending { sent, ..Pending::new(since, owed) },
+        };
+        self.ledger.put(key, new);
+        self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
+    }
+
+    fn set_deferred(&mut self, now: Timestamp, key: &Key, mut deferred: Vec<Deferred>) {
+        deferred.retain(|it| !it.pending.is_empty() || !it.outdated.is_empty());
+        if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
+        {
+            entry.notes_mut().deferred = deferred;
+            let expires_at = entry.expires_at.max(now);
+            self.renew(now, key, entry, expires_at);
+        }
+    }
+}
+
+/// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
+fn changed_by(plan: &Plan, entry: Option<&Notified>, earlier: &[u64]) -> Arc<[u64]> {
+    let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
+    let new = plan.hashes.firing.iter().filter(|it| !entry.is_open(**it));
+    let resolves = |hash: &&u64| plan.integration.send_resolved && entry.fires(**hash);
+    let changed: Vec<u64> =
+        new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();
+    union(earlier, &changed)
+}

@@ -1,0 +1,164 @@
+//! The decision about one alert at one recipient, as a pure function of its facts.
+
+/// The facts about one alert at one integration.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Page {
+    pub(super) evidence: Evidence,
+    pub(super) record: Record,
+    pub(super) duty: Duty,
+    /// Whether the warm-up would hold a notification, because an inhibit rule could mute it.
+    pub(super) is_warming: bool,
+}
+
+/// The state of the alert, as far as this member knows it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Evidence {
+    Firing,
+    /// It fires, but a peer may know that it has ended.
+    Doubtful,
+    /// It is restored and past its own end, and its sender may still post it.
+    Awaited,
+    /// As `Awaited`, after the senders have had their time.
+    Stale,
+    /// It is restored, was muted at the stop, and its sender may still post it.
+    MutedAtStop,
+    /// A peer knows of a later change.
+    Overruled,
+    /// It has resolved while it was pending.
+    Missed,
+    Resolved,
+}
+
+/// The state of the alert at the integration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Record {
+    Nothing,
+    /// The receiver may or may not consider it firing.
+    Unconfirmed,
+    /// The receiver has got an earlier firing or round.
+    Earlier,
+    Delivered,
+}
+
+/// Whether the recipient is to be paged about the alert.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Duty {
+    /// Neither an acknowledgement nor a step applies.
+    #[default]
+    Open,
+    /// A step is overdue.
+    Step,
+    /// It is acknowledged, which stops repeats but not a first notification.
+    Acknowledged,
+    /// No step is due yet.
+    Waiting,
+    /// An acknowledgement has ended the page.
+    Withdrawn,
+    /// The page is somebody else's: the shift is over, or no fallback is needed.
+    Elsewhere,
+}
+
+/// The part that an alert has in the next notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Want {
+    /// It is pending, and is sent as firing.
+    Fire,
+    /// It is pending, and is left out until the warm-up ends.
+    FireAfterWarmUp,
+    /// It is listed as firing, and causes a repeat when one is due.
+    Repeat,
+    /// It is listed as firing, and causes the due repeat when the warm-up ends.
+    RepeatAfterWarmUp,
+    /// It is listed as firing, and causes nothing.
+    List,
+    /// It is left out, and keeps the group from being reported as resolved.
+    Hold,
+    /// As `Hold`, until its sender has had time to post it.
+    HoldForPost,
+    Resolve,
+    Omit,
+}
+
+impl Duty {
+    /// Returns whether an alert that the recipient lacks is pending.
+    pub(super) const fn pages(self) -> bool {
+        matches!(self, Self::Open | Self::Step | Self::Acknowledged)
+    }
+
+    /// Returns whether an alert that the recipient has is repeated.
+    pub(super) const fn repeats(self) -> bool {
+        matches!(self, Self::Open | Self::Step)
+    }
+}
+
+impl Page {
+    /// Returns what the recipient should get now.
+    #[inline]
+    pub(super) const fn want(self) -> Want {
+        use self::{Evidence::*, Record::*};
+        let Self { evidence, record, duty, is_warming } = self;
+        let (fire, repeat) = match is_warming {
+            true => (Want::FireAfterWarmUp, Want::RepeatAfterWarmUp),
+            false => (Want::Fire, Want::Repeat),
+        };
+        match (evidence, record) {
+            (Overruled, _) => Want::Omit,
+            (Missed, _) => fire,
+            (Resolved, Nothing) if !duty.pages() => Want::Omit,
+            (Resolved, _) => Want::Resolve,
+            (MutedAtStop, _) => Want::HoldForPost,
+            (Firing, Delivered) if duty.repeats() => repeat,
+            (_, Delivered) => Want::List,
+            (Firing | Doubtful, _) if duty.pages() => fire,
+            // The rest is not due, and matters only if the receiver may consider it firing.
+            (_, Nothing) | (Stale, Unconfirmed) => Want::Omit,
+            (Awaited, Unconfirmed) => Want::HoldForPost,
+            _ => Want::Hold,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duty::*, Evidence::*, Record::*, Want::*, *};
+
+    const RECORDS: [Record; 4] = [Nothing, Unconfirmed, Earlier, Delivered];
+    const ANY: &[Duty] = &[Open, Step, Acknowledged, Waiting, Withdrawn, Elsewhere];
+
+    /// The wants for each of [`RECORDS`], outside of the warm-up.
+    const TABLE: [(Evidence, &[Duty], [Want; 4]); 12] = [
+        (Firing, &[Open, Step], [Fire, Fire, Fire, Repeat]),
+        (Firing, &[Acknowledged], [Fire, Fire, Fire, List]),
+        (Firing, &[Waiting, Withdrawn, Elsewhere], [Omit, Hold, Hold, List]),
+        (Doubtful, &[Open, Step, Acknowledged], [Fire, Fire, Fire, List]),
+        (Doubtful, &[Waiting, Withdrawn, Elsewhere], [Omit, Hold, Hold, List]),
+        (Awaited, ANY, [Omit, HoldForPost, Hold, List]),
+        (Stale, ANY, [Omit, Omit, Hold, List]),
+        (MutedAtStop, ANY, [HoldForPost; 4]),
+        (Overruled, ANY, [Omit; 4]),
+        (Missed, ANY, [Fire; 4]),
+        (Resolved, &[Open, Step, Acknowledged], [Resolve; 4]),
+        (Resolved, &[Waiting, Withdrawn, Elsewhere], [Omit, Resolve, Resolve, Resolve]),
+    ];
+
+    #[test]
+    fn every_page_is_in_the_table() {
+        let mut pages = 0;
+        for (evidence, duties, wants) in TABLE {
+            for (&duty, (record, want)) in
+                duties.iter().flat_map(|it| RECORDS.into_iter().zip(wants).map(move |to| (it, to)))
+            {
+                let page = Page { evidence, record, duty, is_warming: false };
+                assert_eq!(page.want(), want, "{page:?}");
+                let delayed = match want {
+                    Fire => FireAfterWarmUp,
+                    Repeat => RepeatAfterWarmUp,
+                    other => other,
+                };
+                assert_eq!(Page { is_warming: true, ..page }.want(), delayed, "{page:?}");
+                pages += 1;
+            }
+        }
+        assert_eq!(pages, 8 * ANY.len() * RECORDS.len());
+    }
+}
