@@ -689,7 +689,7 @@ impl Deliveries {
                 let is_down = scope == FailureScope::Endpoint;
                 let backoff_max = if is_down { backoff::ENDPOINT_WAIT_MAX } else { RETRY_WAIT_MAX };
                 let wait = backoff::wait(delivery.attempts, backoff_max, &mut self.rng);
-                let at = now + wait.max(retry_after.unwrap_or_default());
+                let at = (attempted.began + wait).max(now + retry_after.unwrap_or_default());
                 delivery.state = State::Backoff;
                 self.emit(Effect::Attempted(attempted));
                 self.wait(id, Some(at));

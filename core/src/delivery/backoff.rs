@@ -17,7 +17,7 @@ pub(super) const ENDPOINT_WAIT_MAX: Duration = Duration::from_secs(4);
 /// The longest wait for a rate limit, whatever `Retry-After` says.
 pub(crate) const RATE_LIMIT_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// Returns the wait after attempt number `attempt` (from 1), counted from that attempt's end:
+/// Returns the wait after attempt number `attempt` (from 1), counted from that attempt's start:
 /// `500 ms × 1.5^(attempt−1)` ± 50 %, and at most 80 to 100 % of `max`.
 pub(super) fn wait(attempt: u32, max: Duration, rng: &mut Rng) -> Duration {
     let jitter = rng.next_unit();
