@@ -1,12 +1,20 @@
 //! The state that the notifier and on-call borrow from the node.
 
+use alloc::{sync::Arc, vec::Vec};
+
 use crate::{
+    alert::Alert,
     cluster::Cluster,
     engine::{notification_log::NotificationLog, state::StateRef},
     health::HealthTracker,
     id::GroupId,
-    nflog::Key,
-    on_call::{OnCallStore, escalation::Schedule},
+    nflog::{Key, hashes::sorted},
+    on_call::{
+        OnCallStore,
+        escalation::{DueStep, Recipient, Schedule},
+    },
+    route::Route,
+    time::Timestamp,
 };
 
 /// The state that the notifier and on-call borrow for one call.
@@ -33,6 +41,54 @@ impl Context<'_> {
 
     pub(super) fn schedule(&self) -> Schedule<'_> {
         self.state.config.step_schedule(self.records, self.state.now.wall)
+    }
+
+    /// Returns the last step of the receiver `source` that is due for a recipient, with its time.
+    #[inline]
+    pub(super) fn last_due(
+        &self,
+        (source, to): (&Arc<str>, &Recipient<'_>),
+        hash: u64,
+        alert: &Alert,
+    ) -> Option<(Timestamp, DueStep)> {
+        let schedule = self.schedule();
+        let steps = schedule.steps(source, hash, alert);
+        schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
+    }
+
+    /// Returns the other routes whose groups share the key of a group, and so its log entries.
+    /// Those that a time interval mutes are left out.
+    #[inline]
+    pub(super) fn twins(&self, id: GroupId) -> Vec<&Route> {
+        let (state, tree) = (&self.state, &self.state.config.tree);
+        let Some(group) = state.groups.get(id).filter(|it| state.groups.is_key_shared(&it.key))
+        else {
+            return Vec::new();
+        };
+        let routes = group.members.iter().flat_map(|it| state.alert(*it).routes.iter().copied());
+        let twins = routes
+            .filter(|it| *it != group.route && tree.route(*it).key == tree.route(group.route).key);
+        let twins = sorted(twins.collect()).into_iter().map(|it| tree.route(it));
+        twins.filter(|it| state.config.muted_by(it, state.now.wall).is_empty()).collect()
+    }
+
+    /// Returns whether a route notifies a receiver now: as its own, by a step, or as the channel of
+    /// a person on call.
+    pub(super) fn notifies(&self, route: &Route, receiver: &Arc<str>) -> bool {
+        let source = &route.receiver;
+        source == receiver
+            || self.state.config.extensions().split_step_receivers(source).0.contains(receiver)
+            || !self.schedule().recipient(Some(source), receiver, None).duties.is_empty()
+    }
+
+    /// Returns whether a group must leave a receiver's pages alone, because they are a twin's.
+    #[inline]
+    pub(super) fn is_left_to_twin(&self, id: GroupId, receiver: &Arc<str>) -> bool {
+        let (config, now) = (self.state.config, self.state.now.wall);
+        self.twins(id).iter().any(|it| self.notifies(it, receiver))
+            && self.state.groups.get(id).map(|it| config.tree.route(it.route)).is_some_and(|own| {
+                !self.notifies(own, receiver) || !config.muted_by(own, now).is_empty()
+            })
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.

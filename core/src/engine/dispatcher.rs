@@ -11,7 +11,7 @@ use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
 use core::time::Duration;
 
 use super::{
-    notification_log::NotificationLog,
+    notification_log::{Cause, NotificationLog},
     pipeline::Flush,
     state::{State, StateRef},
     submission::Submission,
@@ -111,10 +111,10 @@ pub(super) fn mute<'r>(
             receiver.integrations.iter().map(|it| it.log_key(group_key, &receiver.name)).collect();
         let closes = |id: &AlertId| {
             let entry = state.alert(*id);
-            // While it is owed it would be sent as firing, which muting must prevent.
+            // While it is pending it would be sent as firing, which muting must prevent.
             entry.alert.is_resolved(state.now.wall)
                 && keys.iter().any(|key| log.may_be_firing(key, entry.nflog_hash))
-                && !keys.iter().any(|key| has(log.owed(key), entry.nflog_hash))
+                && !keys.iter().any(|key| log.is_pending(key, entry.nflog_hash))
         };
         closing.extend(alerts.iter().copied().filter(closes));
     }
@@ -155,13 +155,13 @@ impl Dispatcher {
             let group_key = state.groups.get(id).expect("the group is flushing").key.clone();
             let keys = integrations.iter().map(|it| it.log_key(&group_key, &flush.route.receiver));
             let keys: Vec<_> = keys.collect();
-            let is_owed = |id: &AlertId| {
-                keys.iter().any(|key| has(log.owed(key), state.alert(*id).nflog_hash))
-            };
-            // After this flush they are no longer owed, and the next one can resolve them at the
+            let hashes = sorted(muted.iter().map(|id| state.alert(*id).nflog_hash).collect());
+            let is_pending = |hash: &u64| keys.iter().any(|key| log.is_pending(key, *hash));
+            // After this flush they are no longer pending, and the next one can resolve them at the
             // integrations that got them.
-            held = receiver.is_some_and(|it| it.resolve_muted) && muted.iter().any(is_owed);
+            held = receiver.is_some_and(|it| it.resolve_muted) && hashes.iter().any(is_pending);
             if held {
+                keys.iter().for_each(|key| log.apply(now, key, Cause::Withdrawn(&hashes)));
                 muted.clear();
                 state.groups.schedule_flush(id, state.now.instant + Duration::from_secs(1));
             }

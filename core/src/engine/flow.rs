@@ -452,7 +452,8 @@ impl Engine {
     fn withdraw(&mut self, now: Now, id: GroupId, receiver: Option<&Receiver>) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         let (Some(receiver), Some(group)) = (receiver, cx.state.groups.get(id)) else { return };
-        if notifier.has_pending() || cx.log.all_pending().next().is_some() {
+        let has_pending = notifier.has_pending() || cx.log.all_pending().next().is_some();
+        if has_pending && !cx.is_left_to_twin(id, &receiver.name) {
             let group_key = group.key.clone();
             for integration in &receiver.integrations {
                 notifier.withdraw(

@@ -6,6 +6,7 @@
 
 mod decision;
 mod draft;
+mod due;
 pub(crate) mod fallback;
 mod follow;
 pub(crate) mod lease;

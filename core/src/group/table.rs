@@ -487,6 +487,12 @@ impl Groups {
         self.by_key.contains(&xxh64(key.as_bytes()))
     }
 
+    /// Returns whether several groups have this key, as those of routes with equal matchers do.
+    #[inline]
+    pub(crate) fn is_key_shared(&self, key: &str) -> bool {
+        self.by_key.len() < self.len() && self.by_key.get(&xxh64(key.as_bytes())) > Some(&1)
+    }
+
     /// Returns all groups in the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = (GroupId, &Group)> {
         self.table.iter().map(|(index, group)| (GroupId(index), group))

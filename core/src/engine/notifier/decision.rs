@@ -448,6 +448,11 @@ impl Notifier {
         open.is_step = on_call.is_escalation;
         open.no_repeat = on_call.no_repeat(plan);
 
+        if on_call.is_off_duty {
+            let mut deferred = cx.log.deferred(&plan.log_key).to_vec();
+            deferred.iter_mut().for_each(|it| it.pending.clear());
+            cx.log.apply(now.wall, &plan.log_key, Cause::Deferred(deferred));
+        }
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
         let rules = Rules {
             cx,

@@ -5,11 +5,11 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use super::{
     Notifier, Report,
     draft::{self, Draft},
+    due::{self, routes},
     follow::{is_acknowledged, receipts},
     page::Duty,
 };
 use crate::{
-    alert,
     decision_log::Note,
     delivery::Plan,
     engine::{
@@ -23,7 +23,6 @@ use crate::{
         hashes::{has, sorted},
     },
     on_call::escalation,
-    route::Route,
 };
 
 /// The effect of acknowledgements, steps and shifts on a notification.
@@ -48,6 +47,17 @@ impl OnCall {
         index.map_or(Duty::Open, |it| self.duties[it].1)
     }
 
+    /// Adds an alert with the duty that it would have without an acknowledgement.
+    fn add(&mut self, cx: &Context<'_>, key: &Key, hash: u64, duty: Duty) {
+        let duty = match duty {
+            _ if !is_acknowledged(cx, hash) => duty,
+            // A phone that did not answer is not called again.
+            _ if duty.pages() && !receipts::has_failed(cx, key, hash) => Duty::Acknowledged,
+            _ => Duty::Withdrawn,
+        };
+        self.duties.extend((duty != Duty::Open).then_some((hash, duty)));
+    }
+
     /// Returns the alerts whose duty has a property, ascending.
     pub(super) fn alerts(&self, has: impl Fn(Duty) -> bool) -> impl Iterator<Item = u64> {
         self.duties.iter().filter(move |it| has(it.1)).map(|it| it.0)
@@ -70,7 +80,7 @@ impl Notifier {
     /// successor. Firing alerts get there as steps.
     #[cold]
     pub(super) fn hand_over(
-        &self,
+        &mut self,
         cx: &mut Context<'_>,
         id: GroupId,
         plan: &mut Plan,
@@ -97,6 +107,13 @@ impl Notifier {
             let lacking = Vec::from_iter(moved.iter().copied().filter(lacks));
             cx.log.apply(now.wall, &key, Cause::Due(&lacking, now.wall));
         }
+        let fallbacks = self
+            .fallbacks
+            .keys(config)
+            .filter(|it| due::leads_to(cx, &plan.log_key.receiver, it.0));
+        for key in Vec::from_iter(fallbacks.map(|it| it.1)) {
+            self.withdraw_pages(cx, key, &moved);
+        }
         draft::change(plan, &moved, &[]);
         draft.has_revived = false;
         cx.state.groups.schedule_flush(id, now.instant);
@@ -104,85 +121,30 @@ impl Notifier {
 
     #[inline]
     pub(super) fn on_call(&self, cx: &Context<'_>, group: Option<GroupId>, plan: &Plan) -> OnCall {
-        if on_call::is_in_use(cx.records, cx.state.config) {
-            self.find_on_call(cx, group, plan)
-        } else {
-            OnCall::default()
+        if !on_call::is_in_use(cx.records, cx.state.config) {
+            return OnCall::default();
         }
+        let mut found = match group.filter(|id| cx.has_group(*id, &plan.log_key)) {
+            Some(id) => of_group(cx, id, plan),
+            None => self.of_digest(cx, plan),
+        };
+        found.duties.sort_unstable_by_key(|it| it.0);
+        found
     }
 
-    fn find_on_call(&self, cx: &Context<'_>, group: Option<GroupId>, plan: &Plan) -> OnCall {
-        let (now, config, key) = (cx.state.now.wall, cx.state.config, &plan.log_key);
-        let group =
-            group.filter(|id| cx.has_group(*id, key)).and_then(|id| cx.state.groups.get(id));
-        let source = group.map(|it| &config.tree.route(it.route).receiver);
-        let (schedule, entry, owed) = (cx.schedule(), cx.log.get(key), cx.log.owed(key));
-        let is_step_receiver = source.is_some_and(|it| *it != key.receiver);
-        let mut found = OnCall { is_step_receiver, ..OnCall::default() };
-        let recipient = schedule.recipient(source, &key.receiver, entry);
-        let is_off_duty = !schedule.schedules.is_empty()
-            && match source {
-                Some(source) => {
-                    recipient.duties.is_empty()
-                        && !config
-                            .extensions()
-                            .split_step_receivers(source)
-                            .0
-                            .contains(&key.receiver)
-                }
-                None => self.fallbacks.is_off_duty(cx, key),
-            };
-        found.is_off_duty = is_off_duty;
+    /// Returns the duties of a fallback receiver, which end with those of the receiver it replaces.
+    fn of_digest(&self, cx: &Context<'_>, plan: &Plan) -> OnCall {
+        let (now, key, mut found) = (cx.state.now.wall, &plan.log_key, OnCall::default());
+        let (failed, is_off_duty) =
+            (self.replaced_receiver(key), self.fallbacks.is_off_duty(cx, key));
         for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
-            let (hash, stored) = (copy.hash, || cx.state.find(copy).map(|id| cx.state.alert(id)));
-            let is_acknowledged = is_acknowledged(cx, hash);
-            let steps = source.map(|it| schedule.steps(it, hash, &copy.alert)).unwrap_or_default();
-            let (due_at, step) = schedule.last_due(&steps, &recipient).unzip();
-            let first = step.filter(|it| it.is_first());
-            let is_overdue = due_at.is_some_and(|at| {
-                !escalation::is_delivered(entry, hash, at)
-                    || has(owed, hash)
-                        && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < at)
-            });
-            let is_in_doubt = || match first {
-                // A first notification waits only if the peers may have ended its count.
-                Some(first) => !cx.is_synced && first.since < cx.state.downtime.resumed_at(),
-                None => !cx.is_synced || stored().is_some_and(|it| it.is_stale(now)),
-            };
-            let is_postponed = is_overdue && !has(owed, hash) && is_in_doubt();
-            found.is_escalation |= is_overdue && !is_postponed && first.is_none();
-            found.is_postponed |= is_postponed;
-            let waits = if is_step_receiver {
-                // A pending step survives a new firing, but not an end that the peers have handled.
-                let stays = || {
-                    let resolution =
-                        entry.and_then(|it| it.resolution(hash)).filter(|it| it.was_delivered);
-                    has(owed, hash)
-                        && !is_acknowledged
-                        && resolution.map(|it| it.at) < cx.log.pending(key).map(|it| it.since)
-                        && stored().is_some_and(|it| !it.restored.is_unconfirmed)
-                };
-                is_postponed || is_off_duty || due_at.is_none() && !stays()
-            } else if is_off_duty && source.is_none() {
-                true
-            } else if is_acknowledged && receipts::has_failed(cx, key, hash) {
-                // A phone that did not answer is not called again.
-                true
-            } else {
-                let failed = self.replaced_receiver(key).filter(|_| is_acknowledged);
-                failed.is_some_and(|it| stored().is_some_and(|alert| !lacks_first(cx, alert, it)))
-            };
-            let duty = match (waits, is_acknowledged) {
-                (true, true) => Duty::Withdrawn,
-                (true, false) if is_off_duty => Duty::Elsewhere,
-                (true, false) => Duty::Waiting,
-                (false, true) => Duty::Acknowledged,
-                (false, false) if is_overdue && !is_postponed => Duty::Step,
-                (false, false) => continue,
-            };
-            found.duties.push((hash, duty));
+            let has_ended = is_off_duty
+                || failed.zip(cx.state.find(copy)).is_some_and(|(failed, id)| {
+                    due::last_page(cx, cx.state.alert(id), failed, &(now..now)).is_none()
+                });
+            let duty = if has_ended { Duty::Elsewhere } else { Duty::Open };
+            found.add(cx, key, copy.hash, duty);
         }
-        found.duties.sort_unstable_by_key(|it| it.0);
         found
     }
 
@@ -193,7 +155,7 @@ impl Notifier {
         cx: &mut Context<'_>,
         hashes: Vec<u64>,
     ) {
-        let (config, hashes) = (cx.state.config, sorted(hashes));
+        let (now, config, hashes) = (cx.state.now.wall, cx.state.config, sorted(hashes));
         let has_steps = config.extensions().has_steps();
         if !has_steps && cx.records.messages().is_empty() {
             return;
@@ -210,7 +172,8 @@ impl Notifier {
             };
             let own = alert_keys(config, alert).map(|key| (is_step(&key), key));
             let digests = self.fallbacks.keys(config);
-            let digests = digests.map(|(failed, key)| (!lacks_first(cx, alert, failed), key));
+            let has_ended = |failed| due::last_page(cx, alert, failed, &(now..now)).is_none();
+            let digests = digests.map(|(failed, key)| (has_ended(failed), key));
             for (is_step, key) in own.chain(digests).filter(|it| cx.log.is_pending(&it.1, hash)) {
                 let is_retry = || is_acknowledged(cx, hash) && receipts::has_failed(cx, &key, hash);
                 if has_steps && is_step || is_retry() {
@@ -233,21 +196,57 @@ impl Notifier {
     }
 }
 
-fn routes<'a>(cx: &'a Context<'_>, alert: &'a alert::Entry) -> impl Iterator<Item = &'a Route> {
-    alert.routes.iter().map(|it| cx.state.config.tree.route(*it))
-}
-
-/// Returns whether an alert's first notification is undelivered at `failed`, or at a receiver that
-/// falls back to it.
-fn lacks_first(cx: &Context<'_>, alert: &alert::Entry, failed: &str) -> bool {
-    let config = cx.state.config;
-    routes(cx, alert).any(|route| {
-        let first = config.receiver(&route.receiver);
-        let chain =
-            core::iter::successors(first, |it| config.receiver(&it.on_failure.as_ref()?.receiver));
-        let mut keys = first.into_iter().flat_map(|it| it.log_keys(group_key(route, alert)));
-        config.extensions().schedules.target(&route.receiver).is_none()
-            && chain.take(config.receivers.len()).any(|it| *it.name == *failed)
-            && !keys.any(|key| cx.log.get(&key).is_some_and(|it| it.fires(alert.nflog_hash)))
-    })
+/// Returns the duties of a receiver of a group. A page is due if it is for any route with the
+/// group's key, since those share the log entry.
+fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
+    let (now, key, schedule) = (cx.state.now.wall, &plan.log_key, cx.schedule());
+    let route = cx.state.config.tree.route(cx.state.groups.get(id).expect("it has the key").route);
+    let (entry, pending, twins) = (cx.log.get(key), cx.log.pending(key), cx.twins(id));
+    let routes = || twins.iter().copied().chain([route]);
+    let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, entry));
+    let (own, others) = (
+        recipient(&route.receiver),
+        Vec::from_iter(twins.iter().map(|it| recipient(&it.receiver))),
+    );
+    let mut found = OnCall {
+        is_step_receiver: routes().all(|it| it.receiver != key.receiver),
+        is_off_duty: own.1.duties.is_empty() && !routes().any(|it| cx.notifies(it, &key.receiver)),
+        ..OnCall::default()
+    };
+    for copy in plan.notification.alerts.iter().filter(|it| !it.resolved) {
+        let (hash, stored) = (copy.hash, || cx.state.find(copy).map(|id| cx.state.alert(id)));
+        let is_owed = pending.is_some_and(|it| has(&it.owed, hash));
+        let all = others.iter().chain([&own]);
+        let due = all.filter_map(|(source, to)| cx.last_due((source, to), hash, &copy.alert));
+        let due = due.max_by_key(|it| it.0);
+        let overdue = due.as_ref().filter(|(at, _)| {
+            !escalation::is_delivered(entry, hash, *at)
+                || is_owed && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < *at)
+        });
+        let is_postponed = !is_owed
+            && overdue.is_some_and(|(_, step)| match step.is_first() {
+                // A first notification waits only if the peers may have ended its count.
+                true => !cx.is_synced && step.since < cx.state.downtime.resumed_at(),
+                false => !cx.is_synced || stored().is_some_and(|it| it.is_stale(now)),
+            });
+        // A pending step survives a new firing, but not an end that the peers have handled.
+        let stays = || {
+            let resolution = entry.and_then(|it| it.resolution(hash)).filter(|it| it.was_delivered);
+            is_owed
+                && !is_acknowledged(cx, hash)
+                && resolution.map(|it| it.at) < pending.map(|it| it.since)
+                && stored().is_some_and(|it| !it.restored.is_unconfirmed)
+        };
+        let duty = match overdue {
+            _ if found.is_off_duty => Duty::Elsewhere,
+            Some(_) if !is_postponed => Duty::Step,
+            _ if !found.is_step_receiver => Duty::Open,
+            _ if is_postponed || due.is_none() && !stays() => Duty::Waiting,
+            _ => Duty::Open,
+        };
+        found.is_escalation |= duty == Duty::Step && overdue.is_some_and(|it| !it.1.is_first());
+        found.is_postponed |= is_postponed;
+        found.add(cx, key, hash, duty);
+    }
+    found
 }

@@ -165,7 +165,13 @@ impl Escalator {
             cx.state.groups.schedule_flush(id, at);
         }
         let receivers = named.iter().chain(&channels).filter_map(|name| config.receiver(name));
-        receivers.map(|it| (it, select(cx, id, it, flush.tick))).collect()
+        let mut selections = Vec::new();
+        for it in receivers {
+            if !cx.is_left_to_twin(id, &it.name) {
+                selections.push((it, select(cx, id, it, flush.tick)));
+            }
+        }
+        selections
     }
 
     /// Restarts the counts of the alerts that a mute covered until `at`. A flush notices only the
@@ -259,8 +265,7 @@ fn add_channels(
         let entry = cx.log.get(&key);
         let recipient = schedule.recipient(Some(source), &key.receiver, entry);
         firing(&cx.state, flush).any(|it| {
-            let steps = schedule.steps(source, it.nflog_hash, &it.alert);
-            let due = schedule.last_due(&steps, &recipient);
+            let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
             due.is_some_and(|(at, _)| !escalation::is_delivered(entry, it.nflog_hash, at))
         })
     };
@@ -304,9 +309,7 @@ pub(in crate::engine) fn select(
             .iter()
             .any(|(entry, owed)| entry.is_some_and(|it| it.awaits(*hash)) || has(owed, *hash))
             || !alert.is_resolved(now)
-                && schedule
-                    .last_due(&schedule.steps(&route.receiver, *hash, alert), &recipient)
-                    .is_some()
+                && cx.last_due((&route.receiver, &recipient), *hash, alert).is_some()
     };
     let mut alerts = group.members.to_vec();
     if receiver.name != route.receiver {
