@@ -839,6 +839,13 @@ impl Engine {
         self.storage.note_timer(now.instant, self.state.downtime().mark(now.wall));
     }
 
+    /// Records in the journal for how long the process has run, while waits depend on that.
+    fn note_run_length(&mut self, now: Now) {
+        if let Some(record) = self.state.pop_run_length(now.instant) {
+            self.storage.note_timer(now.instant, record);
+        }
+    }
+
     /// Returns the next output that waited for the journal, or the next append.
     fn poll_journal(&mut self) -> Option<Output> {
         if let Some((id, step)) = self.storage.next_step(self.now.instant) {
@@ -902,7 +909,7 @@ impl Engine {
     fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
         let image = Image {
             journal,
-            groups: [self.state.downtime().mark(now.wall)].into(),
+            groups: self.state.downtime().marks(now).collect(),
             alerts: self.state.alerts().snapshot(),
             silences: self.state.silences().table(),
             nflog: self.nflog().clone(),
@@ -1051,6 +1058,7 @@ impl Engine {
 
     /// Starts the maintenance rounds that are due.
     fn maintain(&mut self, now: Now) {
+        self.note_run_length(now);
         while let Some(round) = self.storage.pop_due(now.instant) {
             match round {
                 Round::SweepAlerts => self.begin_task(now, Task::SweepAlerts { next: 0 }),

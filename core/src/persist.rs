@@ -47,7 +47,10 @@ pub use self::{
     space::Volume,
     stream::decode_stream,
 };
-pub(crate) use self::{record::LastRun, space::Space};
+pub(crate) use self::{
+    record::{LastRun, RunLength},
+    space::Space,
+};
 use crate::{
     alert::{Alert, Entry},
     cow::{Snapshot, Sorted},

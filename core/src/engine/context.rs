@@ -52,7 +52,10 @@ impl Context<'_> {
         alert: &Alert,
     ) -> Option<(Timestamp, DueStep)> {
         let schedule = self.schedule();
-        let steps = schedule.steps(source, hash, alert);
+        let mut steps = schedule.steps(source, hash, alert);
+        if steps.is_empty() && self.state.awaits_source(alert) {
+            steps.extend(schedule.first_without_count(source, hash, alert));
+        }
         schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
     }
 

@@ -166,16 +166,12 @@ impl Dispatcher {
                 state.groups.schedule_flush(id, state.now.instant + Duration::from_secs(1));
             }
             for key in &keys {
-                let mut delivered = Vec::new();
                 for &id in &muted {
                     let entry = state.alerts.get_mut(id).expect("members are stored");
                     // Posted as resolved again, it rejoins its groups: it may be unmuted by then.
                     entry.is_unheard |= log.may_be_firing(key, entry.nflog_hash);
-                    if log.get(key).is_some_and(|it| has(&it.firing, entry.nflog_hash)) {
-                        delivered.push(entry.nflog_hash);
-                    }
                 }
-                log.mark_unconfirmed(now, key, &delivered);
+                log.reopen(now, key, if held { &[] } else { &hashes });
             }
         }
         let (pending, alerts) = (integrations.len() as u32, flush.alerts.len());

@@ -363,7 +363,7 @@ impl Engine {
             dispatcher::close_forgotten(&cx.state, cx.log, id);
         }
         let state = &mut cx.state;
-        notifier.withheld().on_flush(state, id);
+        notifier.withheld().on_flush(id);
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
         let mut in_progress = Dispatcher::flush_record(state, cx.log, id, &flush);
         // An alert that expired during the downtime stops inhibiting when the warm-up ends.

@@ -44,7 +44,7 @@ use crate::{
     nflog::{Log, Notified},
     notify::Integration,
     on_call::OnCallStore,
-    persist::{self, GroupMark, GroupState, LastRun, Saved},
+    persist::{self, GroupState, Saved},
     request::Request,
     rng::{Rng, Seed, Stream},
     silence::{self, Silence},
@@ -94,6 +94,7 @@ impl Engine {
         node.observers.configure(now, &config, &node.settings, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
+        node.note_run_length(now);
         node.on_call.start(&node.state.lend(now), &mut node.records);
         let Parts { cx, notifier, .. } = node.parts(now);
         notifier.resume_following(&cx);
@@ -522,9 +523,8 @@ impl Engine {
         // Of two alerts with the same labels the first one counts.
         saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
         saved.nflog = own.nflog;
-        let is_mark = |mark: &GroupMark| *mark == LastRun::MARK;
-        saved.groups.retain(|(mark, _)| is_mark(mark));
-        saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !is_mark(mark)));
+        saved.groups.retain(|(mark, _)| mark.is_of_process());
+        saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !mark.is_of_process()));
         saved
     }
 

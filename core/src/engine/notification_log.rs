@@ -478,6 +478,12 @@ impl NotificationLog {
         self.put(now, key, marked, Change::Shared);
     }
 
+    /// Marks those of some alerts as unconfirmed that an entry has as firing.
+    pub(super) fn reopen(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
+        let fires = |hash: &u64| self.get(key).is_some_and(|it| it.fires(*hash));
+        self.mark_unconfirmed(now, key, &Vec::from_iter(hashes.iter().copied().filter(fires)));
+    }
+
     /// Removes alerts, ascending, whose resolution will not be sent. Also limits the unconfirmed
     /// alerts outside the group, as a delivery would.
     pub(super) fn forget(

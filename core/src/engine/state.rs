@@ -5,6 +5,7 @@ mod expiries;
 mod grouping;
 mod replay;
 mod restored;
+mod runs;
 mod timers;
 
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};

@@ -236,6 +236,21 @@ impl<'a> Schedule<'a> {
         steps
     }
 
+    /// Returns the first notification of a person while the warm-up delays the count. It is pending
+    /// meanwhile, like that of any receiver.
+    pub(crate) fn first_without_count(
+        &self,
+        source: &Arc<str>,
+        hash: u64,
+        alert: &Alert,
+    ) -> Option<DueStep> {
+        self.schedules.target(source)?;
+        let end = self.records.count(source, hash).and_then(|it| it.end);
+        let step = DueStep::new(source, self.start(hash, Timestamp::EPOCH), Duration::ZERO);
+        let is_over = end.is_some_and(|it| it.holds() && alert.updated_at < it.at);
+        (!is_over).then_some(DueStep { since: self.now, ..step })
+    }
+
     /// Returns the time from which the steps of an alert count, if its count began `since`.
     #[inline]
     pub(crate) fn start(&self, hash: u64, since: Timestamp) -> Timestamp {

@@ -80,6 +80,39 @@ impl LastRun {
     }
 }
 
+/// The length of one of the last runs. Like [`LastRun`], it is stored as the timer of a group that
+/// does not exist. The runs take turns at [`SLOTS`](Self::SLOTS) such timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RunLength {
+    pub(crate) number: u32,
+    pub(crate) started_at: Timestamp,
+    /// In milliseconds, and never zero. The maximum stands for a run that outlasted all waits.
+    pub(crate) millis: u32,
+}
+
+impl RunLength {
+    pub(crate) const SLOTS: u32 = 32;
+
+    pub(crate) fn decode(&(mark, state): &(GroupMark, GroupState)) -> Option<Self> {
+        let (number, millis) = ((state.flushes >> 32) as u32, state.flushes as u32);
+        let run = Self { number, started_at: state.next_flush, millis };
+        (run.encode().0 == mark).then_some(run)
+    }
+
+    pub(crate) fn encode(self) -> (GroupMark, GroupState) {
+        let flushes = u64::from(self.number) << 32 | u64::from(self.millis);
+        let mark = GroupMark(u64::from(1 + self.number % Self::SLOTS));
+        (mark, GroupState { next_flush: self.started_at, flushes })
+    }
+}
+
+impl GroupMark {
+    /// Returns whether this is the mark of a [`LastRun`] or a [`RunLength`], and not of a group.
+    pub(crate) const fn is_of_process(self) -> bool {
+        self.0 <= RunLength::SLOTS as u64
+    }
+}
+
 impl Refreshed {
     /// Returns the compact record of a stored alert.
     pub fn of(entry: &Entry) -> Self {

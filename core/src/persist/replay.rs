@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use super::{
     Saved,
     garbage::{Collection, is_expired, needed_alerts},
-    record::{GroupMark, GroupState, LastRun, Record, Refreshed},
+    record::{GroupMark, GroupState, Record, Refreshed},
 };
 use crate::{
     alert::{Alert, fingerprints},
@@ -135,7 +135,7 @@ impl Replay {
     fn sweep(&mut self) {
         keep_newest(&mut self.timers);
         let Some(at) = self.collection.interval.map(|it| self.posted_at - it) else { return };
-        self.timers.retain(|(mark, it)| it.next_flush >= at || *mark == LastRun::MARK);
+        self.timers.retain(|(mark, it)| it.next_flush >= at || mark.is_of_process());
         self.nflog.retain(|(key, entry)| !is_expired(key, entry, at));
         self.added.retain(|key, entry| !is_expired(key, entry, at));
         self.renewed.retain(|_, ends_at| *ends_at >= at);

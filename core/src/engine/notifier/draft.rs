@@ -54,8 +54,6 @@ pub(super) struct Draft {
     pub(super) expired: Vec<NotificationAlert>,
     /// The resolved alerts that were left out because a peer has them as firing.
     pub(super) disputed: Vec<AlertId>,
-    /// The owed alerts that wait for the warm-up.
-    pub(super) warming: Vec<u64>,
     /// Until when the warm-up holds something back.
     pub(super) warms_until: Option<Instant>,
     /// Whether a post of a restored alert would make something due.
@@ -99,8 +97,7 @@ impl Rules<'_> {
                 Want::Fire => draft.has_revived |= copy.resolved,
                 Want::Repeat => draft.may_repeat = true,
                 Want::FireAfterWarmUp | Want::RepeatAfterWarmUp => {
-                    draft.warm_until(state.downtime.warm_up_ends());
-                    draft.warming.extend((want == Want::FireAfterWarmUp).then_some(copy.hash));
+                    draft.warm_until(state.downtime.warm_up_ends_for(&copy.alert));
                 }
                 Want::HoldForPost => draft.warm_until(state.downtime.awaits_posts_until()),
                 Want::List | Want::Hold | Want::Resolve | Want::Omit => {}
@@ -131,8 +128,16 @@ impl Rules<'_> {
         restored: Option<&alert::Entry>,
         is_repeat_due: bool,
     ) -> Page {
-        let duty = self.on_call.duty(copy.hash);
-        let record = self.record(copy, duty);
+        let mut duty = self.on_call.duty(copy.hash);
+        let mut record = self.record(copy, duty);
+        // A fallback gets a page only when that is overdue at the receiver which it replaces.
+        if self.group.is_none() && duty.pages() {
+            match (record, has(self.owed, copy.hash)) {
+                (Record::Unconfirmed, false) => duty = Duty::Elsewhere,
+                (Record::Delivered, true) => record = Record::Earlier,
+                _ => {}
+            }
+        }
         // A repeat may be inhibited by now. The alerts that inhibit a restored one were restored too.
         let may_warm = record != Record::Delivered || is_repeat_due && restored.is_none();
         let is_warming = may_warm && self.cx.state.awaits_source(&copy.alert);

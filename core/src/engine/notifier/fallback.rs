@@ -4,6 +4,7 @@
 //! A digest is a notification like any other, under a group key of its own. So it is muted,
 //! deduplicated, retried and shared between cluster members in the same way.
 
+mod overdue;
 pub(crate) mod send;
 
 use alloc::{
@@ -16,7 +17,7 @@ use alloc::{
 use core::time::Duration;
 
 use crate::{
-    config::Config,
+    config::{Config, Receiver},
     engine::{context::Context, dispatcher},
     id::AlertId,
     label::Labels,
@@ -27,9 +28,6 @@ use crate::{
 
 /// The minimum time between two searches for overdue alerts.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How long after a start a receiver has for alerts that are overdue from the last run.
-pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(2);
 
 /// The digests, by the name of the receiver that they replace.
 #[derive(Debug, Default)]
@@ -57,6 +55,41 @@ struct Digest {
 
 fn labels_of(receiver: &str) -> Labels {
     Labels::from_pairs([("undelivered", format!("{receiver} was not reached"))])
+}
+
+impl Digest {
+    /// Returns whether a member is muted for a receiver. The time intervals are those of the route
+    /// that has `failed`.
+    fn is_muted(
+        &self,
+        cx: &mut Context<'_>,
+        failed: &str,
+        to: Option<&Receiver>,
+        id: AlertId,
+    ) -> bool {
+        let (config, now) = (cx.state.config, cx.state.now.wall);
+        let mut routes = cx.state.alert(id).routes.iter().map(|it| config.tree.route(*it));
+        let route = routes.clone().find(|it| *it.receiver == *failed).or_else(|| routes.next());
+        route.is_none_or(|route| {
+            let key = (&self.group_key, to);
+            dispatcher::mute(&mut cx.state, cx.log, key, route, now, [id].into()).alerts.is_empty()
+        })
+    }
+
+    /// Marks the forwarded alerts that are muted as unconfirmed. If their pages are still
+    /// undelivered after the mute, they are forwarded again.
+    fn reopen_muted(&self, cx: &mut Context<'_>, failed: &Receiver, keys: &[Key]) {
+        let mut muted = Vec::new();
+        for &id in &self.members {
+            let entry = cx.state.alert(id);
+            let (hash, fires) = (entry.nflog_hash, !entry.alert.is_resolved(cx.state.now.wall));
+            if fires && self.forwarded.contains(&hash) && self.is_muted(cx, &failed.name, None, id)
+            {
+                muted.push(hash);
+            }
+        }
+        keys.iter().for_each(|key| cx.log.reopen(cx.state.now.wall, key, &muted));
+    }
 }
 
 impl Fallbacks {
@@ -133,28 +166,8 @@ impl Fallbacks {
         let Some((name, digest)) = self.find(group_key) else { return Arc::default() };
         let config = cx.state.config;
         let Some(receiver) = config.receiver(receiver) else { return Arc::default() };
-        let mut unmuted = Vec::new();
-        for &id in &digest.members {
-            // The time intervals are those of the route that failed.
-            let mut routes = cx.state.alert(id).routes.iter().map(|it| config.tree.route(*it));
-            let Some(route) =
-                routes.clone().find(|it| it.receiver == *name).or_else(|| routes.next())
-            else {
-                continue;
-            };
-            let (key, tick) = (&digest.group_key, cx.state.now.wall);
-            unmuted.extend(
-                dispatcher::mute(
-                    &mut cx.state,
-                    cx.log,
-                    (key, Some(receiver)),
-                    route,
-                    tick,
-                    [id].into(),
-                )
-                .alerts,
-            );
-        }
+        let mut unmuted = digest.members.clone();
+        unmuted.retain(|id| !digest.is_muted(cx, name, Some(receiver), *id));
         let reason = match cx
             .schedule()
             .roster()

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
-use super::{draft::Draft, fallback::STARTUP_GRACE};
+use super::draft::Draft;
 use crate::{
     engine::state::StateRef,
     id::{AlertId, GroupId},
@@ -16,14 +16,11 @@ const SOURCE_WAIT: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Withheld {
     groups: BTreeSet<GroupId>,
-    /// The owed alerts that the warm-up holds. They do not count as undeliverable until it ends.
-    warming: BTreeSet<u64>,
 }
 
 impl Withheld {
     pub(super) fn add(&mut self, state: &mut StateRef<'_>, group: GroupId, draft: &Draft) {
         self.groups.insert(group);
-        self.warming.extend(&draft.warming);
         draft.warms_until.into_iter().for_each(|at| state.groups.schedule_flush(group, at));
     }
 
@@ -32,20 +29,11 @@ impl Withheld {
         self.groups.is_empty()
     }
 
-    pub(super) fn is_warming(&self, hash: u64) -> bool {
-        self.warming.contains(&hash)
-    }
-
     /// Forgets a group whose flush decides again.
     #[inline]
-    pub(in crate::engine) fn on_flush(&mut self, state: &StateRef<'_>, group: GroupId) {
+    pub(in crate::engine) fn on_flush(&mut self, group: GroupId) {
         if !self.is_empty() {
             self.groups.remove(&group);
-        }
-        if !self.warming.is_empty()
-            && state.now.instant > state.downtime.warm_up_ends() + STARTUP_GRACE
-        {
-            self.warming.clear();
         }
     }
 

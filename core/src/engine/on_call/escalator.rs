@@ -244,7 +244,7 @@ fn firing<'a>(
 fn held_until(state: &StateRef<'_>, flush: &Flush<'_>) -> Option<Instant> {
     let ends = firing(state, flush).filter_map(|it| match state.hold(it)? {
         Hold::Muted => Some(state.downtime.awaits_posts_until()),
-        Hold::WarmUp => Some(state.downtime.warm_up_ends()),
+        Hold::WarmUp => Some(state.downtime.warm_up_ends_for(&it.alert)),
         Hold::Stale => None,
     });
     ends.min()

@@ -166,7 +166,11 @@ impl HeartbeatMonitor {
                         was_paused: false,
                     };
                     let last = stored.unwrap_or(Sign::Configured(now.wall)).at_most(now.wall);
-                    (last, grace_end(&heartbeat, now.wall), schedule)
+                    (
+                        last,
+                        now.wall + state.downtime.left_of(heartbeat.grace(), last.at()),
+                        schedule,
+                    )
                 }
             };
             // At once, because the next sweep would remove a record that has expired.

@@ -8,7 +8,10 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::{num::NonZeroU32, ops::Range, time::Duration};
 
-use super::expiries::{Expiries, second_after};
+use super::{
+    expiries::{Expiries, second_after},
+    runs::Runs,
+};
 use crate::{
     alert::{
         Alert, Entry, Restored, Store,
@@ -18,7 +21,7 @@ use crate::{
     hash::Fingerprint,
     id::AlertId,
     persist::{GroupMark, GroupState, LastRun},
-    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp},
+    time::{Deadline, Instant, Now, Reason, Stamp, Timestamp, earliest},
 };
 
 /// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
@@ -49,6 +52,7 @@ pub(in crate::engine) struct Downtime {
     /// When the process started, and when its warm-up ends.
     started_at: Timestamp,
     warm_up_ends: Instant,
+    runs: Runs,
     /// The last time in which the process did not run: it ends at the start, or after a pause.
     period: Range<Timestamp>,
     /// When the shutdown began.
@@ -90,6 +94,7 @@ impl Downtime {
             warm_up,
             started_at: now.wall,
             warm_up_ends: now.instant + warm_up,
+            runs: Runs::new(now),
             period: now.wall..now.wall,
             stopping_at: None,
             awaits_posts_until: now.instant + warm_up,
@@ -123,8 +128,10 @@ impl Downtime {
     }
 
     pub(in crate::engine) fn deadline(&self, now: Now) -> Option<Deadline> {
-        let at = Timestamp::from_parts(*self.wake_ups.first()?, 0);
-        Some(Deadline { at: now.instant + at.since(now.wall), reason: Reason::Group })
+        let wake_up = self.wake_ups.first().map(|it| Timestamp::from_parts(*it, 0));
+        let at =
+            earliest(wake_up.map(|at| now.instant + at.since(now.wall)), self.runs.next_write())?;
+        Some(Deadline { at, reason: Reason::Group })
     }
 
     /// Takes the wake-ups that are due. Returns `None` without one, else whether the process was
@@ -142,6 +149,35 @@ impl Downtime {
     /// Returns the record that the process is running.
     pub(in crate::engine) fn mark(&self, now: Timestamp) -> (GroupMark, GroupState) {
         LastRun { resumed_at: self.resumed_at(), until: self.stopping_at.unwrap_or(now) }.encode()
+    }
+
+    /// Returns that record and those of the last runs, for a checkpoint.
+    pub(in crate::engine) fn marks(
+        &self,
+        now: Now,
+    ) -> impl Iterator<Item = (GroupMark, GroupState)> {
+        [self.mark(now.wall)].into_iter().chain(self.runs.records(now.instant))
+    }
+
+    /// Continues the waits of the last runs. Heartbeats wait for `grace` at most.
+    pub(super) fn restore_runs(
+        &mut self,
+        timers: &[(GroupMark, GroupState)],
+        has_inhibit_rules: bool,
+        grace: Duration,
+    ) {
+        let warm_up = if has_inhibit_rules { self.warm_up } else { Duration::ZERO };
+        self.runs.restore(timers, warm_up.max(grace));
+    }
+
+    /// Returns the record of this run's length if it is due to be journaled.
+    pub(super) fn pop_run_length(&mut self, now: Instant) -> Option<(GroupMark, GroupState)> {
+        self.runs.pop_due(now)
+    }
+
+    /// Returns how much of a wait after the start is left for something that began `since`.
+    pub(in crate::engine) fn left_of(&self, period: Duration, since: Timestamp) -> Duration {
+        period - self.runs.served(period, since)
     }
 
     /// Records the start of a shutdown, during which posts are refused.
@@ -243,6 +279,11 @@ impl Downtime {
         self.warm_up_ends
     }
 
+    /// Returns the end of the warm-up for an alert, which earlier runs may have held already.
+    pub(in crate::engine) fn warm_up_ends_for(&self, alert: &Alert) -> Instant {
+        self.warm_up_ends.before(self.runs.served(self.warm_up, alert.starts_at.at))
+    }
+
     /// Returns the end of the warm-up for restored alerts, which also follows a pause.
     pub(in crate::engine) const fn awaits_posts_until(&self) -> Instant {
         self.awaits_posts_until
@@ -260,7 +301,7 @@ impl Downtime {
 
     /// Lets a fork continue the warm-up for restored alerts.
     pub(super) fn continue_warm_up(&mut self, now: Now, until: Timestamp) {
-        self.period = now.wall..now.wall;
+        (self.period, self.runs) = (now.wall..now.wall, Runs::new(now));
         self.awaits_posts_until = now.instant + until.since(now.wall);
     }
 
@@ -300,11 +341,12 @@ impl Downtime {
         } else {
             Some((alert.updated_at, alert.ends_at.at))
         };
+        let latest = self.warm_up_ends_for(alert);
         match last_post {
             Some((at, end)) if at >= self.resumed_at() => {
-                self.warm_up_ends.min(now.instant + end.since(now.wall))
+                latest.min(now.instant + end.since(now.wall))
             }
-            _ => self.warm_up_ends,
+            _ => latest,
         }
     }
 

@@ -13,7 +13,7 @@ use crate::{
     id::AlertId,
     map::Map,
     persist::{GroupMark, GroupState, LastRun},
-    time::{Now, Timestamp},
+    time::{Instant, Now, Timestamp},
 };
 
 /// Why an unmuted alert causes no notification for now.
@@ -48,8 +48,14 @@ impl StateRef<'_> {
     #[inline]
     pub(in crate::engine) fn awaits_source(&self, alert: &Alert) -> bool {
         self.now.instant < self.downtime.warm_up_ends()
-            && alert.starts_at.at < self.downtime.started_at()
-            && self.config.inhibit_rules.iter().any(|rule| rule.target.matches(&alert.labels))
+            && self.held_until(alert).is_some_and(|until| self.now.instant < until)
+    }
+
+    /// Returns until when the warm-up holds or has held an alert, if it does.
+    pub(in crate::engine) fn held_until(&self, alert: &Alert) -> Option<Instant> {
+        let is_held = alert.starts_at.at < self.downtime.started_at()
+            && self.config.inhibit_rules.iter().any(|rule| rule.target.matches(&alert.labels));
+        is_held.then(|| self.downtime.warm_up_ends_for(alert))
     }
 }
 
@@ -66,6 +72,9 @@ impl State {
         let posted_at = alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
         let restored = self.alerts.restore(alerts, now);
         restored.iter().for_each(|id| self.index_alert(*id));
+        let graces = self.config.extensions().heartbeats.as_slice().iter().map(|it| it.grace());
+        let has_rules = !self.config.inhibit_rules.is_empty();
+        self.downtime.restore_runs(timers, has_rules, graces.max().unwrap_or_default());
         // Earlier releases did not record when they stopped running.
         let last_run = LastRun::find(timers);
         last_run.inspect(|it| Downtime::restore(&mut self.alerts, *it, timers));
@@ -77,6 +86,14 @@ impl State {
     #[inline]
     pub(in crate::engine) fn wake_up(&mut self, now: Timestamp) -> Option<bool> {
         self.downtime.wake_up(now)
+    }
+
+    /// Returns the record of this run's length if it is due to be journaled.
+    pub(in crate::engine) fn pop_run_length(
+        &mut self,
+        now: Instant,
+    ) -> Option<(GroupMark, GroupState)> {
+        self.downtime.pop_run_length(now)
     }
 
     /// Returns whether an alert has expired since the last call. Most are renewed in time.

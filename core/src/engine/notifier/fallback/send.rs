@@ -1,29 +1,20 @@
-//! Finds the alerts that are overdue for a receiver, and submits their digests.
+//! Keeps the digests up to date, and submits them.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    format,
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::BTreeSet, format, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{CHECK_INTERVAL, Digest, STARTUP_GRACE, labels_of};
+use super::{CHECK_INTERVAL, Digest, labels_of, overdue::Overdue};
 use crate::{
-    alert::firing,
     config::{Config, Receiver},
     engine::{
         context::Context,
-        digest::{PREFIX, is_digest},
+        digest::PREFIX,
         notification_log::Cause,
-        notifier::{Notifier, peer_log::has_outlasted, retention::is_past_retention},
+        notifier::{Notifier, retention::is_past_retention},
         submission::{NO_FLUSH, Submission, hashes},
     },
     label::Labels,
-    nflog::{
-        Key,
-        hashes::{has, sorted},
-    },
+    nflog::{Key, Notified, hashes::sorted},
     notify::Notification,
     route::{GROUP_INTERVAL, REPEAT_INTERVAL},
     time::{Instant, earliest},
@@ -32,10 +23,6 @@ use crate::{
 /// Interval between digests to a fallback receiver. Alerts that become undeliverable in between are
 /// batched into the next digest.
 pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
-
-/// How long after this member's turn an alert waits if its receiver is known to be down. Its first
-/// attempt may still succeed.
-const FIRST_ATTEMPT_TIME: Duration = Duration::from_secs(2);
 
 impl Notifier {
     /// Applies the `on_failure` settings of a configuration.
@@ -147,135 +134,56 @@ impl Notifier {
         all: &[&Receiver],
     ) -> Arc<str> {
         let now = cx.state.now;
-        let mut owed = self.owed_to_all(cx, failed, &self.fallbacks.0[&failed.name]);
+        let turn = self.position_due_at(cx, now.instant).unwrap_or(now.instant);
+        let first_turn = self.position_due_at(cx, Instant::default()).unwrap_or(now.instant);
         let digest = self.fallbacks.0.get_mut(&failed.name).expect("it is due");
-        let keys: Vec<Key> =
-            all.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect();
-        let mut hashes = BTreeSet::new();
+        let [current, keys] = [current, all].map(|receivers| -> Vec<Key> {
+            receivers.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect()
+        });
+        digest.reopen_muted(cx, failed, &current);
+        let mut open = BTreeSet::new();
         for key in &keys {
-            hashes.extend(cx.log.owed(key));
-            if let Some(entry) = cx.log.get(key) {
-                let deferred = entry.notes().deferred.iter();
-                hashes.extend(entry.open());
-                hashes.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
+            let deferred = cx.log.deferred(key).iter();
+            open.extend(cx.log.owed(key));
+            open.extend(cx.log.get(key).into_iter().flat_map(Notified::open));
+            open.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
+        }
+        let wait = digest.after + turn.since(now.instant);
+        let mut overdue = Overdue::find(cx, failed, digest, (wait, first_turn), &open);
+        digest.forwarded.extend(&open);
+        digest.forwarded.retain(|hash| overdue.has(*hash));
+        let (mut members, mut joined, mut expired) = (Vec::new(), Vec::new(), Vec::new());
+        let is_idle = open.is_empty() && overdue.next().is_none_or(|at| at > now.instant);
+        for (id, entry) in cx.state.alerts.iter().take_while(|_| !is_idle) {
+            let (hash, is_open) = (entry.nflog_hash, open.contains(&entry.nflog_hash));
+            if is_open && is_past_retention(cx, &keys, entry) {
+                expired.push(hash);
+                continue;
             }
+            let joins = overdue.take(cx, digest, (&current, &keys), entry, is_open);
+            joined.extend(joins.then_some(hash));
+            members.extend((is_open || joins).then_some(id));
         }
-        digest.forwarded.extend(&hashes);
-        digest.forwarded.retain(|hash| owed.contains_key(hash));
-        // Once the receiver is known to be down, further alerts need not wait as long.
-        let is_overdue = |due: &Instant| *due <= now.instant;
-        let is_down = cx.health.is_failing(&failed.name)
-            && (!hashes.is_empty() || owed.values().any(is_overdue));
-        if is_down {
-            let saved = digest.after.saturating_sub(FIRST_ATTEMPT_TIME);
-            owed.values_mut().for_each(|due| *due = due.before(saved));
-        }
-        let overdue = |hash: &u64| owed.get(hash).is_some_and(is_overdue);
-        let (mut joined, mut expired) = (Vec::new(), Vec::new());
-        digest.members.clear();
-        if !hashes.is_empty() || owed.keys().any(overdue) {
-            for (id, entry) in cx.state.alerts.iter() {
-                let hash = entry.nflog_hash;
-                // A peer, or the last run, may have forwarded it.
-                let was_resolved = |key: &Key| {
-                    let start = firing::earliest_start(&entry.alert);
-                    cx.log.get(key).is_some_and(|it| {
-                        it.resolution(hash).is_some_and(|it| it.at >= start)
-                            || has_outlasted(it, hash, &entry.alert)
-                    })
-                };
-                let is_new = || {
-                    !entry.alert.is_resolved(now.wall)
-                        || !digest.forwarded.contains(&hash) && !keys.iter().any(was_resolved)
-                };
-                if hashes.contains(&hash) && is_past_retention(cx, &keys, entry) {
-                    expired.push(hash);
-                } else if hashes.contains(&hash) {
-                    digest.members.push(id);
-                } else if overdue(&hash) && is_new() {
-                    digest.members.push(id);
-                    joined.push(hash);
-                }
-            }
-        }
-        digest.hashes = digest.members.iter().map(|id| cx.state.alert(*id).nflog_hash).collect();
+        digest.hashes = members.iter().map(|id| cx.state.alert(*id).nflog_hash).collect();
+        digest.members = members;
         if !expired.is_empty() {
             let (expired, is_member) = (sorted(expired), |hash| digest.hashes.contains(&hash));
             keys.iter().for_each(|key| cx.log.forget(now.wall, key, &expired, is_member));
         }
         if !joined.is_empty() {
             digest.quiet_until = now.instant + FALLBACK_INTERVAL;
+            let joined = sorted(joined);
+            for key in &current {
+                cx.log.apply(now.wall, key, Cause::Due(&joined, now.wall));
+            }
         }
-        let waiting = owed.iter().filter(|(hash, _)| !overdue(hash)).map(|(_, due)| *due);
         let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);
-        let next_due = waiting.min().map(|due| due.max(not_before));
-        let is_active = !digest.members.is_empty() || !owed.is_empty();
+        let next_due = overdue.next_after(now.instant).map(|due| due.max(not_before));
+        let is_active = !digest.members.is_empty() || !overdue.is_empty();
         let handoff = cx.schedule().roster().next_selection(&digest.receiver, now.wall);
         let pause =
             handoff.map_or(FALLBACK_INTERVAL, |at| at.since(now.wall).min(FALLBACK_INTERVAL));
         digest.next_flush = earliest(next_due, is_active.then(|| now.instant + pause));
-        let group_key = digest.group_key.clone();
-        for key in current.iter().flat_map(|it| it.log_keys(group_key.clone())) {
-            cx.log.apply(now.wall, &key, Cause::Due(&joined, now.wall));
-        }
-        group_key
+        digest.group_key.clone()
     }
-
-    /// Returns the alerts that are owed to every integration of a receiver, each with the time at
-    /// which this member has been trying to deliver it for `after`.
-    fn owed_to_all(
-        &self,
-        cx: &Context<'_>,
-        failed: &Receiver,
-        digest: &Digest,
-    ) -> BTreeMap<u64, Instant> {
-        let (now, after) = (cx.state.now, digest.after);
-        let send_time = |since| self.position_due_at(cx, since).unwrap_or(now.instant);
-        let peer_wait = send_time(now.instant).since(now.instant);
-        // After a start, the receiver itself is tried first.
-        let first_due = send_time(Instant::default()) + after.min(STARTUP_GRACE);
-        let warm_due = cx.state.downtime.warm_up_ends() + after.min(STARTUP_GRACE);
-        let mut all = BTreeMap::new();
-        for (key, first) in cx.log.all_pending() {
-            let Some(receiver) = watched(cx.state.config, failed, digest, key) else { continue };
-            let keys =
-                receiver.integrations.iter().map(|it| it.log_key(&key.group_key, &receiver.name));
-            let Some(pending) = keys.map(|key| cx.log.pending(&key)).collect::<Option<Vec<_>>>()
-            else {
-                continue;
-            };
-            let since = pending.iter().map(|it| it.since).max().unwrap_or(first.since);
-            let due = (now.instant + (since + peer_wait + after).since(now.wall)).max(first_due);
-            for &hash in
-                first.owed.iter().filter(|hash| pending.iter().all(|it| has(&it.owed, **hash)))
-            {
-                let due = if self.withheld.is_warming(hash) { due.max(warm_due) } else { due };
-                all.entry(hash).and_modify(|old: &mut Instant| *old = due.min(*old)).or_insert(due);
-            }
-        }
-        all
-    }
-}
-
-/// Returns the receiver of a key, if its pending alerts count as failures of `failed`.
-fn watched<'a>(
-    config: &'a Config,
-    failed: &'a Receiver,
-    digest: &Digest,
-    key: &Key,
-) -> Option<&'a Receiver> {
-    if digest.watched.is_empty() {
-        return (key.receiver == failed.name).then_some(failed);
-    }
-    digest.watched.binary_search(&key.receiver).ok()?;
-    // The person may be on call for other teams too.
-    let leads_there = |name: &Arc<str>| {
-        *name == failed.name || config.extensions().has_step_to(name, &failed.name)
-    };
-    let is_own = is_digest(&key.group_key)
-        || config.tree.iter().any(|route| {
-            let rest = key.group_key.strip_prefix(&*route.key);
-            rest.is_some_and(|it| it.starts_with(':')) && leads_there(&route.receiver)
-        });
-    config.receiver(&key.receiver).filter(|_| is_own)
 }

@@ -1,0 +1,80 @@
+//! The lengths of the last runs, by which waits after a start do not add up in a crash loop.
+//!
+//! A wait of some period ends once the runs since its subject began have lasted that long together.
+//! A run that outlasts the period has served the wait, so the next start has a whole one again.
+
+use alloc::vec::Vec;
+use core::{cmp::Reverse, time::Duration};
+
+use crate::{
+    persist::{GroupMark, GroupState, RunLength},
+    time::{Instant, Now, Timestamp},
+};
+
+/// How often the length of this run is journaled while it counts.
+const WRITE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// This run and the short ones before it.
+#[derive(Debug)]
+pub(super) struct Runs {
+    started: Now,
+    /// The number of this run, if its length is stored.
+    number: Option<u32>,
+    /// Newest first.
+    earlier: Vec<RunLength>,
+    /// The longest wait of the configuration.
+    counts_for: Duration,
+    next_write: Option<Instant>,
+}
+
+impl Runs {
+    /// Begins a run that continues no other, and is not counted.
+    pub(super) const fn new(started: Now) -> Self {
+        let counts_for = Duration::ZERO;
+        Self { started, number: None, earlier: Vec::new(), counts_for, next_write: None }
+    }
+
+    /// Continues the runs among the stored timers. This one `counts_for` a period.
+    pub(super) fn restore(&mut self, timers: &[(GroupMark, GroupState)], counts_for: Duration) {
+        let mut all = Vec::from_iter(timers.iter().filter_map(RunLength::decode));
+        all.sort_unstable_by_key(|it| Reverse(it.number));
+        let number = all.first().map_or(0, |it| it.number.saturating_add(1));
+        let short = all.into_iter().take_while(|it| it.millis < u32::MAX);
+        self.earlier = short.take(RunLength::SLOTS as usize - 1).collect();
+        self.counts_for = counts_for;
+        if !counts_for.is_zero() || !self.earlier.is_empty() {
+            (self.number, self.next_write) = (Some(number), Some(self.started.instant));
+        }
+    }
+
+    /// Returns how much of a `period` the earlier runs have served for something that began `since`.
+    pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
+        let runs = self.earlier.iter().take_while(|it| it.started_at > since);
+        let lengths = runs.map(|it| Duration::from_millis(it.millis.into()));
+        // However short they are, the stored runs are enough to serve the period.
+        let least = period / (RunLength::SLOTS - 1) + Duration::from_nanos(1);
+        lengths.take_while(|it| *it < period).map(|it| it.max(least)).sum::<Duration>().min(period)
+    }
+
+    pub(super) const fn next_write(&self) -> Option<Instant> {
+        self.next_write
+    }
+
+    /// Returns the record of this run if it is due to be journaled.
+    pub(super) fn pop_due(&mut self, now: Instant) -> Option<(GroupMark, GroupState)> {
+        self.next_write.take_if(|at| *at <= now)?;
+        let end = self.started.instant + self.counts_for;
+        self.next_write = (now < end).then(|| end.min(now + WRITE_INTERVAL));
+        self.records(now).next()
+    }
+
+    /// Returns the records for a checkpoint, that of this run first.
+    pub(super) fn records(&self, now: Instant) -> impl Iterator<Item = (GroupMark, GroupState)> {
+        let length = Some(now.since(self.started.instant)).filter(|it| *it < self.counts_for);
+        let millis = length.and_then(|it| u32::try_from(it.as_millis()).ok()).unwrap_or(u32::MAX);
+        let started_at = self.started.wall;
+        let own = self.number.map(|number| RunLength { number, started_at, millis: millis.max(1) });
+        let earlier = self.earlier.iter().copied().filter(move |_| millis < u32::MAX);
+        own.into_iter().chain(earlier).map(RunLength::encode)
+    }
+}
