@@ -526,6 +526,7 @@ fn has_news(cx: &Context<'_>, plan: &Plan, owed: &[u64]) -> bool {
 #[inline]
 fn dedup_draft(cx: &Context<'_>, plan: &Plan, entry: Option<&Notified>, draft: &Draft) -> Decision {
     match dedup(cx, plan, entry, &draft.owed) {
+        _ if draft.is_recovery => Decision::Notify(Reason::SomeAlertsResolved),
         Decision::Notify(Reason::RepeatIntervalElapsed) if !draft.may_repeat => {
             Decision::Skip(SkipReason::RepeatNotDue { due_at: cx.state.now.wall })
         }

@@ -64,6 +64,8 @@ pub(super) struct Draft {
     pub(super) keeps_resolved: bool,
     /// Whether a firing alert is current enough to cause a repeat.
     pub(super) may_repeat: bool,
+    /// Whether the firing alerts are listed only to show that the group still fires.
+    pub(super) is_recovery: bool,
     /// The recipients of the next attempt, if some lack an earlier notification.
     pub(super) audience: Option<Audience>,
 }
@@ -76,6 +78,7 @@ impl Rules<'_> {
             self.entry.is_some_and(|it| it.timestamp + plan.repeat_interval < state.now.wall);
         let mut draft = Draft { awaits_post: self.on_call.is_postponed, ..Draft::default() };
         let (mut owed, mut left_out, mut is_open) = (Vec::new(), Vec::new(), false);
+        let (mut mentioned, mut resolved, mut has_good_news) = (Vec::new(), 0, false);
         for (index, copy) in alerts.iter().enumerate() {
             let is_old = copy.alert.updated_at <= state.downtime.period().start;
             let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
@@ -100,13 +103,24 @@ impl Rules<'_> {
                     draft.warm_until(state.downtime.warm_up_ends_for(&copy.alert));
                 }
                 Want::HoldForPost => draft.warm_until(state.downtime.awaits_posts_until()),
-                Want::List | Want::Hold | Want::Resolve | Want::Omit => {}
+                Want::Mention => mentioned.push(copy.hash),
+                Want::Resolve => {
+                    resolved += 1;
+                    has_good_news |= page.record != Record::Nothing;
+                }
+                Want::List | Want::Hold | Want::Omit => {}
             }
             let holds = matches!(want, Want::FireAfterWarmUp | Want::Hold | Want::HoldForPost);
             is_open |= holds;
             left_out.extend((holds || want == Want::Omit).then_some(copy.hash));
         }
         owed.sort_unstable();
+        if !mentioned.is_empty() {
+            let has_firing = left_out.len() + mentioned.len() + resolved < alerts.len();
+            draft.is_recovery = has_good_news && !has_firing && plan.integration.send_resolved;
+            is_open = true;
+            left_out.extend(mentioned.into_iter().filter(|_| !draft.is_recovery));
+        }
         if draft.has_revived || !left_out.is_empty() {
             change(plan, &sorted(left_out), &owed);
         }

@@ -73,6 +73,8 @@ pub(super) enum Want {
     List,
     /// It is left out, and keeps the group from being reported as resolved.
     Hold,
+    /// As `Hold`, but if good news needs it, it is listed as firing.
+    Mention,
     /// As `Hold`, until its sender has had time to post it.
     HoldForPost,
     Resolve,
@@ -113,6 +115,7 @@ impl Page {
             // The rest is not due, and matters only if the receiver may consider it firing.
             (_, Nothing) | (Stale, Unconfirmed) => Want::Omit,
             (Awaited, Unconfirmed) => Want::HoldForPost,
+            (Firing | Doubtful, _) if !matches!(duty, Duty::Waiting) => Want::Mention,
             _ => Want::Hold,
         }
     }
@@ -126,12 +129,14 @@ mod tests {
     const ANY: &[Duty] = &[Open, Step, Acknowledged, Waiting, Withdrawn, Elsewhere];
 
     /// The wants for each of [`RECORDS`], outside of the warm-up.
-    const TABLE: [(Evidence, &[Duty], [Want; 4]); 12] = [
+    const TABLE: [(Evidence, &[Duty], [Want; 4]); 14] = [
         (Firing, &[Open, Step], [Fire, Fire, Fire, Repeat]),
         (Firing, &[Acknowledged], [Fire, Fire, Fire, List]),
-        (Firing, &[Waiting, Withdrawn, Elsewhere], [Omit, Hold, Hold, List]),
+        (Firing, &[Waiting], [Omit, Hold, Hold, List]),
+        (Firing, &[Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
         (Doubtful, &[Open, Step, Acknowledged], [Fire, Fire, Fire, List]),
-        (Doubtful, &[Waiting, Withdrawn, Elsewhere], [Omit, Hold, Hold, List]),
+        (Doubtful, &[Waiting], [Omit, Hold, Hold, List]),
+        (Doubtful, &[Withdrawn, Elsewhere], [Omit, Mention, Mention, List]),
         (Awaited, ANY, [Omit, HoldForPost, Hold, List]),
         (Stale, ANY, [Omit, Omit, Hold, List]),
         (MutedAtStop, ANY, [HoldForPost; 4]),
