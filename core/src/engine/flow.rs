@@ -127,6 +127,9 @@ impl Engine {
             let has_revoked = fires
                 && !self.records.is_empty()
                 && evidence::on_posted(&mut self.parts(now).cx, &update, start);
+            if transition == Transition::Resolved(None) && !self.records.is_empty() {
+                evidence::on_resolution_posted(&mut self.parts(now).cx, id);
+            }
             if change == Change::Life
                 || has_revoked
                 || before.at < self.state.downtime().resumed_at()
@@ -178,6 +181,9 @@ impl Engine {
         self.state.index_alert(id);
         if !self.reloader.place_later(id) {
             self.place(now, id);
+            if !self.records.is_empty() {
+                self.on_call.on_new(&mut self.state.lend(now), &self.records, id);
+            }
             if !self.notifier.withheld().is_empty() {
                 self.notifier.withheld().on_new(&mut self.state.lend(now), id);
             }

@@ -187,9 +187,16 @@ impl OnCall {
         self.escalator.evaluate(cx, config, flush, Occasion::Flush)
     }
 
-    /// Checks the steps of an alert that fires again.
+    /// Checks the steps of an alert that fires again: they have no timer if one found it resolved.
     pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
-        self.escalator.on_refired(state, id);
+        self.escalator.check_groups(state, id);
+    }
+
+    /// Checks the steps of a new alert whose count has been running, as it has after a disk was lost.
+    pub(super) fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
+        if records.counts(state.alert(id).nflog_hash).any(|it| it.1.since.is_some()) {
+            self.escalator.check_groups(state, id);
+        }
     }
 
     /// Returns whether any group may have a step due.

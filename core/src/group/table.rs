@@ -294,7 +294,7 @@ impl Groups {
         (PAUSE_PER_ALERT * size.unwrap_or(0) as u32).min(PAUSE_MAX)
     }
 
-    fn has_flushed(&self, id: GroupId) -> bool {
+    pub(crate) fn has_flushed(&self, id: GroupId) -> bool {
         self.get(id).is_some_and(|group| group.flushes > 0)
     }
 

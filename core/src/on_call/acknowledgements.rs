@@ -96,6 +96,11 @@ impl Acknowledgements {
         self.all_active(hash, now).max_by_key(|it| it.ends_at)
     }
 
+    /// Returns whether an alert has an active acknowledgement.
+    pub(crate) fn covers(&self, hash: u64, now: Timestamp) -> bool {
+        self.all_active(hash, now).next().is_some()
+    }
+
     /// Returns all active acknowledgements of an alert.
     pub(crate) fn all_active(
         &self,

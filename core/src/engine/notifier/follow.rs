@@ -318,7 +318,7 @@ fn has_ended(cx: &Context<'_>, acknowledgement: &Arc<str>, hash: u64) -> bool {
 }
 
 pub(super) fn is_acknowledged(cx: &Context<'_>, hash: u64) -> bool {
-    cx.records.acknowledgements().all_active(hash, cx.state.now.wall).next().is_some()
+    cx.records.acknowledgements().covers(hash, cx.state.now.wall)
 }
 
 fn hash_of(parts: &[&str]) -> u64 {

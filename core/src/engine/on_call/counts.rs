@@ -2,11 +2,10 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use super::escalator::Occasion;
 use crate::{
     alert::{
         self,
-        firing::{Cause, End, POST_SPREAD},
+        firing::{Cause, End, POST_SPREAD, Status},
     },
     engine::{
         pipeline::Flush,
@@ -46,6 +45,22 @@ pub(super) fn end_if_resolved(
     }
 }
 
+/// Returns whether the count of an alert has stopped with an acknowledged firing, whose resolution
+/// no receiver has got.
+pub(super) fn follows_acknowledged_firing(
+    records: &OnCallStore,
+    now: Timestamp,
+    source: &str,
+    alert: &alert::Entry,
+) -> bool {
+    let count = records.count(source, alert.nflog_hash).unwrap_or_default();
+    count.end.is_some_and(|end| {
+        end.status == Status::Unsent
+            && count.not_before <= end.at
+            && records.acknowledgements().last_end(alert.nflog_hash, now) >= Some(end.at)
+    })
+}
+
 /// Starts, stops or renews the count of a firing alert.
 pub(super) fn update_count(
     state: &StateRef<'_>,
@@ -53,7 +68,7 @@ pub(super) fn update_count(
     flush: &Flush<'_>,
     alert: &alert::Entry,
     is_muted: bool,
-    occasion: Occasion,
+    may_start: bool,
 ) {
     let (now, source) = (state.now.wall, &flush.route.receiver);
     let find = |records: &OnCallStore| {
@@ -94,8 +109,7 @@ pub(super) fn update_count(
         // A person's first notification needs the count, and is due even for a stale alert.
         let is_current =
             !alert.is_stale(now) || state.config.extensions().schedules.target(source).is_some();
-        // Only a flush makes a notification due.
-        let starts = occasion == Occasion::Flush && hold.is_none() && is_current && !is_over;
+        let starts = may_start && hold.is_none() && is_current && !is_over;
         starts.then(|| {
             let earlier = End::before(&alert.alert, state.downtime.resumed_at());
             let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));

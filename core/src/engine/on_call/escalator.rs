@@ -12,7 +12,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::counts::{end_if_resolved, share_in_group, update_count};
+use super::counts::{end_if_resolved, follows_acknowledged_firing, share_in_group, update_count};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -120,7 +120,13 @@ impl Escalator {
             }
             let is_muted = flush.alerts.binary_search(&member).is_err();
             end_if_resolved(now.wall, cx.records, source, alert, &entries);
-            update_count(state, cx.records, flush, alert, is_muted, occasion);
+            // Only a flush makes a notification due. A receiver that is not paged again by a flap
+            // has had its own.
+            let may_start = occasion == Occasion::Flush
+                || !is_on_call
+                    && state.groups.has_flushed(id)
+                    && follows_acknowledged_firing(cx.records, now.wall, source, alert);
+            update_count(state, cx.records, flush, alert, is_muted, may_start);
         }
         if extensions.escalations.iter().any(|it| it.is_per_group && it.receiver == *source) {
             share_in_group(state, cx.records, flush);
@@ -207,14 +213,14 @@ impl Escalator {
         }
     }
 
-    /// Checks the groups of an alert that fires again: its steps have no timer if one found it
-    /// resolved.
-    pub(super) fn on_refired(&mut self, state: &mut StateRef<'_>, id: AlertId) {
+    /// Checks the groups of an alert, except those whose first flush will do so.
+    pub(super) fn check_groups(&mut self, state: &mut StateRef<'_>, id: AlertId) {
         let (now, config) = (state.now, state.config);
         let alert = state.alerts.get(id).expect("it was just posted");
         for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
             if config.extensions().escalates(&route.receiver)
                 && let Some(group) = state.groups.find(route, &alert.alert.labels)
+                && state.groups.has_flushed(group)
             {
                 let turn = state.groups.pace(group, now.instant);
                 self.timers.set(group, self.timers.get(group).map_or(turn, |at| at.min(turn)));

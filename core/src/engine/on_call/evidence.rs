@@ -10,6 +10,7 @@ use crate::{
     },
     config::Config,
     engine::{context::Context, state::Downtime},
+    id::AlertId,
     nflog::{Key, Notified},
     on_call::OnCallStore,
     time::Timestamp,
@@ -54,9 +55,11 @@ pub(in crate::engine) fn on_posted(
         Transition::Renewed | Transition::Resolved(_) => (None, NOTHING),
     };
     if let Some(evidence) = end.map(|end| Evidence::Refired(end, start)) {
+        let was_acknowledged = records.acknowledgements().covers(hash, now);
         records.update_acknowledgements(now, hash, evidence, &misses);
-        // An alert that flaps between two flushes keeps its count, or it would never escalate.
-        if entry.groups == 0 {
+        // An unattended alert that flaps between two flushes keeps its count, or it would never
+        // escalate.
+        if entry.groups == 0 || was_acknowledged && !records.acknowledgements().covers(hash, now) {
             records.update_counts(now, hash, evidence, &misses);
         }
     }
@@ -64,6 +67,15 @@ pub(in crate::engine) fn on_posted(
         apply(records, now, hash, Evidence::FiresSince(start));
     }
     records.unpublished() > unpublished
+}
+
+/// Handles the post that resolves an alert. An acknowledged firing ends at once, and not at the next
+/// flush: only the records outlast a rolling restart with empty disks.
+pub(in crate::engine) fn on_resolution_posted(cx: &mut Context<'_>, id: AlertId) {
+    let (now, entry) = (cx.state.now.wall, cx.state.alert(id));
+    if cx.records.acknowledgements().covers(entry.nflog_hash, now) {
+        on_resolved(cx.records, now, entry, cx.state.downtime);
+    }
 }
 
 /// Handles an alert that a flush has found resolved.
