@@ -9,6 +9,7 @@ mod notices;
 mod polls;
 pub(super) mod receipts;
 mod replies;
+mod ringing;
 
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
 use core::{cmp::Reverse, time::Duration};
@@ -271,9 +272,8 @@ fn is_over(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
         || message.replies <= Replies::Awaited
         || message.failed().next().is_some()
         || cx.records.acknowledgements().get(&acknowledgement).is_some_and(|it| now < it.ends_at);
-    let group_fires = cx.log.get(&message.key).is_some_and(|it| !it.firing.is_empty());
     !(message.awaits_receipt()
-        || group_fires && repeats
+        || repeats && !ringing::is_canceled_with_group(cx, message)
         || is_needed && !message.alerts.iter().all(|it| has_ended(it.0)))
 }
 

@@ -17,7 +17,7 @@ use crate::{
     delivery::Plan,
     engine::{context::Context, digest::SUMMARY_KEY},
     id::DeliveryId,
-    nflog::{Key, Reason, SkipReason},
+    nflog::{Key, Notified, Reason, SkipReason},
     time::Instant,
 };
 
@@ -133,9 +133,7 @@ impl Notifier {
         let is_retry =
             matches!(audience, Some(Audience::Only(..))) || follows_failed_receipt(cx, plan);
         if is_resolution(reason) || is_retry {
-            if !entry.is_some_and(|it| it.data.contains_key(SUMMARIZED))
-                && open.admission == Admission::Undecided
-            {
+            if !entry.is_some_and(is_summarized) && open.admission == Admission::Undecided {
                 return alone;
             }
         } else if open.admission == Admission::Undecided
@@ -164,6 +162,11 @@ impl Notifier {
             Some(summary) => Verdict::Join(reason, summary),
         }
     }
+}
+
+/// Returns whether a group has been in a summary since its incident began.
+pub(super) fn is_summarized(entry: &Notified) -> bool {
+    entry.data.contains_key(SUMMARIZED)
 }
 
 /// Returns whether all new alerts of a notification were in a message that did not arrive.

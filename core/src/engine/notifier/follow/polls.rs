@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{hash_of, integration_of, is_repeating, known, replies, unanswered};
+use super::{hash_of, integration_of, is_repeating, known, replies, ringing, unanswered};
 use crate::{
     client::{Cause, Outcome},
     delivery::{Ids, Polled},
@@ -177,8 +177,9 @@ impl Notifier {
             let awaits_reply = state <= Replies::Awaited
                 && config.takes_replies(receiver)
                 && unanswered(cx, id, &message).next().is_some();
-            let cancels =
-                is_repeating(config, &message, now) && replies::is_answered(cx, id, &message);
+            let cancels = is_repeating(config, &message, now)
+                && !ringing::is_canceled_with_group(cx, &message)
+                && ringing::stop_if_ended(cx, id, &message);
             let has_inbox = integration.kind.follower().is_some_and(|it| it.abilities().inbox);
             if awaits_reply && has_inbox {
                 add(Query::Inbox, Priority::First);

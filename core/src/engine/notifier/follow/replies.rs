@@ -149,7 +149,7 @@ pub(super) fn advance(cx: &mut Context<'_>, id: MessageId, replies: Replies) {
 
 /// Returns whether all alerts of a message that still fire are acknowledged. If none does, the
 /// firing alerts of its group count.
-pub(super) fn is_answered(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
+fn is_answered(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
     let id = id.acknowledgement();
     let mut own = message.alerts.iter().map(|it| it.0).filter(|it| !has_ended(cx, &id, *it));
     if own.clone().next().is_some() {
