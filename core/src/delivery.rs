@@ -254,6 +254,11 @@ impl Deliveries {
         self.table.get(&id).is_some_and(|it| matches!(it.state, State::Waiting))
     }
 
+    /// Returns whether a delivery has been decided, and its attempt has not ended.
+    pub(crate) fn is_in_attempt(&self, id: DeliveryId) -> bool {
+        self.table.get(&id).is_some_and(|it| !matches!(it.state, State::Waiting | State::Backoff))
+    }
+
     /// Returns whether a delivery waits for a slot.
     pub(crate) fn is_queued(&self, id: DeliveryId) -> bool {
         self.table.get(&id).is_some_and(|it| matches!(it.state, State::Queued))

@@ -1000,12 +1000,18 @@ impl Engine {
             return false;
         }
 
-        let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
-
+        let old = self.nflog.get(&key);
+        let replaced_at = old.map(|it| it.timestamp);
+        let is_limited = self.state.config().limit(&key.receiver).is_some();
+        let old = old.filter(|_| is_limited).cloned();
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key);
+            if is_limited {
+                let Parts { cx, notifier, .. } = self.parts(now);
+                notifier.count_peer_entry(&cx, &key, old.as_ref());
+            }
             let entry = self.nflog.get(&key).expect("it has won");
             if !self.records.is_empty() {
                 evidence::on_peer_entry(&mut self.records, now.wall, entry);

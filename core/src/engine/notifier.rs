@@ -51,7 +51,7 @@ pub(super) use self::{
 use super::{
     context::Context,
     digest::is_digest,
-    notification_log::{Accepted, Cause, NotificationLog, is_same_integration},
+    notification_log::{Accepted, Cause, NotificationLog, integration_data, is_same_integration},
     submission::Submission,
 };
 use crate::{
@@ -713,6 +713,10 @@ impl Notifier {
         }
         if let Some(Audience::Only(..)) = audience {
             return cx.log.apply(now, key, Cause::Deferred(deferred));
+        }
+        if has_peers && open.admission == Admission::Alone {
+            let data = store.get_or_insert_with(|| integration_data(cx.log.get(key), reason));
+            limit::peers::mark_counted(data, now);
         }
         let resolve_timeout = cx.state.config.resolve_timeout;
         let accepted = Accepted { plan, reason, store, deferred, has_peers, resolve_timeout };

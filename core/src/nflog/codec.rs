@@ -215,7 +215,7 @@ pub(crate) fn number(at: Timestamp) -> u64 {
     at.as_nanos().max(0).unsigned_abs()
 }
 
-const fn time(number: u64) -> Timestamp {
+pub(crate) const fn time(number: u64) -> Timestamp {
     Timestamp::from_nanos(number.cast_signed())
 }
 

@@ -86,6 +86,8 @@ pub enum Status {
     Unknown,
     /// The phone is ringing.
     Ringing,
+    /// The call was answered, and is still in progress.
+    Answered,
     /// It has arrived.
     Delivered,
     /// It will not arrive, with the error.
@@ -130,6 +132,11 @@ pub trait Follow {
 
     /// Returns the settings that select the rate limit of polls.
     fn account(&self) -> Vec<&str>;
+
+    /// Returns the phone numbers that it calls.
+    fn called_numbers(&self) -> &[String] {
+        &[]
+    }
 
     /// Returns the messages that the responses of an attempt confirm.
     fn references(&self, context: &AttemptContext<'_>) -> Vec<Reference>;

@@ -26,7 +26,6 @@ use crate::{
         submission::hashes,
     },
     id::{DeliveryId, GroupId},
-    label::Severity,
     nflog::{
         self, Decision, Notified, Reason, SkipReason,
         hashes::{has, sorted},
@@ -71,10 +70,7 @@ impl Notifier {
         }
         let plan = self.deliveries.plan(open.id).expect("open deliveries have a plan");
         if !self.throttles.is_empty() && !self.limits.is_excess(cx, open, plan, reason) {
-            let firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
-            let severity = firing.map(|it| Severity::of(&it.alert.labels)).min();
-            let urgency =
-                Urgency { severity: severity.unwrap_or(Severity::Info), since: open.since };
+            let urgency = Urgency::of(plan, open.since);
             let target = Target::of(&self.deliveries.job_for(plan), now.wall);
             if let Some((wait, until)) =
                 self.throttles.hold(now.instant, open.id, &target, urgency, open.failed_at)
@@ -87,7 +83,9 @@ impl Notifier {
         {
             return Verdict::Wait(Wait::RateLimit, Some(until));
         }
-        let Some(cluster) = cx.cluster.filter(|cluster| cluster.member_count() > 1) else {
+        // Members that wait for a phone take turns by their positions.
+        let has_lease = open.wait == Some(Wait::Call);
+        let Some(cluster) = cx.cluster.filter(|it| it.member_count() > 1 && !has_lease) else {
             return Verdict::Send(reason);
         };
         match self.leases.acquire(
@@ -326,10 +324,8 @@ impl Notifier {
 
     /// Returns how long after its end an alert stays owed.
     fn gives_up_after(&self, cx: &Context<'_>, plan: &Plan) -> Duration {
-        let now = cx.state.now.instant;
-        let peer_wait = self.position_due_at(cx, now).map_or(Duration::ZERO, |at| at.since(now));
         plan.deadline.since(plan.due).min(super::flush_time_max(cx.state.config))
-            + peer_wait
+            + self.lead(cx)
             + OWED_GRACE
     }
 

@@ -286,7 +286,10 @@ fn is_repeating(config: &Config, message: &Message, now: Timestamp) -> bool {
 }
 
 /// Returns the integration that has sent a message. A reload may have moved or removed it.
-fn integration_of<'a>(config: &'a Config, message: &Message) -> Option<&'a Arc<Integration>> {
+pub(super) fn integration_of<'a>(
+    config: &'a Config,
+    message: &Message,
+) -> Option<&'a Arc<Integration>> {
     let same = config.receiver(&message.key.receiver)?.integrations.iter().filter(|it| {
         *it.name == *message.key.integration
             && it.kind.follower().is_some_and(|it| hash_of(&it.origin()) == message.origin)

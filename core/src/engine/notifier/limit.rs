@@ -3,18 +3,24 @@
 //! A notification above the limit stays an open delivery of its group, so it is pending, muted,
 //! journaled and deduplicated like any other. Only its attempt is shared; see [`summary`].
 
+mod calls;
 mod content;
+pub(super) mod peers;
 mod summary;
 
 use alloc::collections::{BTreeMap, VecDeque};
 
-use self::summary::Summary;
+use self::{
+    calls::Calls,
+    summary::{SUMMARY_INTERVAL, Summary},
+};
 use super::{
-    Notifier, Open, decision::Verdict, follow::receipts, recipients::Audience, wait::Wait,
+    Notifier, Open, decision::Verdict, follow::receipts, recipients::Audience, throttle::Urgency,
+    wait::Wait,
 };
 use crate::{
     config::Limit,
-    delivery::Plan,
+    delivery::{Deliveries, Plan},
     engine::{context::Context, digest::SUMMARY_KEY},
     id::DeliveryId,
     nflog::{Key, Notified, Reason, SkipReason},
@@ -34,6 +40,9 @@ pub(super) struct Limits {
     by_scope: BTreeMap<Scope, DeliveryId>,
     /// The earliest time of each scope's next summary.
     quiet_until: BTreeMap<Scope, Instant>,
+    /// The same by the summaries of peers.
+    peers_quiet_until: BTreeMap<Scope, Instant>,
+    calls: Calls,
 }
 
 /// The properties that the notifications of one summary share.
@@ -62,9 +71,13 @@ impl Limits {
     }
 
     /// Removes the counts and pauses that no longer have an effect.
-    pub(super) fn sweep(&mut self, cx: &Context<'_>) {
+    pub(super) fn sweep(&mut self, cx: &Context<'_>, deliveries: &Deliveries) {
         let now = cx.state.now.instant;
-        self.quiet_until.retain(|_, until| *until > now);
+        self.calls.sweep(deliveries);
+        for pauses in [&mut self.quiet_until, &mut self.peers_quiet_until] {
+            // Later members count their lead from the end.
+            pauses.retain(|_, until| *until + SUMMARY_INTERVAL > now);
+        }
         self.windows.retain(|key, times| {
             let limit = cx.state.config.limit(&key.receiver);
             limit.zip(times.back()).is_some_and(|(limit, last)| now.since(*last) < limit.per)
@@ -85,24 +98,22 @@ impl Limits {
             && open.group.is_some()
             && !is_resolution(reason)
             && cx.log.deferred(&plan.log_key).is_empty()
-            && self.is_full(cx.state.now.instant, &summary_key(plan), limit)
+            && self.is_full(cx.state.now.instant, open.id, plan, limit)
     }
 
-    fn is_full(&self, now: Instant, key: &Key, limit: Limit) -> bool {
-        let oldest = self
-            .windows
-            .get(key)
-            .and_then(|it| it.iter().nth_back(limit.notifications as usize - 1));
-        oldest.is_some_and(|at| now.since(*at) < limit.per)
+    /// Returns whether a window has no room for a delivery, besides the calls that wait.
+    fn is_full(&self, now: Instant, id: DeliveryId, plan: &Plan, limit: Limit) -> bool {
+        let times = self.windows.get(&summary_key(&plan.log_key));
+        let counted =
+            times.map_or(0, |it| it.len() - it.partition_point(|at| now.since(*at) >= limit.per));
+        counted + self.calls.reserved(now, id, plan) >= limit.notifications as usize
     }
 
-    /// Counts a notification, unless the window is full.
-    fn admit(&mut self, now: Instant, key: &Key, limit: Limit) -> bool {
-        let has_room = !self.is_full(now, key, limit);
-        let times = self.windows.entry(key.clone()).or_default();
-        times.drain(..times.partition_point(|at| now.since(*at) >= limit.per));
-        times.extend(has_room.then_some(now));
-        has_room
+    /// Counts a notification that was sent `at` a time.
+    fn count(&mut self, at: Instant, key: Key, limit: Limit) {
+        let times = self.windows.entry(key).or_default();
+        times.drain(..times.partition_point(|it| at.since(*it) >= limit.per));
+        times.insert(times.partition_point(|it| *it <= at), at);
     }
 }
 
@@ -122,25 +133,31 @@ impl Notifier {
         (plan, reason): (&Plan, Reason),
         audience: Option<&Audience>,
     ) -> Verdict {
-        let (now, alone) = (cx.state.now, Verdict::Send(reason));
-        let is_silent = plan.integration.sent_alerts(&plan.notification).next().is_none();
-        // A fallback digest is a summary already.
-        if open.admission == Admission::Alone || is_silent || open.group.is_none() {
-            return alone;
+        let (now, key, entry) =
+            (cx.state.now, summary_key(&plan.log_key), cx.log.get(&plan.log_key));
+        if plan.integration.sent_alerts(&plan.notification).next().is_none() {
+            return Verdict::Send(reason);
         }
-        let key = summary_key(plan);
-        let entry = cx.log.get(&plan.log_key);
         let is_retry =
             matches!(audience, Some(Audience::Only(..))) || follows_failed_receipt(cx, plan);
-        if is_resolution(reason) || is_retry {
-            if !entry.is_some_and(is_summarized) && open.admission == Admission::Undecided {
-                return alone;
+        let (is_alone, is_counted) = match open.admission {
+            // A fallback digest is a summary already.
+            _ if open.group.is_none() => (true, false),
+            Admission::Alone => (true, false),
+            Admission::Summarized => (false, false),
+            _ if is_resolution(reason) || is_retry => (!entry.is_some_and(is_summarized), false),
+            Admission::Undecided => (!self.limits.is_full(now.instant, open.id, plan, limit), true),
+        };
+        let urgency = Urgency::of(plan, open.since);
+        if is_alone {
+            if let Some(until) = self.await_phone(cx, (open.id, urgency, is_counted)) {
+                return Verdict::Wait(Wait::Call, Some(until));
             }
-        } else if open.admission == Admission::Undecided
-            && self.limits.admit(now.instant, &key, limit)
-        {
-            open.admission = Admission::Alone;
-            return alone;
+            if is_counted {
+                self.limits.count(now.instant, key, limit);
+                open.admission = Admission::Alone;
+            }
+            return Verdict::Send(reason);
         }
         if reason == Reason::RepeatIntervalElapsed
             && let Some(due_at) = entry.map(|it| it.timestamp + limit.per)
@@ -157,10 +174,23 @@ impl Notifier {
         });
         let destination = self.deliveries.job_for(plan).destination(now.wall);
         let scope = Scope { key, destination, audience };
-        match self.join_summary(now.instant, scope, open.id, (plan, reason)) {
+        if let Some(until) = self.left_to_peers(cx, &scope, open.since) {
+            return Verdict::Wait(Wait::Limit, Some(until));
+        }
+        match self.join_summary(now.instant, scope, (open.id, urgency), (plan, reason)) {
             None => Verdict::Wait(Wait::Limit, None),
             Some(summary) => Verdict::Join(reason, summary),
         }
+    }
+
+    /// Returns when a call is to be decided again, if its phone is not free for it.
+    fn await_phone(
+        &mut self,
+        cx: &Context<'_>,
+        call: (DeliveryId, Urgency, bool),
+    ) -> Option<Instant> {
+        let lead = self.lead(cx);
+        self.limits.calls.hold(cx, &self.deliveries, call, lead).filter(|_| !self.is_stopping)
     }
 }
 
@@ -176,8 +206,8 @@ fn follows_failed_receipt(cx: &Context<'_>, plan: &Plan) -> bool {
     new.peek().is_some() && new.all(|it| receipts::has_failed(cx, &plan.log_key, *it))
 }
 
-fn summary_key(plan: &Plan) -> Key {
-    Key { group_key: SUMMARY_KEY.into(), ..plan.log_key.clone() }
+fn summary_key(key: &Key) -> Key {
+    Key { group_key: SUMMARY_KEY.into(), ..key.clone() }
 }
 
 const fn is_resolution(reason: Reason) -> bool {

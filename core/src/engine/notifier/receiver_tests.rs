@@ -155,7 +155,8 @@ impl ReceiverTests {
     pub(super) fn on_receipt(&mut self, reference: &Reference, status: &Status) -> Vec<CallId> {
         self.end_receipts(status, |it| {
             it.has_rung |= it.reference == *reference && *status == Status::Ringing;
-            it.reference == *reference && matches!(status, Status::Delivered | Status::Failed(_))
+            it.reference == *reference
+                && matches!(status, Status::Answered | Status::Delivered | Status::Failed(_))
         })
     }
 

@@ -17,7 +17,7 @@ use core::time::Duration;
 
 use super::wait::Wait;
 use crate::{
-    delivery::{Failure, FailureScope},
+    delivery::{Failure, FailureScope, Plan},
     id::DeliveryId,
     label::Severity,
     notify::Job,
@@ -56,6 +56,15 @@ impl Target {
 pub(super) struct Urgency {
     pub(super) severity: Severity,
     pub(super) since: Instant,
+}
+
+impl Urgency {
+    /// Returns the urgency of a notification that has been pending `since` a time.
+    pub(super) fn of(plan: &Plan, since: Instant) -> Self {
+        let firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
+        let severity = firing.map(|it| Severity::of(&it.alert.labels)).min();
+        Self { severity: severity.unwrap_or(Severity::Info), since }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

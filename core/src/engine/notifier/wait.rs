@@ -18,6 +18,8 @@ pub(in crate::engine) enum Wait {
     EndpointDown,
     /// The notification is part of the receiver's next summary.
     Limit,
+    /// The phone is in another call, or a more severe one goes first.
+    Call,
 }
 
 impl Wait {
@@ -34,11 +36,12 @@ impl Wait {
             Self::RateLimit => "the service's rate limit is reached",
             Self::EndpointDown => "the endpoint is down, so retries are paced",
             Self::Limit => "the receiver's limit was reached, so it is sent in a summary",
+            Self::Call => "the phone takes one call at a time, and the most severe goes first",
         }
     }
 
     /// Returns whether the receiver is the cause.
     pub(in crate::engine) const fn is_receiver(self) -> bool {
-        matches!(self, Self::RateLimit | Self::EndpointDown | Self::Limit)
+        matches!(self, Self::RateLimit | Self::EndpointDown | Self::Limit | Self::Call)
     }
 }

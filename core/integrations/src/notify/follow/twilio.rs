@@ -34,6 +34,10 @@ impl Follow for TwilioConfig {
         [&*self.api_url.0, &self.account_sid].into()
     }
 
+    fn called_numbers(&self) -> &[String] {
+        if self.mode == "call" { &self.to } else { &[] }
+    }
+
     fn references(&self, context: &AttemptContext<'_>) -> Vec<Reference> {
         let all = self.numbers(context).into_iter().zip(context.answers);
         all.filter_map(|(number, it)| reference(it, &parse(it)["sid"], number)).collect()
@@ -58,7 +62,8 @@ impl Follow for TwilioConfig {
         };
         let body = read(context, response, "status")?;
         found.status = match body["status"].as_str().unwrap_or_default() {
-            "delivered" | "read" | "in-progress" | "completed" => Status::Delivered,
+            "delivered" | "read" | "completed" => Status::Delivered,
+            "in-progress" => Status::Answered,
             "ringing" => Status::Ringing,
             status @ ("undelivered" | "failed" | "busy" | "no-answer" | "canceled") => {
                 let code = body["error_code"].as_u64().map(|it| format!(" (Twilio error {it})"));

@@ -134,7 +134,7 @@ impl Notifier {
         all: &[&Receiver],
     ) -> Arc<str> {
         let now = cx.state.now;
-        let turn = self.position_due_at(cx, now.instant).unwrap_or(now.instant);
+        let lead = self.lead(cx);
         let first_turn = self.position_due_at(cx, Instant::default()).unwrap_or(now.instant);
         let digest = self.fallbacks.0.get_mut(&failed.name).expect("it is due");
         let [current, keys] = [current, all].map(|receivers| -> Vec<Key> {
@@ -148,7 +148,7 @@ impl Notifier {
             open.extend(cx.log.get(key).into_iter().flat_map(Notified::open));
             open.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
         }
-        let wait = digest.after + turn.since(now.instant);
+        let wait = digest.after + lead;
         let mut overdue = Overdue::find(cx, failed, digest, (wait, first_turn), &open);
         digest.forwarded.extend(&open);
         digest.forwarded.retain(|hash| overdue.has(*hash));

@@ -243,9 +243,13 @@ impl Notifier {
             let calls = self.tests.on_receipt(reference, &findings.status);
             calls.into_iter().for_each(|it| self.report_test(it));
         }
+        let is_limited =
+            demand.slots.iter().any(|it| cx.state.config.limit(&it.receiver).is_some());
         for &(id, before) in &demand.messages {
             match (&subject.query, &findings.status) {
-                (Query::Receipt(it), Status::Delivered) => {
+                // Under a limit, the next call waits for the end of this one.
+                (Query::Receipt(_), Status::Answered) if is_limited => {}
+                (Query::Receipt(it), Status::Answered | Status::Delivered) => {
                     self.set_receipt(cx, id, Some(it), &Receipt::Delivered);
                 }
                 (Query::Receipt(it), Status::Failed(error)) => {

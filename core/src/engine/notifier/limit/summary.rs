@@ -13,7 +13,7 @@ use core::{mem::take, time::Duration};
 
 use campana_integrations::nflog::DEFERRED;
 
-use super::{Admission, SUMMARIZED, Scope, content};
+use super::{Admission, Scope, content, peers};
 use crate::{
     delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX},
     engine::{
@@ -34,16 +34,18 @@ use crate::{
 };
 
 /// How long a summary waits for the other groups of a burst, which are flushed in batches.
-const GATHER_TIME: Duration = Duration::from_secs(1);
+pub(super) const GATHER_TIME: Duration = Duration::from_secs(1);
 
 /// The minimum time between two summaries to one destination.
-const SUMMARY_INTERVAL: Duration = Duration::from_secs(60);
+pub(super) const SUMMARY_INTERVAL: Duration = Duration::from_secs(60);
 
 type Store = BTreeMap<String, Value>;
 
 #[derive(Debug)]
 pub(super) struct Summary {
     scope: Scope,
+    /// That of its most urgent member.
+    urgency: Urgency,
     /// The members that wait for the next attempt.
     waiting: BTreeSet<DeliveryId>,
     /// The members in the current or last attempt.
@@ -58,7 +60,7 @@ impl Notifier {
         &mut self,
         now: Instant,
         scope: Scope,
-        member: DeliveryId,
+        (member, urgency): (DeliveryId, Urgency),
         (plan, reason): (&Plan, Reason),
     ) -> Option<DeliveryId> {
         let id = *self.limits.by_scope.entry(scope.clone()).or_insert_with(|| {
@@ -72,10 +74,12 @@ impl Notifier {
         });
         let summary = self.limits.summaries.entry(id).or_insert(Summary {
             scope,
+            urgency,
             waiting: BTreeSet::new(),
             attached: Vec::new(),
             is_collecting: false,
         });
+        summary.urgency = summary.urgency.min(urgency);
         if summary.is_collecting {
             summary.attached.push((member, reason));
         } else {
@@ -107,8 +111,14 @@ impl Notifier {
         {
             Some(_) if self.is_stopping => return self.deliveries.cancel(now.instant, id),
             Some(until) => return self.deliveries.wait(id, until),
-            None => summary.is_collecting = true,
+            None => {}
         }
+        let call = (id, summary.urgency, false);
+        if let Some(until) = self.await_phone(cx, call) {
+            return self.deliveries.wait(id, Some(until));
+        }
+        let summary = self.limits.summaries.get_mut(&id).expect("just seen");
+        summary.is_collecting = true;
         take(&mut summary.attached).iter().for_each(|it| self.deliveries.detach(it.0, id));
         take(&mut summary.waiting).into_iter().for_each(|it| self.deliveries.decide_now(it));
         self.deliveries.decide_now(id);
@@ -194,7 +204,8 @@ impl Notifier {
         let deferred = it.store.as_ref().and_then(|it| it.get(DEFERRED));
         for (id, reason) in summary.attached {
             let Some(plan) = self.deliveries.plan(id) else { continue };
-            let store = member_store(cx, &plan.log_key, reason, deferred);
+            let mut store = member_store(cx, &plan.log_key, reason, deferred);
+            peers::mark_summarized(&mut store, cx.state.now.wall, summary.scope.destination);
             match &it.end {
                 End::Delivered(_) if deferred.is_some() => {
                     if let Some(open) = self.open.get(&plan.log_key) {
@@ -231,7 +242,6 @@ impl Notifier {
 /// group edits that message.
 fn member_store(cx: &Context<'_>, key: &Key, reason: Reason, deferred: Option<&Value>) -> Store {
     let mut store = integration_data(cx.log.get(key), reason);
-    store.insert(SUMMARIZED.into(), Value::Str("1".into()));
     store.extend(deferred.map(|it| (DEFERRED.into(), it.clone())));
     store
 }
