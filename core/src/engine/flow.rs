@@ -1003,7 +1003,12 @@ impl Engine {
         let old = self.nflog.get(&key);
         let replaced_at = old.map(|it| it.timestamp);
         let is_limited = self.state.config().limit(&key.receiver).is_some();
-        let old = old.filter(|_| is_limited).cloned();
+        // Alertmanager has forgotten the alerts from before a time in which no member ran.
+        let resumed_at = self.state.downtime().resumed_at();
+        let may_omit = entry.lineage().is_none()
+            && self.replication.cluster().is_some_and(Cluster::is_mixed)
+            && replaced_at.is_some_and(|at| at < resumed_at && resumed_at < entry.timestamp);
+        let old = old.filter(|_| is_limited || may_omit).cloned();
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
@@ -1017,6 +1022,9 @@ impl Engine {
                 evidence::on_peer_entry(&mut self.records, now.wall, entry);
             }
             self.replication.relay_entry(now.instant, &key, source, || entry.encode());
+            if let Some(old) = old.filter(|_| may_omit) {
+                self.nflog.keep_omitted(now.wall, &key, &old);
+            }
         }
         if let Some(earlier) = overlooked {
             self.nflog.reconcile(

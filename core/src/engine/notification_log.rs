@@ -260,6 +260,7 @@ impl NotificationLog {
         let successor = Successor {
             plan,
             old,
+            owed: self.ledger.pending().get(key).map_or(&[], |it| &it.owed),
             departed: departed.as_ref(),
             at,
             has_peers,
@@ -373,6 +374,14 @@ impl NotificationLog {
             _ => {}
         }
         (self.put(now, key, theirs, Change::Local), overlooked)
+    }
+
+    /// Marks the alerts as unconfirmed that were open in an `old` entry, and that the current one
+    /// does not name, so that their resolutions are still sent.
+    pub(super) fn keep_omitted(&mut self, now: Timestamp, key: &Key, old: &Notified) {
+        let Some(new) = self.get(key) else { return };
+        let omitted = old.open().filter(|it| !new.is_open(*it) && !has(&new.resolved, *it));
+        self.mark_unconfirmed(now, key, &Vec::from_iter(omitted));
     }
 
     /// Combines the entry of a key with one that was written concurrently. `flush_time` is the

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::{cmp::Reverse, time::Duration};
 
-use super::{Absent, Departed, UNCONFIRMED_DEPARTED_MAX};
+use super::{Absent, Departed, ENTRY_STEP, UNCONFIRMED_DEPARTED_MAX};
 use crate::{
     alert::{self, Mark, firing},
     delivery::{DeliveryPurpose, Plan},
@@ -24,6 +24,8 @@ const RESOLUTIONS_MAX: usize = 64;
 pub(super) struct Successor<'a> {
     pub(super) plan: &'a Plan,
     pub(super) old: Option<&'a Notified>,
+    /// The alerts that were pending, ascending.
+    pub(super) owed: &'a [u64],
     pub(super) departed: Option<&'a Departed>,
     /// The timestamp of the new entry.
     pub(super) at: Timestamp,
@@ -122,10 +124,13 @@ impl Successor<'_> {
         if alert.is_resolved(as_of) {
             last_post
         } else if entry.restored.is_unconfirmed {
-            self.old
-                .and_then(|it| it.last_fired(entry.nflog_hash))
-                .unwrap_or_default()
-                .max(last_post)
+            let known = self.old.and_then(|it| it.last_fired(entry.nflog_hash));
+            match known.filter(|at| *at >= last_post) {
+                // Peers take an unchanged time for an alert that was only carried over, and would
+                // send its step again.
+                Some(at) if has(self.owed, entry.nflog_hash) => at - ENTRY_STEP,
+                known => known.unwrap_or(last_post),
+            }
         } else {
             as_of.max(alert.starts_at.at)
         }

@@ -413,12 +413,20 @@ impl Notifier {
             Some(_) if open.is_withdrawn => Arc::default(),
             // A reload removed the group. Its firing and owed alerts are in other groups now.
             Some(_) => {
-                let fires = |copy| {
-                    cx.state
-                        .find(copy)
-                        .is_some_and(|id| !cx.state.alert(id).alert.is_resolved(now.wall))
-                };
-                old.alerts.iter().filter(|it| it.resolved && !fires(it)).cloned().collect()
+                let (config, mut left) = (cx.state.config, old.alerts.to_vec());
+                left.retain(|copy| {
+                    let Some(id) = cx.state.find(copy) else { return copy.resolved };
+                    let (entry, key) = (cx.state.alert(id), &plan.log_key);
+                    let is_resolved = copy.resolved && entry.alert.is_resolved(now.wall);
+                    let Some(route) = entry.routes.first().map(|it| config.tree.route(*it)) else {
+                        return is_resolved;
+                    };
+                    let to = (&key.group_key, config.receiver(&key.receiver));
+                    let flush =
+                        dispatcher::mute(&mut cx.state, cx.log, to, route, now.wall, [id].into());
+                    is_resolved && !flush.alerts.is_empty()
+                });
+                left.into()
             }
         };
         let new = hashes(&alerts);

@@ -1,5 +1,7 @@
 //! What a log entry, which a peer may have written, proves about the alerts of this member.
 
+use core::ops::Range;
+
 use crate::{
     alert::{Alert, AtStop, Restored, firing},
     cluster::Cluster,
@@ -20,7 +22,8 @@ pub(super) struct PeerLog<'a> {
     cluster: &'a Cluster,
     /// Entries from after this time are newer than restored alerts.
     log_known_until: Timestamp,
-    stopped_at: Timestamp,
+    /// The last time in which this member did not run.
+    downtime: Range<Timestamp>,
 }
 
 /// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
@@ -47,7 +50,7 @@ impl<'a> PeerLog<'a> {
             entry,
             cluster: cx.cluster.filter(|it| it.has_company())?,
             log_known_until,
-            stopped_at: cx.state.downtime.period().start,
+            downtime: cx.state.downtime.period(),
         })
     }
 
@@ -72,8 +75,12 @@ impl<'a> PeerLog<'a> {
         copy: &NotificationAlert,
         pending: Option<&Pending>,
     ) -> bool {
-        let fired_at =
-            pending.map_or(Timestamp::ZERO, |it| it.since).min(firing::known_until(&copy.alert));
+        let since = pending.map_or(Timestamp::ZERO, |it| it.since);
+        // The flush at a start has seen only restored alerts, which fired at the stop.
+        let is_restored =
+            since >= self.downtime.end && since <= self.downtime.end + firing::POST_SPREAD;
+        let fired_at = if is_restored { self.downtime.start } else { since };
+        let fired_at = fired_at.min(firing::known_until(&copy.alert));
         self.has_resolved_firing(copy)
             && self
                 .entry
@@ -109,7 +116,9 @@ impl<'a> PeerLog<'a> {
         // Peers leave out an alert that is muted, or that they have never got.
         self.is_newer(copy, restored)
             && restored.at_stop == AtStop::Delivered
-            && !self.entry.awaits(copy.hash)
+            // In an entry of Alertmanager, an unconfirmed alert awaits only its resolution.
+            && !(self.entry.fires(copy.hash)
+                || self.entry.lineage().is_some() && self.entry.awaits(copy.hash))
     }
 
     fn is_newer(&self, copy: &NotificationAlert, restored: Restored) -> bool {
@@ -148,7 +157,9 @@ impl<'a> PeerLog<'a> {
     /// Returns whether an alert expired before this member stopped, and has fired at a peer since.
     pub(super) fn is_replaced(&self, copy: &NotificationAlert) -> bool {
         copy.alert.ends_at.at < self.log_known_until
-            && self.last_fired(copy).is_some_and(|at| at > self.stopped_at + firing::POST_SPREAD)
+            && self
+                .last_fired(copy)
+                .is_some_and(|at| at > self.downtime.start + firing::POST_SPREAD)
     }
 
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
