@@ -1,6 +1,6 @@
 //! Runs scenarios in the simulator, on virtual time with nanosecond precision.
 
-use std::{fmt::Write as _, ops::Range, time::Duration};
+use std::{collections::BTreeMap, fmt::Write as _, ops::Range, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
@@ -21,7 +21,7 @@ use super::{
     coverage::Coverage,
     idle,
     play::{Outcome, Target, play},
-    time::duration_text,
+    time::{duration_text, rfc3339_text},
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
@@ -238,6 +238,8 @@ struct Simulated {
     begun: Duration,
     coverage: Option<Coverage>,
     checks_notifications: bool,
+    /// The last post of each alert that a member has missed while it was down, by its labels.
+    missed: BTreeMap<HostId, BTreeMap<String, Value>>,
 }
 
 impl Simulated {
@@ -274,8 +276,41 @@ impl Simulated {
         let sinks_are_receivers = scenario.sinks_are_receivers;
         let sinks = scenario.sinks();
         let checks_notifications = !scenario.expected.is_empty() || !scenario.allows_unexpected;
-        let coverage = None;
-        Ok(Self { world, hosts, sinks, sinks_are_receivers, begun, coverage, checks_notifications })
+        let (coverage, missed) = Default::default();
+        Ok(Self {
+            world,
+            hosts,
+            sinks,
+            sinks_are_receivers,
+            begun,
+            coverage,
+            checks_notifications,
+            missed,
+        })
+    }
+
+    /// Keeps the alerts of a post for the members that are down. In a configuration test they fire
+    /// until they are resolved, so their sender posts them again.
+    fn note_missed(&mut self, body: &[u8]) {
+        let (now, alerts) = (rfc3339_text(self.wall()), serde_json::from_slice::<Vec<Value>>(body));
+        for host in self.hosts.iter().filter(|it| self.world.node(**it).is_none()) {
+            for mut alert in alerts.iter().flatten().cloned() {
+                if alert["startsAt"].is_null() {
+                    alert["startsAt"] = now.clone().into();
+                }
+                self.missed.entry(*host).or_default().insert(alert["labels"].to_string(), alert);
+            }
+        }
+    }
+
+    /// Starts a member, and posts it the alerts that it has missed.
+    fn bring_back(&mut self, host: HostId) -> Result<(), String> {
+        self.world.start(host)?;
+        if let Some(missed) = self.missed.remove(&host) {
+            let body = Value::from_iter(missed.into_values()).to_string();
+            self.world.request(host, "POST", "/api/v2/alerts", body.as_bytes())?;
+        }
+        Ok(())
     }
 
     /// Returns the first member that runs.
@@ -439,8 +474,13 @@ impl Target for Simulated {
         let first = runs.first().ok_or("no cluster member is running")?;
         let response = self.world.request(*first, method, path, body)?;
         // Alerts are posted to every member, as Prometheus does it.
-        for host in runs.iter().skip(1).filter(|_| path == "/api/v2/alerts" && method == "POST") {
-            self.world.request(*host, method, path, body)?;
+        if path == "/api/v2/alerts" && method == "POST" {
+            for host in &runs[1..] {
+                self.world.request(*host, method, path, body)?;
+            }
+            if self.sinks_are_receivers {
+                self.note_missed(body);
+            }
         }
         Ok((response.status, response.body))
     }
@@ -484,7 +524,7 @@ impl Target for Simulated {
         let place = number.checked_sub(1).and_then(|place| self.hosts.get(place as usize));
         let host = *place.ok_or_else(|| format!("there is no member {number}"))?;
         match (is_there, self.world.node(host).is_some()) {
-            (true, false) => self.world.start(host),
+            (true, false) => self.bring_back(host),
             (false, true) => {
                 self.world.kill(host);
                 Ok(())
