@@ -9,6 +9,7 @@ mod duplicates;
 mod escalation;
 mod fallback;
 mod findings;
+mod flush;
 mod group_status;
 mod group_wait;
 mod heartbeats;
@@ -23,12 +24,13 @@ mod withdrawal;
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 14] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 15] = [
     comparison::check,
     delivery::check,
     duplicates::check,
     escalation::check,
     fallback::check,
+    flush::check,
     group_status::check,
     group_wait::check,
     heartbeats::check,

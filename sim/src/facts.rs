@@ -16,7 +16,7 @@ pub(crate) use self::{cluster::Cluster, duty::Duty, firing::Firing};
 use crate::{
     rules,
     run::Run,
-    schedule::{Alert, Attempt, Layout, Response, Role, Schedule, Settings, Span, Times},
+    schedule::{Alert, Attempt, Layout, Medium, Response, Role, Schedule, Settings, Span, Times},
 };
 
 /// The time that a node may need between a decision and its request, including a journal write.
@@ -100,6 +100,13 @@ impl<'a> Facts<'a> {
         self.schedule.webhooks[webhook].role
     }
 
+    /// Returns the other phone numbers of a webhook's integration.
+    pub(crate) fn other_numbers(&self, webhook: usize) -> impl Iterator<Item = usize> {
+        let is_sms = self.schedule.webhooks[webhook].medium == Medium::Sms;
+        let all = is_sms.then(|| self.schedule.webhooks_of(self.role(webhook)));
+        all.into_iter().flatten().filter(move |it| *it != webhook)
+    }
+
     /// Returns the alerts with the same name as one, including itself.
     pub(crate) fn siblings(&self, alert: usize) -> impl Iterator<Item = usize> + Clone {
         let alerts = &self.schedule.alerts;
@@ -157,6 +164,16 @@ impl<'a> Facts<'a> {
     /// Returns the period in which the content of an attempt was decided.
     pub(crate) fn decided(&self, attempt: &Attempt) -> Span {
         let sent = attempt.at - self.schedule.latency;
+        // One decision serves the numbers of an integration, which get their requests in turn.
+        let mut before = self.other_numbers(attempt.webhook).filter(|it| *it < attempt.webhook);
+        let first = before.find_map(|webhook| {
+            let mut all = self.by_group.get(&self.key(webhook, attempt.group))?.iter();
+            let last = all.rfind(|it| it.member == attempt.member && it.at <= attempt.at)?;
+            (self.finished(last) + PROCESSING > sent).then_some(last)
+        });
+        if let Some(first) = first {
+            return Span { until: sent + 0.002, ..self.decided(first) };
+        }
         let pause = self.cluster.paused[attempt.member].around(sent - PROCESSING);
         Span::new(pause.map_or(sent, |it| it.from) - PROCESSING, sent + 0.002)
     }

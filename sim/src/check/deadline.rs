@@ -139,6 +139,14 @@ impl<'a> Path<'a> {
                 Allowance::OffDuty,
                 role.is_in_rota() && !facts.on_duty(role, member).must.covers(waiting),
             ),
+            // A single number lacks it, and gets it with the step of the new firing.
+            (
+                Allowance::Superseded,
+                state.firing.valid.may.iter().any(|it| waiting.contains(it.from))
+                    && facts
+                        .other_numbers(webhook)
+                        .any(|it| facts.next_firing(it, alert, waiting.from) < waiting.until),
+            ),
             (Allowance::Abandoned, gives_up < waiting.until && is_abandoned),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
             (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
@@ -198,8 +206,12 @@ impl<'a> Path<'a> {
             };
             waits.push((allowance, Span::new(it.at, facts.finished(it) + pause)));
         }
-        let mut in_flight: Vec<f64> = Vec::new();
+        let (mut in_flight, mut asked) = (Vec::<f64>::new(), due);
         for it in facts.run.attempts.iter().filter(|it| it.webhook == webhook) {
+            if !it.response.is_success() {
+                // The wait for the phone starts again with each retry.
+                asked = asked.max(facts.finished(it) + rules::RETRY_INTERVAL_MAX);
+            }
             if let Response::Status { code: 429, retry_after, .. } = it.response {
                 let pause = retry_after.map_or(rules::RATE_LIMIT_PAUSE_MAX, f64::from);
                 waits.push((
@@ -216,7 +228,7 @@ impl<'a> Path<'a> {
                 waits.push((Allowance::Summary, Span::new(it.at, from + rules::SUMMARY_INTERVAL)));
             }
             if facts.schedule.webhooks[webhook].medium == Medium::Call && it.response.is_success() {
-                let last = due + rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX;
+                let last = asked + rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX;
                 let until = (it.at + rules::CALL_TIME_MAX).min(last);
                 waits.push((Allowance::OtherCall, Span::new(it.at, until)));
             }

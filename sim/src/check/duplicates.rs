@@ -77,9 +77,13 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
         let recent = between.widened(facts.tick() + facts.lateness(), 0.0);
         !facts.schedule.webhooks[webhook].send_resolved
             && !facts.states[alert][peer].notifiable.must.covers(between)
-            && (0..facts.states.len())
+            && ((0..facts.states.len())
                 .filter(|it| facts.share_group(webhook, alert, *it))
                 .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
+                // An end that was older waited for the delivery of its alert.
+                || facts.attempts(webhook, alert).any(|it| {
+                    it.member == peer && !it.fires(alert) && recent.contains(facts.finished(it))
+                }))
     };
     // A route that gets an earlier key back finds its old log entry.
     let moved = facts.cluster.with_config(attempt.member, |it| it.layout == Layout::Moved);

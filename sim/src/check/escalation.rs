@@ -6,7 +6,7 @@ use super::{
     deadline::{Path, paths},
     delivery::unknown_resolution,
     findings::first,
-    memory,
+    flush, memory,
 };
 use crate::{
     facts::{Duty, Facts, NEVER, PROCESSING},
@@ -33,7 +33,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let decided = facts.decided(it);
         // Good news lists the alerts that the receiver may have got from a request that failed.
         let mut earlier = facts.attempts(it.webhook, path.alert).filter(|other| other.at < it.at);
-        let is_listed = it.is_good_news() && earlier.any(|it| it.fires(path.alert));
+        // So does a follow-up to one number, with those that the other numbers have.
+        let is_shared = |other| facts.shown(other, path.alert, it.at).is_some();
+        let is_listed = (it.is_good_news() || facts.other_numbers(it.webhook).any(is_shared))
+            && earlier.any(|it| it.fires(path.alert));
         let (name, holds) = if path.state.acknowledged.must.covers(decided) {
             ("escalation: an acknowledged alert has no step", false)
         } else {
@@ -44,7 +47,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         };
         // A member that takes the alert for delivered lists it with the others.
         let holds = holds
-            || found.excuses(first([(Allowance::Unconfirmed, is_listed)]))
+            || found.excuses(first([
+                (Allowance::Unconfirmed, is_listed),
+                (Allowance::Pending, is_inherited(&path, decided)),
+            ]))
             || found.excuses(unknown_resolution(&path, decided));
         found.require(facts, name, (it, path.alert), holds);
     }
@@ -54,6 +60,30 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             path.expect(found, page.name, due, page.met_at(&path), |it| page.waiver(&path, it));
         }
     }
+}
+
+/// Returns whether a person takes over a page that a predecessor has not got.
+fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
+    let Path { facts, webhook, member, state, alert } = *path;
+    let lacks = |other: usize| {
+        let due = due(&Path { webhook: other, ..*path });
+        due.last(decided.until).is_some_and(|last| {
+            let since =
+                state.firing.started_at(last.until).map_or(last.from, |it| it.max(last.from));
+            let during = Span::new(last.from, decided.until);
+            facts.next_firing(other, alert, since) > decided.from
+                && !facts
+                    .duties(facts.role(other), member)
+                    .iter()
+                    .any(|it| it.shifts.must.covers(during))
+        })
+    };
+    let people =
+        (0..facts.schedule.webhooks.len()).filter(|it| matches!(facts.role(*it), Role::Person(_)));
+    facts.role(webhook).is_in_rota()
+        && facts.on_duty(facts.role(webhook), member).may.overlaps(decided)
+        && !state.acknowledged.must.covers(decided)
+        && people.into_iter().any(lacks)
 }
 
 fn duties(path: &Path<'_>) -> Vec<Duty> {
@@ -102,14 +132,18 @@ fn due(path: &Path<'_>) -> Times {
 
 /// Returns whether a page may fall due again within a period.
 pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
-    duties(path).iter().any(|duty| {
+    let all = duties(path);
+    // A person with two duties can get the first page before the count has started.
+    let has_both = all.iter().filter(|it| it.shifts.may.overlaps(period)).count() > 1;
+    all.iter().any(|duty| {
         let due = due_by(path, duty);
+        let slack = if has_both && duty.after > 0.0 { path.facts.tick() } else { 0.0 };
         // The phase of the rounds depends on the flush that started the count.
         let may_recur = duty.round.is_some() || duty.is_per_group;
         // A shift can begin at any time between the earliest and the latest.
         let may_begin = duty.shifts.may.minus(&duty.shifts.must);
         let begins = |it: Span| duty.shifts.must.contains(it.until) && it.overlaps(period);
-        due.iter().any(|it| period.contains(it.from))
+        due.iter().any(|it| period.widened(slack, 0.0).contains(it.from))
             || due.overlaps(period) && (may_recur || may_begin.iter().any(begins))
     })
 }
@@ -204,10 +238,17 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
         .minus(&cluster.reloading[member])
         .minus(&state.warming.may);
     let unattended = state.firing.valid.must.and(&facts.configured(webhook, member).must);
+    let flushes = flush::times(path);
     for span in unattended.minus(&resets(path)).iter() {
         let flushing = flushing.and(&Times::from_iter([span]));
-        let started = flushing.lasting(facts.tick()).next(0.0) + facts.tick();
-        let restarted = stopped.last(span.from).map_or(0.0, |it| it.from);
+        let found = flushes.iter().filter(|it| flushing.covers(**it)).map(|it| it.until);
+        let started = found.fold(flushing.lasting(facts.tick()).next(0.0) + facts.tick(), f64::min);
+        // The count of a group runs on while another of its alerts fires.
+        let runs_on = |stop: &Span| {
+            let mut others = facts.siblings(alert).filter(|it| duty.is_per_group && *it != alert);
+            others.any(|it| facts.anywhere(it, |it| &it.firing.kept.may).overlaps(*stop))
+        };
+        let restarted = stopped.last(span.from).filter(|it| !runs_on(it)).map_or(0.0, |it| it.from);
         for shift in duty.shifts.must.iter() {
             let paging = flushing.and(&Times::from_iter([shift]));
             let paging = paging.widened(0.0, -rules::RUNNING_PRECISION);

@@ -1,7 +1,7 @@
 //! Withdrawal: an acknowledgement and the end of a shift end a page in every carrier. They, a mute
 //! and the resolution also stop a message that rings, and nothing else does.
 
-use super::{Findings, phone::is_calm};
+use super::{Findings, deadline::Path, phone::is_calm};
 use crate::{
     facts::{Facts, NEVER},
     rules,
@@ -9,9 +9,21 @@ use crate::{
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for it in facts.run.attempts.iter().filter(|it| it.resolved.is_empty() && !it.is_summary) {
+        let path = |alert| Path::new(facts, it.webhook, alert, it.member);
+        let is_acknowledged = |alert: &usize| {
+            facts.states[*alert][it.member].acknowledged.must.covers(facts.decided(it))
+        };
+        if it.firing.iter().all(is_acknowledged) {
+            let holds = it.firing.iter().any(|alert| may_be_lacking(&path(*alert), it));
+            let name = "withdrawal: an acknowledged alert is not sent again";
+            found.require(facts, name, (it, it.firing[0]), holds);
+        }
+    }
     for it in facts.run.attempts.iter().filter(|it| facts.role(it.webhook).has_duties()) {
         let Some(&alert) = it.firing.first() else { continue };
-        if !it.is_good_news() {
+        // A summary has no reason of its own.
+        if !it.is_good_news() && (!it.is_summary || it.resolved.is_empty()) {
             let decided = facts.decided(it);
             let holds = !it.firing.iter().all(|alert| ended(facts, it, *alert).covers(decided));
             found.require(facts, "withdrawal: an ended page is not sent", (it, alert), holds);
@@ -22,6 +34,41 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             rings(facts, (it, alert), until, found);
         }
     }
+}
+
+/// Returns whether the sender of an attempt may think that the webhook lacks an alert. Whatever
+/// makes it think so, it acts on that by the next flush.
+fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
+    let Path { facts, webhook, alert, member, .. } = *path;
+    let (cluster, past) = (&facts.cluster, Times::between(0.0, attempt.at));
+    let earlier = facts.attempts(webhook, alert).filter(|it| std::ptr::from_ref(*it) < attempt);
+    let Some(last) = earlier.clone().next_back().filter(|it| it.fires(alert)) else { return true };
+    let mut events =
+        vec![facts.known(last, member).complement(), cluster.ready[member].complement()];
+    events.push(earlier.map(|it| Span::new(it.at, facts.finished(it))).collect());
+    for (peer, state) in facts.states[alert].iter().enumerate() {
+        // Members that can reach each other exchange their entries.
+        let heard = cluster.spread(peer, last.at).swap_remove(member);
+        let posts = cluster.new_starts(peer, &state.firing).map(|it| Span::new(it.at, it.at + 0.1));
+        let changes = state.notifiable.must.iter().flat_map(|it| [it.from, it.until]);
+        let ends = facts
+            .siblings(alert)
+            .flat_map(|it| Vec::from_iter(facts.states[it][peer].firing.ends().iter()));
+        events.extend([
+            posts.chain(changes.map(|at| Span::new(at, at + 0.1))).chain(ends).collect(),
+            heard.iter().map(|it| Span::new(it.from, it.from + 0.1)).collect(),
+            cluster.reloading[peer].clone(),
+            state.warming.may.clone(),
+        ]);
+    }
+    let latest = Times::from_iter(events).and(&past).iter().last().map_or(0.0, |it| it.until);
+    let tick = facts.settings.group_interval.max(rules::FALLBACK_INTERVAL);
+    let tick = if facts.role(webhook).is_fallback() {
+        tick + facts.settings.fallback_after
+    } else {
+        facts.tick()
+    };
+    path.deadline(latest + tick + 2.0 * cluster.skew, attempt.at).0 >= attempt.at
 }
 
 /// Returns when an alert fires, but is certainly acknowledged or somebody else's.
@@ -35,6 +82,14 @@ fn ended(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> Times {
 fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &mut Findings) {
     let members = 0..facts.schedule.members;
     let role = facts.role(it.webhook);
+    // A summary is one message for several groups.
+    let is_part = |other: &&Attempt| {
+        std::ptr::eq(*other, it)
+            || other.is_summary
+                && (other.at, other.member, other.webhook) == (it.at, it.member, it.webhook)
+    };
+    let firing =
+        Vec::from_iter(facts.run.attempts.iter().filter(is_part).flat_map(|it| it.firing.clone()));
     // An alert that has had none of these since the message keeps it ringing.
     let since = Span::new(facts.decided(it).from - facts.lateness(), until);
     let is_wanted = |alert: &usize| {
@@ -42,12 +97,14 @@ fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &
             let state = &facts.states[*alert][member];
             let duties = facts.duties(role, member);
             state.notifiable.must.minus(&state.acknowledged.may).covers(since)
+                && !facts.cluster.new_starts(member, &state.firing).any(|it| since.contains(it.at))
+                && duties.iter().any(|it| it.shifts.must.covers(since))
                 && duties
                     .iter()
                     .all(|it| !it.shifts.may.overlaps(since) || it.shifts.must.covers(since))
         })
     };
-    let holds = until == NEVER || !it.firing.iter().any(is_wanted);
+    let holds = until == NEVER || !firing.iter().any(is_wanted);
     found.require(facts, "withdrawal: a page rings until it ends", (it, first), holds);
 
     // A short alert that is delivered after its end rings, since there is no other page.
@@ -55,11 +112,11 @@ fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &
         facts.states[*alert][it.member].firing.valid.must.covers(Span::new(since.from, it.at + 1.0))
     };
     let takes = facts.tick() + facts.lateness() + rules::POLL_ROUND * (members.len() + 1) as f64;
-    let over = it.firing.iter().fold(Times::between(it.at, NEVER), |over, alert| {
+    let over = firing.iter().fold(Times::between(it.at, NEVER), |over, alert| {
         members.clone().fold(over, |over, member| over.and(&stopped(facts, it, *alert, member)))
     });
     let deadline = over.lasting(takes).next(0.0) + takes;
-    if it.firing.iter().all(fired)
+    if firing.iter().all(fired)
         && facts.is_confirmed(it)
         && deadline < facts.schedule.end
         && is_calm(facts, Span::new(since.from, deadline))

@@ -9,7 +9,7 @@ use campana_sim::{
     check::check,
     generate::{Bounds, Profile, empty, generate, generate_within, grid},
     play::play,
-    run::Run,
+    run::{LoggedError, Run},
     schedule::{
         Alert, ClockError, Cut, Fault, Partition, Response, Role, Schedule, Selector, Sender,
         Silence, Span, Webhook,
@@ -90,18 +90,31 @@ fn seeds_that_have_found_bugs_pass() {
     let schedules = (mixed.map(|it| (Profile::Mixed, it)).into_iter())
         .chain([791, 987, 1278, 2486, 2734, 3135, 5353].map(|it| (Profile::Delivery, it)))
         .chain([(Profile::Flushes, 8934), (Profile::OnCall, 41)]);
-    // These seeds found their bugs without a limit or a rota.
+    // These seeds found their bugs without side paths, and most without a limit.
+    let bounds = Bounds { has_side_paths: false, ..Bounds::default() };
+    let main_paths = |profile, seed| generate_within(profile, seed, &bounds);
     let schedules = schedules.map(|(profile, seed)| {
-        let mut schedule = generate(profile, seed);
+        let mut schedule = main_paths(profile, seed);
         schedule.settings.limit = None;
-        schedule.rota = None;
         schedule
     });
     assert!(passing_cases(DELIVERED, schedules) > 0);
-    let limited = Schedule { rota: None, ..generate(Profile::Mixed, 1384) };
-    let with_rota = [1753, 3016, 4038].map(|it| generate(Profile::Schedules, it));
-    let storms = [913, 1794].map(|it| generate(Profile::Delivery, it));
-    assert!(passing_cases(DELIVERED, with_rota.into_iter().chain(storms).chain([limited])) > 0);
+    let limited = [(Profile::Mixed, 1384), (Profile::Delivery, 913), (Profile::Delivery, 1794)];
+    assert!(passing_cases(DELIVERED, limited.map(|it| main_paths(it.0, it.1))) > 0);
+}
+
+/// Unlike a seed, a stored schedule keeps its meaning when the generator changes.
+#[test]
+fn stored_schedules_that_have_found_bugs_pass() {
+    let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules"));
+    let paths = Vec::from_iter(files.expect("a directory").map(|it| it.expect("a file").path()));
+    assert!(paths.len() >= 10, "{paths:?}");
+    for path in paths {
+        let schedule =
+            serde_json::from_slice(&fs::read(&path).expect("a file")).expect("a schedule");
+        let found = check(&play(&schedule).expect("it can be played"));
+        assert_eq!(found.violations.first(), None, "{}", path.display());
+    }
 }
 
 #[test]
@@ -211,6 +224,54 @@ fn a_falsified_run_violates_its_invariant() {
     }
 }
 
+/// Removes or moves all notifications of random runs with all features.
+#[test]
+fn every_invariant_notices_a_falsified_run() {
+    let mut missing = vec![
+        "comparison",
+        "delivery",
+        "duplicates",
+        "escalation",
+        "fallback",
+        "flush",
+        "group status",
+        "group wait",
+        "heartbeats",
+        "limit",
+        "memory",
+        "muting",
+        "operation",
+        "receipts",
+        "replies",
+        "resolution",
+        "schedules",
+        "withdrawal",
+    ];
+    let falsifications: [fn(&mut Run<'_>); 5] = [
+        |it| it.attempts.retain(|it| !it.response.is_success()),
+        |it| it.attempts.iter_mut().for_each(|it| it.at += 100.0),
+        |it| it.attempts.iter_mut().for_each(|it| it.at *= 0.5),
+        |it| it.pages.iter_mut().for_each(|it| (it.messages, it.notices) = Default::default()),
+        |it| it.errors.push((1.0, 0, LoggedError::Other("a forged error".into()))),
+    ];
+    let bounds = Bounds { members: Some(1), duration: 900.0, ..Bounds::default() };
+    for seed in 1..=40 {
+        let schedule = generate_within(Profile::Mixed, seed, &bounds);
+        let honest = play(&schedule).expect("it can be played");
+        assert_eq!(check(&honest).violations, []);
+        for falsify in falsifications {
+            let mut run = honest.clone();
+            falsify(&mut run);
+            let found = check(&run).violations;
+            missing.retain(|name| !found.iter().any(|it| it.name.starts_with(name)));
+        }
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("never violated: {missing:?}");
+}
+
 #[test]
 fn shrinking_keeps_only_the_events_that_a_failure_needs() {
     let shrunk = shrink(generate(Profile::OnCall, 1), |it| !it.acknowledgements.is_empty());
@@ -238,7 +299,7 @@ fn sources(module: &str) -> Vec<(String, String)> {
 
 #[test]
 fn the_model_and_the_checker_use_nothing_from_core() {
-    let independent = ["model", "schedule", "run", "facts", "check", "rules", "rng"];
+    let independent = ["model", "schedule", "run", "facts", "check", "rules", "rng", "tamper"];
     let modules = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).expect("sources");
     let modules = modules.filter_map(|it| Some(it.ok()?.path().file_stem()?.to_str()?.to_owned()));
     let mut forbidden: Vec<String> = modules.filter(|it| !independent.contains(&&**it)).collect();
@@ -263,7 +324,7 @@ fn a_reply_is_read_after_its_sender_is_lost() {
         let firings = [Span::new(100.0, 600.0), Span::new(650.0, 800.0)];
         // The second reply arrives during the next firing.
         for after in [60, 600] {
-            it.pages.push(Page { firings, status: "sent", reply_after: Some(after) });
+            it.pages.push(Page { firings, status: "sent".into(), reply_after: Some(after) });
         }
         it.add_outage(Outage::new(0, Span::new(120.0, 640.0), OutageKind::NewDisk));
         let pages = play(&it).expect("it can be played").pages;

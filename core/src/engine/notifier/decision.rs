@@ -509,11 +509,8 @@ impl Notifier {
 fn need(cx: &Context<'_>, plan: &Plan, draft: Option<&Draft>) -> Decision {
     let entry = cx.log.get(&plan.log_key);
     match draft {
-        Some(Draft { audience: Some(Audience::Only(..)), .. }) if plan.hashes.firing.is_empty() => {
-            Decision::Notify(Reason::AllAlertsResolved)
-        }
-        Some(Draft { audience: Some(Audience::Only(..)), .. }) => {
-            Decision::Notify(Reason::NewAlertsAdded)
+        Some(Draft { audience: Some(Audience::Only(to, _)), .. }) => {
+            Decision::Notify(recipients::reason(plan, cx.log.deferred(&plan.log_key), to))
         }
         Some(draft) => dedup_draft(cx, plan, entry, draft),
         None => dedup(cx, plan, entry, cx.log.owed(&plan.log_key)),

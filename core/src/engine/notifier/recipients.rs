@@ -59,6 +59,16 @@ pub(super) fn audiences(
     has_news.then_some(Audience::AllBut(skipped)).into_iter().chain(follow_ups).collect()
 }
 
+/// Returns the reason of a follow-up `to` some recipients.
+pub(super) fn reason(plan: &Plan, deferred: &[Deferred], to: &[String]) -> Reason {
+    let mut own = deferred.iter().filter(|it| to.contains(&it.recipient));
+    match own.any(|it| plan.hashes.firing.iter().any(|hash| it.lacks(*hash))) {
+        true => Reason::NewAlertsAdded,
+        false if plan.hashes.firing.is_empty() => Reason::AllAlertsResolved,
+        false => Reason::SomeAlertsResolved,
+    }
+}
+
 /// Takes the recipients that an attempt has not reached out of the integration's data.
 pub(super) fn take_failed(store: &mut BTreeMap<String, Value>) -> Vec<String> {
     store.remove(SKIPPED);

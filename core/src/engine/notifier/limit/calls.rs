@@ -37,6 +37,13 @@ struct Call {
     urgency: Urgency,
     /// Whether it will count towards the limit.
     is_counted: bool,
+    /// `None` once it may call. Its attempt or backoff holds up no other.
+    turn: Option<Turn>,
+}
+
+/// A delivery's wait for its phone.
+#[derive(Clone, Copy, Debug)]
+struct Turn {
     first_asked: Instant,
     /// One that has stopped asking waits for something else, and holds up no other.
     last_asked: Instant,
@@ -50,7 +57,7 @@ fn numbers(integration: &Integration) -> &[String] {
 
 impl Call {
     fn is_waiting(&self, now: Instant) -> bool {
-        now < self.last_asked + 2 * RECHECK
+        self.turn.is_some_and(|it| now < it.last_asked + 2 * RECHECK)
     }
 }
 
@@ -87,16 +94,14 @@ impl Calls {
                 is_next &= !call.is_waiting(now) || (urgency, id) < (call.urgency, *other);
             }
         }
-        let first_asked = old.as_ref().map_or(now, |it| it.first_asked);
-        let blocked_at = is_busy.then_some(now).or(old.and_then(|it| it.blocked_at));
+        let (is_retry, turn) = old.map_or((false, None), |it| (it.turn.is_none(), it.turn));
+        let first_asked = turn.map_or(now, |it| it.first_asked);
+        let blocked_at = is_busy.then_some(now).or(turn.and_then(|it| it.blocked_at));
         let is_free = !is_busy && blocked_at.is_none_or(|at| now >= at + lead);
         let waited = now.since(first_asked);
-        let waits = waited < RECHECK || waited < WAIT_MAX && !(is_free && is_next);
-        let (integration, is_counted) = (integration.clone(), is_counted && waits);
-        self.0.insert(
-            id,
-            Call { integration, urgency, is_counted, first_asked, last_asked: now, blocked_at },
-        );
+        let waits = waited < RECHECK && !is_retry || waited < WAIT_MAX && !(is_free && is_next);
+        let turn = waits.then_some(Turn { first_asked, last_asked: now, blocked_at });
+        self.0.insert(id, Call { integration: integration.clone(), urgency, is_counted, turn });
         waits.then_some(now + RECHECK)
     }
 
