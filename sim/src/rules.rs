@@ -80,3 +80,6 @@ pub const RUN_PRECISION: f64 = 3.0;
 
 /// Rule 5: a run counts as at least this share of a warm-up or grace period.
 pub const RUN_SHARE_MIN: f64 = 1.0 / 31.0;
+
+/// How many later messages with the same alerts make a ringing message stop.
+pub const RINGING_MAX: usize = 8;

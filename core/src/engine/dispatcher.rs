@@ -254,22 +254,24 @@ impl Dispatcher {
     /// As [`track_silence`](Self::track_silence), for a silence from a peer.
     pub(super) fn track_peer_silence(&mut self, now: Instant, silence: &Silence) {
         self.track_silence(silence);
-        if self.flushes_on_unmute {
-            self.peer_expiries.on_merged(now, silence);
-        }
+        self.peer_expiries.on_merged(now, silence);
     }
 
-    /// Takes the silences that have just `ended`, and returns those that cause a flush now.
+    /// Takes the silences that have just `ended`, and returns those whose end takes effect now.
     #[inline]
-    pub(super) fn flushing_silences(
+    pub(super) fn settle_ends(
         &mut self,
         now: Instant,
         mut ended: Vec<Arc<Silence>>,
-    ) -> Option<Vec<Arc<Silence>>> {
+    ) -> Vec<Arc<Silence>> {
         if !ended.is_empty() || self.peer_expiries.next_at().is_some() {
             self.peer_expiries.delay(now, &mut ended);
         }
-        (self.flushes_on_unmute && !ended.is_empty()).then_some(ended)
+        ended
+    }
+
+    pub(super) const fn flushes_on_unmute(&self) -> bool {
+        self.flushes_on_unmute
     }
 
     /// Returns when the next silence expires, or a maintenance window starts or ends.

@@ -907,10 +907,11 @@ impl Engine {
             // After a kill, their alerts must not count as muted at the stop.
             self.note_running(now);
         }
+        let ended = self.dispatcher.settle_ends(now.instant, ended);
         if !ended.is_empty() && self.state.config().extensions().has_steps() && !is_regrouping {
             self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
         }
-        if let Some(ended) = self.dispatcher.flushing_silences(now.instant, ended) {
+        if !ended.is_empty() && self.dispatcher.flushes_on_unmute() {
             self.begin_task(now, Task::Unmute { ended, next: 0 });
         }
     }

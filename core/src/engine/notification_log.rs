@@ -102,12 +102,6 @@ pub(super) struct Accepted<'a> {
     pub(super) resolve_timeout: Duration,
 }
 
-/// Returns whether one entry has an alert as firing that the other has as resolved.
-fn contradict(one: &Notified, other: &Notified) -> bool {
-    let resolves = |a: &Notified, b: &Notified| a.resolved.iter().any(|hash| has(&b.firing, *hash));
-    resolves(one, other) || resolves(other, one)
-}
-
 impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
         Self {
@@ -368,7 +362,7 @@ impl NotificationLog {
                 overlooked = Some(ours.clone());
             }
             // Written at the same instant after the same entries, but not the same entry.
-            Some(ours) if ours.timestamp == theirs.timestamp && contradict(ours, &theirs) => {
+            Some(ours) if ours.timestamp == theirs.timestamp && ours.firing != theirs.firing => {
                 overlooked = Some(ours.clone());
             }
             _ => {}

@@ -709,7 +709,9 @@ impl Notifier {
             deferred =
                 audience.unwrap_or(&everybody).deferred_after((plan, reason), old, &failed, &news);
             let members = sorted(members.clone().map(|it| it.nflog_hash).collect());
-            deferred.retain_mut(|it| it.retain(|hash| has(&members, hash)));
+            // An alert that only a peer has stays while the entry carries it over.
+            let is_carried = |hash| has_peers && cx.log.get(key).is_some_and(|it| it.fires(hash));
+            deferred.retain_mut(|it| it.retain(|hash| has(&members, hash) || is_carried(hash)));
         }
         if let Some(Audience::Only(..)) = audience {
             return cx.log.apply(now, key, Cause::Deferred(deferred));

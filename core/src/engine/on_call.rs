@@ -2,7 +2,7 @@
 //! keep their records in the [`OnCallStore`], which the node publishes after each call.
 
 pub(super) mod acknowledge;
-mod counts;
+pub(super) mod counts;
 mod escalator;
 pub(super) mod evidence;
 mod heartbeats;

@@ -298,22 +298,22 @@ impl<'a> Schedule<'a> {
         [source].into_iter().chain(steps).filter(|it| self.schedules.target(it).is_some()).collect()
     }
 
-    /// Returns a receiver as the destination of the steps of `source`. `entry` is its last
-    /// notification.
+    /// Returns a receiver as the destination of the steps of `source`. Handoffs count if
+    /// they are after the time at which it was last `notified`.
     #[inline]
     pub(crate) fn recipient(
         &self,
         source: Option<&'a Arc<str>>,
         name: &'a str,
-        entry: Option<&Notified>,
+        notified: Option<Timestamp>,
     ) -> Recipient<'a> {
         let mut duties = Vec::new();
         if let Some(source) = source.filter(|_| !self.schedules.is_empty()) {
             let (roster, now) = (self.roster(), self.now);
             for receiver in self.on_call_receivers(source) {
                 if roster.selected(receiver, now).any(|it| **it == *name) {
-                    let since = entry
-                        .and_then(|it| roster.selected_since(receiver, name, it.timestamp..now));
+                    let since =
+                        notified.and_then(|at| roster.selected_since(receiver, name, at..now));
                     duties.push((receiver, since));
                 }
             }

@@ -143,9 +143,10 @@ impl<'a> Path<'a> {
             (
                 Allowance::Superseded,
                 state.firing.valid.may.iter().any(|it| waiting.contains(it.from))
-                    && facts
-                        .other_numbers(webhook)
-                        .any(|it| facts.next_firing(it, alert, waiting.from) < waiting.until),
+                    && facts.other_numbers(webhook).any(|it| {
+                        facts.shown(it, alert, waiting.from).is_some()
+                            || facts.next_firing(it, alert, waiting.from) < waiting.until
+                    }),
             ),
             (Allowance::Abandoned, gives_up < waiting.until && is_abandoned),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),

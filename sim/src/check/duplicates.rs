@@ -12,7 +12,14 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let unchanged = it.alerts().map(|alert| {
             let before = facts.previous(it, alert)?;
             let path = Path::new(facts, it.webhook, alert, it.member);
-            (!is_news(&path, before, it)).then_some((path, before))
+            // The numbers of an integration share one time of their last notification.
+            let shared = facts
+                .other_numbers(it.webhook)
+                .filter_map(|other| facts.deliveries(other, alert).rfind(|old| old.at < before.at));
+            let is_late =
+                before.reason == "new alerts added" && it.reason == "repeat interval elapsed";
+            let mut bases = shared.filter(|_| is_late).chain([before]);
+            (!bases.any(|before| is_news(&path, before, it))).then_some((path, before))
         });
         let holds = unchanged.collect::<Option<Vec<_>>>().is_none_or(|all| {
             found.excuses(all.iter().find_map(|(path, before)| allowance(path, before, it)))
@@ -80,9 +87,11 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             && ((0..facts.states.len())
                 .filter(|it| facts.share_group(webhook, alert, *it))
                 .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
-                // An end that was older waited for the delivery of its alert.
-                || facts.attempts(webhook, alert).any(|it| {
-                    it.member == peer && !it.fires(alert) && recent.contains(facts.finished(it))
+                // Its flush has resolved the group at another webhook.
+                || facts.run.attempts.iter().any(|it| {
+                    (it.member, it.group) == (peer, attempt.group)
+                        && it.firing.is_empty()
+                        && recent.contains(it.at)
                 }))
     };
     // A route that gets an earlier key back finds its old log entry.

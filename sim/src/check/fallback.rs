@@ -76,7 +76,10 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
             .map(|it| it.filter(|it| !it.response.is_success()).map_or(NEVER, |it| it.at))
             .fold(0.0, f64::max);
         let all = primaries().chain([webhook]);
-        if failed == NEVER || all.clone().any(|it| facts.shown(it, alert, failed).is_some()) {
+        if failed == NEVER
+            || primaries().next().is_none()
+            || all.clone().any(|it| facts.shown(it, alert, failed).is_some())
+        {
             continue;
         }
         let met_at = all.map(|it| facts.next_firing(it, alert, span.from)).fold(NEVER, f64::min);

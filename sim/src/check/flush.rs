@@ -44,16 +44,25 @@ pub(super) fn times(path: &Path<'_>) -> Vec<Span> {
     let Path { facts, alert, member, .. } = *path;
     let (schedule, due) = (facts.schedule, findable(path));
     let mut times = Vec::from_iter(due.iter().filter_map(|it| first_flush(path, it.from)));
+    // The routes of a rota have their own groups, each with its own timer.
+    let shows_flush = |role: Role| match &schedule.rota {
+        Some(rota) if facts.role(path.webhook).is_in_rota() => {
+            matches!(role, Role::Person(_)) && !rota.has_twin
+        }
+        _ => role.is_routed(),
+    };
     // Nothing but the member's turn delays the requests to these webhooks.
     let prompt =
         schedule.webhooks.iter().enumerate().filter(|(_, it)| {
-            it.role.is_routed() && it.faults.is_empty() && it.rate_limit.is_none()
+            shows_flush(it.role) && it.faults.is_empty() && it.rate_limit.is_none()
         });
     let turn = if schedule.members > 1 { facts.lateness() } else { 0.0 };
     for (webhook, it) in prompt.filter(|it| schedule.limit(it.1.role).is_none()) {
         let slots = if it.response_time > 0.0 { facts.lateness() + it.response_time } else { 0.0 };
         let own = facts.attempts(webhook, alert).filter(|it| it.member == member);
-        let flushes = own.filter(|it| it.fires(alert) && !it.is_regrouped);
+        // A step between two flushes lists the alerts that a person has.
+        let is_new = |at| it.role.is_routed() || facts.shown(webhook, alert, at).is_none();
+        let flushes = own.filter(|it| it.fires(alert) && !it.is_regrouped && is_new(it.at));
         times.extend(flushes.map(|it| facts.decided(it).widened(turn + slots, 0.0)));
     }
     times.retain(|it| due.covers(*it));

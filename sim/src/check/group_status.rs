@@ -113,7 +113,9 @@ fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
         && last.firing.iter().any(continues);
     let (name, holds) = if is_open {
         ("group status: an open group has no first notification", attempt.reason != FIRST)
-    } else if last.firing.is_empty() || is_closed(path, facts.decided(attempt).from) {
+    } else if last.firing.is_empty()
+        || is_closed(path, facts.decided(attempt).from.max(last.at + 1e-6))
+    {
         ("group status: a closed group has a first notification", attempt.reason == FIRST)
     } else {
         return;

@@ -39,9 +39,15 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let lost = facts
                 .cluster
                 .with_config(member, |it| webhook == 0 && it.layout == Layout::WrongAddress);
+            let is_call = facts.schedule.webhooks[webhook].medium == Medium::Call;
             let is_first = |it: &Attempt| {
                 let last = own.clone().rfind(|old| old.at < it.at && old.group == it.group);
                 !lost.may.overlaps(Span::new(last.map_or(0.0, |it| it.at), it.at))
+                    && !facts.run.attempts.iter().any(|old| {
+                        let is_busy =
+                            is_call && old.webhook == webhook && old.rings_until.is_none();
+                        is_busy && old.at < it.at && old.group == it.group
+                    })
                     && !own.clone().any(|old| {
                         old.at < it.at && old.group == it.group && !facts.is_confirmed(old)
                     })

@@ -50,7 +50,10 @@ fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
         // Members that can reach each other exchange their entries.
         let heard = cluster.spread(peer, last.at).swap_remove(member);
         let posts = cluster.new_starts(peer, &state.firing).map(|it| Span::new(it.at, it.at + 0.1));
-        let changes = state.notifiable.must.iter().flat_map(|it| [it.from, it.until]);
+        let changes = [&state.notifiable.must, &state.muted.may, &state.muted.must]
+            .into_iter()
+            .flat_map(Times::iter)
+            .flat_map(|it| [it.from, it.until]);
         let ends = facts
             .siblings(alert)
             .flat_map(|it| Vec::from_iter(facts.states[it][peer].firing.ends().iter()));
@@ -104,7 +107,11 @@ fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &
                     .all(|it| !it.shifts.may.overlaps(since) || it.shifts.must.covers(since))
         })
     };
-    let holds = until == NEVER || !firing.iter().any(is_wanted);
+    let is_replaced = |alert: &usize| {
+        let later = facts.deliveries(it.webhook, *alert).filter(|other| other.fires(*alert));
+        later.filter(|other| it.at < other.at && other.at < until).count() >= rules::RINGING_MAX
+    };
+    let holds = until == NEVER || !firing.iter().any(|it| is_wanted(it) && !is_replaced(it));
     found.require(facts, "withdrawal: a page rings until it ends", (it, first), holds);
 
     // A short alert that is delivered after its end rings, since there is no other page.

@@ -142,7 +142,9 @@ pub(super) fn notifiable(
             && it.kind != OutageKind::Pause
             && !firing.posts.is_empty()
         {
-            must_hold = must_hold.or(&held(-margin));
+            // The next start decides anew whether the alert was muted.
+            let process = Times::from_iter(cluster.alive[member].around(until + INSTANT));
+            must_hold = must_hold.or(&held(-margin).and(&process));
         }
         if may_hold.overlaps(stop) {
             may_hold = may_hold.or(&held(margin));

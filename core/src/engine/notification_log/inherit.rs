@@ -400,6 +400,15 @@ impl NotificationLog {
                     });
                     let first: Vec<_> = first.collect();
                     keys.retain(|key| first.contains(&&key.receiver));
+                    // The receiver of another route may have had the whole firing.
+                    let since = self.pending(old).map(|it| it.since);
+                    let has_got = |key: &Key| {
+                        let last = self.get(key).filter(|it| Some(it.timestamp) >= since);
+                        last.is_some_and(|it| has(&it.resolved, entry.nflog_hash))
+                    };
+                    if !keys.iter().all(has_got) {
+                        keys.retain(|key| !has_got(key));
+                    }
                 }
                 if keys.is_empty() {
                     orphans.entry(old.clone()).or_default().push(id);

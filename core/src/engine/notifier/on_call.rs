@@ -10,12 +10,13 @@ use super::{
     page::Duty,
 };
 use crate::{
+    alert,
     decision_log::Note,
     delivery::Plan,
     engine::{
         context::Context,
         notification_log::{Cause, alert_keys, group_key},
-        on_call,
+        on_call::{self, counts},
     },
     id::GroupId,
     nflog::{
@@ -203,7 +204,16 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let route = cx.state.config.tree.route(cx.state.groups.get(id).expect("it has the key").route);
     let (entry, pending, twins) = (cx.log.get(key), cx.log.pending(key), cx.twins(id));
     let routes = || twins.iter().copied().chain([route]);
-    let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, entry));
+    // A peer's notification may have only carried over an alert that is pending here.
+    let carried = pending.iter().flat_map(|it| &*it.owed).filter_map(|it| entry?.kept(*it));
+    let notified = entry.map(|it| carried.fold(it.timestamp, Ord::min));
+    let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
+    let has_ended = |alert: &alert::Entry| {
+        let (config, source) = (cx.state.config, &route.receiver);
+        let entries =
+            || counts::first_entries(cx.log, config, source, &key.group_key, cx.has_peers());
+        alert.restored.is_unconfirmed && counts::resolved_at(now, alert, &entries()).is_some()
+    };
     let (own, others) = (
         recipient(&route.receiver),
         Vec::from_iter(twins.iter().map(|it| recipient(&it.receiver))),
@@ -218,7 +228,10 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         let is_owed = pending.is_some_and(|it| has(&it.owed, hash));
         let all = others.iter().chain([&own]);
         let due = all.filter_map(|(source, to)| cx.last_due((source, to), hash, &copy.alert));
-        let due = due.max_by_key(|it| it.0);
+        // A count that began before the peers' state arrived ends with the next flush.
+        let due = due.max_by_key(|it| it.0).filter(|it| {
+            it.1.since < cx.state.downtime.resumed_at() || !stored().is_some_and(has_ended)
+        });
         let overdue = due.as_ref().filter(|(at, _)| {
             !escalation::is_delivered(entry, hash, *at)
                 || is_owed && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < *at)

@@ -7,7 +7,9 @@ use crate::{
         self,
         firing::{Cause, End, POST_SPREAD, Status},
     },
+    config::Config,
     engine::{
+        notification_log::NotificationLog,
         pipeline::Flush,
         state::{Hold, StateRef},
     },
@@ -20,8 +22,43 @@ use crate::{
     time::Timestamp,
 };
 
-/// Ends the count of an alert that fires here, if the log `entries` of its first receiver show that
-/// it has resolved since its last post. The peers have not ended a count that began after that.
+/// Returns the log entries of a group's first receiver `source`, or of the people whom it selects.
+/// They can have news only in a cluster.
+pub(in crate::engine) fn first_entries<'a>(
+    log: &'a NotificationLog,
+    config: &Config,
+    source: &Arc<str>,
+    group_key: &Arc<str>,
+    has_peers: bool,
+) -> Vec<&'a Notified> {
+    if !has_peers {
+        return Vec::new();
+    }
+    let mut names = Vec::from([source]);
+    if config.extensions().schedules.target(source).is_some() {
+        names.extend(
+            log.receivers_among(group_key, config.extensions().split_step_receivers(source).1),
+        );
+    }
+    let receivers = names.into_iter().filter_map(|it| config.receiver(it));
+    receivers.flat_map(|it| it.log_keys(group_key.clone())).filter_map(|it| log.get(&it)).collect()
+}
+
+/// Returns when an alert that fires here has resolved since its last post, by some log entries.
+pub(in crate::engine) fn resolved_at(
+    now: Timestamp,
+    alert: &alert::Entry,
+    entries: &[&Notified],
+) -> Option<Timestamp> {
+    let hash = alert.nflog_hash;
+    let resolutions =
+        entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
+    let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
+    resolutions.map(|it| it.at).filter(is_later).max()
+}
+
+/// Ends the count of an alert that fires here, if its [`first_entries`] show that it has resolved.
+/// The peers have not ended a count that began after that.
 pub(super) fn end_if_resolved(
     now: Timestamp,
     records: &mut OnCallStore,
@@ -29,11 +66,7 @@ pub(super) fn end_if_resolved(
     alert: &alert::Entry,
     entries: &[&Notified],
 ) {
-    let hash = alert.nflog_hash;
-    let resolutions =
-        entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
-    let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
-    let Some(at) = resolutions.map(|it| it.at).filter(is_later).max() else { return };
+    let (hash, Some(at)) = (alert.nflog_hash, resolved_at(now, alert, entries)) else { return };
     let old = records.count(source, hash).unwrap_or_default();
     if old.since.is_some() || old.end.is_none_or(|it| it.at < at) {
         let end = old.end.filter(|it| it.at >= at && it.holds()).or(Some(End::new(

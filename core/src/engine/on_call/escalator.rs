@@ -12,7 +12,9 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::counts::{end_if_resolved, follows_acknowledged_firing, share_in_group, update_count};
+use super::counts::{
+    end_if_resolved, first_entries, follows_acknowledged_firing, share_in_group, update_count,
+};
 use crate::{
     alert,
     config::{Config, Receiver},
@@ -104,11 +106,7 @@ impl Escalator {
             return Vec::new();
         };
         let (mut next, mut overdue) = (None, Vec::new());
-        let keys = config
-            .receiver(source)
-            .filter(|_| cx.has_peers())
-            .map(|it| it.log_keys(group_key.clone()));
-        let entries: Vec<_> = keys.into_iter().flatten().filter_map(|it| cx.log.get(&it)).collect();
+        let entries = first_entries(cx.log, config, source, &group_key, cx.has_peers());
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
         for &member in state.members(id) {
@@ -269,7 +267,8 @@ fn add_channels(
     let selected = receivers.iter().flat_map(|it| roster.selected(it, schedule.now));
     let is_overdue = |key: Key| {
         let entry = cx.log.get(&key);
-        let recipient = schedule.recipient(Some(source), &key.receiver, entry);
+        let recipient =
+            schedule.recipient(Some(source), &key.receiver, entry.map(|it| it.timestamp));
         firing(&cx.state, flush).any(|it| {
             let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
             due.is_some_and(|(at, _)| !escalation::is_delivered(entry, it.nflog_hash, at))

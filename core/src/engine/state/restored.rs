@@ -13,6 +13,7 @@ use crate::{
     id::AlertId,
     map::Map,
     persist::{GroupMark, GroupState, LastRun},
+    route::Route,
     time::{Instant, Now, Timestamp},
 };
 
@@ -153,11 +154,16 @@ impl State {
                 {
                     return 0;
                 }
-                entry
-                    .routes
-                    .iter()
-                    .filter(|it| config.muted_by(config.tree.route(**it), at).is_empty())
-                    .count()
+                let routes = entry.routes.iter().map(|it| config.tree.route(*it));
+                let unmuted = routes.filter(|it| config.muted_by(it, at).is_empty());
+                // Twin routes that select the same person share one log entry.
+                let is_on_call =
+                    |it: &Route| config.extensions().schedules.target(&it.receiver).is_some();
+                let has_twin = |(index, it): &(usize, &Route)| {
+                    let mut earlier = unmuted.clone().take(*index);
+                    is_on_call(it) && earlier.any(|other| other.key == it.key && is_on_call(other))
+                };
+                unmuted.clone().enumerate().filter(|it| !has_twin(it)).count()
             };
             let routes = unmuted_routes(until);
             // An alert that the last run had only restored keeps its state from the run before.

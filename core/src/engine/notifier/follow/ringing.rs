@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use super::{has_ended, integration_of, is_acknowledged};
+use super::{FOLLOWED_PER_GROUP_MAX, has_ended, integration_of, is_acknowledged};
 use crate::{
     alert,
     engine::{
@@ -74,10 +74,12 @@ fn silent(
         // Until a flush has found that, it may be a flap, which causes no new page.
         return (has_ended || is_outside(now, entry)).then_some(Silent::Resolved);
     }
-    let is_followed = cx.records.messages().naming(hash).any(|(_, other)| {
+    let later = cx.records.messages().naming(hash).filter(|(_, other)| {
         other.as_of > message.as_of && is_same_integration(&other.key, &message.key)
     });
-    if has_ended && is_followed || is_handed_over(cx, entry, message) {
+    // A message that is no longer followed could not be canceled.
+    let enough = if has_ended { 1 } else { FOLLOWED_PER_GROUP_MAX / 2 };
+    if later.count() >= enough || is_handed_over(cx, entry, message) {
         return Some(Silent::Attended);
     }
     is_muted(cx, alert, message).then_some(Silent::Muted)
