@@ -83,11 +83,7 @@ fn a_hanging_receiver_times_out_and_is_retried(s: Scenario) -> Scenario {
         .expect("default", at(1.0), firing(["A"]))
         .at(1.6)
         .sink("default", Responds(200))
-        .expect("default", between(2.2, 2.8), firing(["A"]))
-        .ours()
         .expect("default", between(2.0, 2.2), firing(["A"]))
-        .oracle()
-        .differs_on_oracle("until 0.34 its pause began with the attempt, not with its end")
         .until(5.5)
 }
 

@@ -420,3 +420,12 @@ proptest! {
         prop_assert!(entries(&repaired).iter().all(|n| (1..=3).contains(n)));
     }
 }
+
+#[test]
+fn the_stored_length_of_a_run_is_read() {
+    let stored = GroupState { next_flush: Timestamp::from_nanos(7), flushes: 0x21_0000_07d0 };
+    let run = RunLength { number: 33, started_at: Timestamp::from_nanos(7), millis: 2000 };
+    assert_eq!(RunLength::decode(&(GroupMark(2), stored)), Some(run));
+    assert_eq!(run.encode(), (GroupMark(2), stored));
+    assert_eq!(RunLength::decode(&(GroupMark(3), stored)), None);
+}

@@ -123,7 +123,19 @@ impl<'a> Path<'a> {
                 && (it.resolved.contains(&alert) || is_dropped)
                 && reposted > waiting.from
         };
-        let gives_up = valid + facts.flush_timeout() + rules::PENDING_GRACE;
+        // An alert that has resolved moves to the successor, whatever other duty a person has.
+        let has_moved = || {
+            let mut shifts = facts.duties(role, member).into_iter().map(|it| it.shifts);
+            valid < waiting.until
+                && shifts.any(|it| {
+                    it.may.overlaps(waiting) && !it.must.covers(waiting) && it.may.next(0.0) < valid
+                })
+        };
+        // A resolution can be posted long after the end.
+        let end = state.firing.last_post(valid).filter(|it| !it.fires());
+        let gives_up = end.map_or(valid, |it| it.times.until.min(valid))
+            + facts.flush_timeout()
+            + rules::PENDING_GRACE;
         let is_abandoned = facts.run.errors.iter().any(|(at, by, error)| {
             matches!(error, LoggedError::Abandoned)
                 && *by == member
@@ -137,7 +149,8 @@ impl<'a> Path<'a> {
             ),
             (
                 Allowance::OffDuty,
-                role.is_in_rota() && !facts.on_duty(role, member).must.covers(waiting),
+                role.is_in_rota()
+                    && (!facts.on_duty(role, member).must.covers(waiting) || has_moved()),
             ),
             // A single number lacks it, and gets it with the step of the new firing.
             (
@@ -205,7 +218,13 @@ impl<'a> Path<'a> {
                 }
                 _ => (Allowance::Retry, rules::RETRY_INTERVAL_MAX),
             };
-            waits.push((allowance, Span::new(it.at, facts.finished(it) + pause)));
+            let mut wait = Span::new(it.at, facts.finished(it) + pause);
+            // A pause can outlast the deadline of a digest, which is then flushed a minute later.
+            let paused = facts.cluster.paused[it.member].iter().find(|it| it.overlaps(wait));
+            if let Some(paused) = paused.filter(|_| facts.role(webhook).is_fallback()) {
+                wait.until = wait.until.max(paused.until + pause);
+            }
+            waits.push((allowance, wait));
         }
         let (mut in_flight, mut asked) = (Vec::<f64>::new(), due);
         for it in facts.run.attempts.iter().filter(|it| it.webhook == webhook) {

@@ -69,15 +69,17 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
 fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
     let Path { facts, webhook, alert, .. } = *path;
     let between = Span::new(facts.decided(before).from, attempt.at);
-    // A notification without the alert closes the group, or overrides a restored alert (rule 6).
-    let closes = |it: &Attempt| {
+    let is_restored = |it: &Attempt| {
         let posted =
             facts.states[alert][it.member].firing.last_post(it.at).map_or(it.at, |it| it.at);
-        let is_restored = !facts.cluster.running[it.member].covers(Span::new(posted, it.at));
+        !facts.cluster.running[it.member].covers(Span::new(posted, it.at))
+    };
+    // A notification without the alert closes the group, or overrides a restored alert (rule 6).
+    let closes = |it: &Attempt| {
         facts.schedule.members > 1
             && !it.fires(alert)
             && between.contains(facts.finished(it))
-            && (is_restored || it.firing.is_empty())
+            && (is_restored(it) || it.firing.is_empty())
     };
     // Without `send_resolved`, a member closes a group without a request.
     let closes_silently = |peer: usize| {
@@ -87,11 +89,12 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             && ((0..facts.states.len())
                 .filter(|it| facts.share_group(webhook, alert, *it))
                 .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
-                // Its flush has resolved the group at another webhook.
+                // A reload has ended the mute of a resolved alert.
+                || facts.cluster.reloading[peer].overlaps(between)
+                // Another webhook keeps its group, and with it an older end.
                 || facts.run.attempts.iter().any(|it| {
                     (it.member, it.group) == (peer, attempt.group)
-                        && it.firing.is_empty()
-                        && recent.contains(it.at)
+                        && recent.overlaps(Span::new(it.at, facts.finished(it)))
                 }))
     };
     // A route that gets an earlier key back finds its old log entry.
@@ -108,6 +111,13 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             Allowance::PeerOverride,
             attempt.fires(alert)
                 && (facts.attempts(webhook, alert).any(closes) || peers.any(closes_silently)),
+        ),
+        // The entry of a restored alert has the time of its last post, and looks carried over.
+        (
+            Allowance::Restart,
+            facts.role(webhook).is_fallback()
+                && before.member != attempt.member
+                && is_restored(before),
         ),
         (Allowance::SeparateCounts, escalation::may_have_restarted(path, between)),
     ])

@@ -70,12 +70,11 @@ fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
         due.last(decided.until).is_some_and(|last| {
             let since =
                 state.firing.started_at(last.until).map_or(last.from, |it| it.max(last.from));
-            let during = Span::new(last.from, decided.until);
-            facts.next_firing(other, alert, since) > decided.from
-                && !facts
-                    .duties(facts.role(other), member)
-                    .iter()
-                    .any(|it| it.shifts.must.covers(during))
+            let delivered = facts.next_firing(other, alert, since);
+            let during = Span::new(last.from, decided.until.min(delivered));
+            let duties = facts.duties(facts.role(other), member);
+            delivered > last.until.min(decided.from)
+                && !duties.iter().any(|it| it.shifts.must.covers(during))
         })
     };
     let people =
@@ -127,7 +126,17 @@ fn stops(path: &Path<'_>) -> Times {
 
 /// Returns when a step to a webhook may be due at a member.
 fn due(path: &Path<'_>) -> Times {
-    duties(path).iter().map(|duty| due_by(path, duty)).collect()
+    let (facts, own) = (path.facts, duties(path).into_iter().map(|duty| due_by(path, &duty)));
+    // The pages of a person at two levels count for the fallbacks of both.
+    let replaced = match facts.role(path.webhook) {
+        role @ Role::LevelFallback(_) => facts.replaced(role, path.member),
+        _ => Vec::new(),
+    };
+    let shared = replaced.iter().flat_map(|(person, levels)| {
+        let all = facts.duties(*person, path.member).into_iter();
+        all.map(|duty| due_by(path, &duty).and(&levels[0].shifts.may))
+    });
+    own.chain(shared).collect()
 }
 
 /// Returns whether a page may fall due again within a period.

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     facts::{Facts, NEVER},
+    rules,
     schedule::{Attempt, Medium, Role, Span, Times},
 };
 
@@ -53,11 +54,12 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
 fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let Path { facts, webhook, alert, member, .. } = *path;
     let decided = facts.decided(attempt);
+    let summary = if attempt.is_summary { rules::SUMMARY_INTERVAL } else { 0.0 };
     for other in facts.siblings(alert) {
         let path = Path::new(facts, webhook, other, member);
         let firing = path.state.firing.valid.must.minus(&path.state.muted.may).around(decided.from);
         let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
-            let flush = decided.widened(facts.flush_timeout() + facts.lateness(), 0.0);
+            let flush = decided.widened(facts.flush_timeout() + facts.lateness() + summary, 0.0);
             let excuse = first([(Allowance::Reload, facts.cluster.regrouping.overlaps(flush))])
                 .or_else(|| {
                     path.withdrawal(decided)

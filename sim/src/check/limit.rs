@@ -98,8 +98,12 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
         // After a long run of calls, the wait of this one may have reached its bound.
         let mut earlier = calls[..=index + 1].windows(2).rev();
         let gap = earlier.find(|it| it[1].at - it[0].at > rules::CALL_TIME_MAX + facts.lateness());
-        if pair[1].at - gap.map_or(calls[0].at, |it| it[1].at)
-            < rules::CALL_WAIT_MAX - facts.lateness()
+        // Two members can dial before either has heard of the other's call.
+        let is_known = pair[0].member == pair[1].member
+            || pair[1].at > facts.finished(pair[0]) + facts.cluster.gossip_time(pair[0].at);
+        if is_known
+            && pair[1].at - gap.map_or(calls[0].at, |it| it[1].at)
+                < rules::CALL_WAIT_MAX - facts.lateness()
         {
             let holds = pair[1].rings_until.is_some();
             found.case("limit: calls do not overlap", pair[1].at, holds, || {

@@ -90,7 +90,13 @@ pub(super) fn has_cause(
             facts.previous(attempt, alert).filter(|it| facts.decided(it).from > last.until);
         let delivery =
             facts.deliveries(path.webhook, alert).rfind(|it| it.fires(alert) && it.at < attempt.at);
-        match resolution.zip(delivery.filter(|it| facts.decided(it).from > last.from)) {
+        // A peer that was never posted this firing has delivered another one.
+        let is_same = |it: &&Attempt| {
+            let known = facts.states[alert][it.member].firing.valid.may.overlaps(last);
+            facts.decided(it).from > last.from
+                && (it.member == member || known && facts.cluster.alive[it.member].overlaps(last))
+        };
+        match resolution.zip(delivery.filter(is_same)) {
             Some((_, delivery))
                 if facts.attempts(path.webhook, alert).any(|it| {
                     it.firing.is_empty() && it.at > delivery.at && last.contains(it.at)

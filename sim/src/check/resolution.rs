@@ -77,6 +77,10 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
         let met_at =
             all.clone().find(|it| it.at >= last.at && !it.fires(alert)).map_or(NEVER, |it| it.at);
         let from = facts.cluster.running[member].next(gap.from.max(facts.finished(last)));
+        // A digest learns from the group's flush that a mute is over.
+        let was_muted = state.muted.may.overlaps(Span::new(from - facts.tick(), from));
+        let tick =
+            tick + if was_muted && facts.role(webhook).is_fallback() { facts.tick() } else { 0.0 };
         if met_at > gap.from && from + tick < gap.until && has_alert(path, last, from) {
             let due = Span::new(from, from + tick);
             path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
@@ -156,6 +160,19 @@ fn short_alerts(path: &Path<'_>, found: &mut Findings) {
                             .overlaps(it.widened(facts.tick(), 0.0)),
                     ),
                     (Allowance::Reload, is_regrouped),
+                    // A peer's later notification stands for all that ended before it.
+                    (
+                        Allowance::PeerOverride,
+                        facts.attempts(webhook, alert).any(|other| {
+                            other.member != member
+                                && Span::new(span.until, it.until).contains(other.at)
+                                && !facts.states[alert][other.member]
+                                    .firing
+                                    .valid
+                                    .must
+                                    .overlaps(span)
+                        }),
+                    ),
                 ])
                 .or_else(|| path.withdrawal(it))
             });

@@ -143,7 +143,8 @@ pub(super) fn notifiable(
             && !firing.posts.is_empty()
         {
             // The next start decides anew whether the alert was muted.
-            let process = Times::from_iter(cluster.alive[member].around(until + INSTANT));
+            let later = cluster.schedule.outages_of(member).find(|it| it.span.from >= until);
+            let process = Times::between(until, later.map_or(f64::INFINITY, |it| it.span.until));
             must_hold = must_hold.or(&held(-margin).and(&process));
         }
         if may_hold.overlaps(stop) {

@@ -10,6 +10,7 @@ use super::{
     limit::Admission,
     news,
     pacing::Pacing,
+    page::Duty,
     peer_log::PeerLog,
     recipients::{self, Audience},
     throttle::{Target, Urgency},
@@ -173,6 +174,13 @@ impl Notifier {
         let mut draft = self.apply_rules(cx, open, plan, &[]);
         if !cx.log.deferred(&plan.log_key).is_empty() {
             draft.audience = self.choose_audience(cx, open, plan, &draft);
+        }
+        let key = &plan.log_key;
+        if open.group.is_some_and(|it| !cx.has_group(it, key))
+            && cx.state.groups.has_key(&key.group_key)
+        {
+            // Its group is gone, and the pending alerts are those of a later one with the same key.
+            draft.owed = cx.log.owed(key).into();
         }
         let new = &plan.hashes;
         if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
@@ -496,6 +504,15 @@ impl Notifier {
         if let Some(group) = open.group.filter(|_| draft.awaits_post || draft.warms_until.is_some())
         {
             self.withheld.add(&mut cx.state, group, &draft);
+        }
+        if let Some(at) = draft.warms_until.filter(|_| open.group.is_none()) {
+            self.fallbacks.hasten(at, &plan.log_key);
+        }
+        // The next entry would carry a step that is held back over as delivered.
+        let is_held = |hash: &u64| !has(&plan.hashes.firing, *hash) && !has(&draft.owed, *hash);
+        let held = Vec::from_iter(on_call.alerts(|it| it == Duty::Step).filter(is_held));
+        if !held.is_empty() && !plan.hashes.firing.is_empty() && draft.awaits_post {
+            cx.log.reopen(now.wall, &plan.log_key, &held);
         }
         if !draft.expired.is_empty() {
             self.abandon(plan, core::mem::take(&mut draft.expired));

@@ -117,7 +117,10 @@ impl Rules<'_> {
         owed.sort_unstable();
         if !mentioned.is_empty() {
             let has_firing = left_out.len() + mentioned.len() + resolved < alerts.len();
-            draft.is_recovery = has_good_news && !has_firing && plan.integration.send_resolved;
+            // Good news must not reopen a group that the receiver has seen close.
+            let is_shown = self.entry.is_some_and(|it| !it.firing.is_empty());
+            draft.is_recovery =
+                has_good_news && !has_firing && is_shown && plan.integration.send_resolved;
             is_open = true;
             left_out.extend(mentioned.into_iter().filter(|_| !draft.is_recovery));
         }

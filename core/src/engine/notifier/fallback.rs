@@ -131,9 +131,9 @@ impl Fallbacks {
     }
 
     /// Flushes the digest of a key at once, if it is one.
-    pub(super) fn hasten(&mut self, now: Instant, key: &Key) {
+    pub(super) fn hasten(&mut self, at: Instant, key: &Key) {
         for digest in self.0.values_mut().filter(|it| it.group_key == key.group_key) {
-            digest.next_flush = Some(now);
+            digest.next_flush = earliest(digest.next_flush, Some(at));
         }
     }
 

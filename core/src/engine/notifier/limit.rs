@@ -174,7 +174,7 @@ impl Notifier {
         });
         let destination = self.deliveries.job_for(plan).destination(now.wall);
         let scope = Scope { key, destination, audience };
-        if let Some(until) = self.left_to_peers(cx, &scope, open.since) {
+        if let Some(until) = self.left_to_peers(cx, &scope, &plan.log_key, open.since) {
             return Verdict::Wait(Wait::Limit, Some(until));
         }
         match self.join_summary(now.instant, scope, (open.id, urgency), (plan, reason)) {

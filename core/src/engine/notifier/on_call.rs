@@ -168,7 +168,10 @@ impl Notifier {
                 let is_first = routes(cx, alert)
                     .any(|it| it.receiver == key.receiver && group_key(it, alert) == key.group_key);
                 !is_first
-                    || has(cx.log.owed(key), hash)
+                    || config.extensions().escalations.iter().any(|it| {
+                        it.receiver == key.receiver
+                            && it.steps.iter().any(|step| step.receiver == key.receiver)
+                    }) && has(cx.log.owed(key), hash)
                         && cx.log.get(key).is_some_and(|it| it.fires(hash))
             };
             let own = alert_keys(config, alert).map(|key| (is_step(&key), key));
@@ -208,11 +211,15 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let carried = pending.iter().flat_map(|it| &*it.owed).filter_map(|it| entry?.kept(*it));
     let notified = entry.map(|it| carried.fold(it.timestamp, Ord::min));
     let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
+    let entries =
+        || counts::first_entries(cx.log, cx.state.config, &route.receiver, &key.group_key);
+    let has_reached_anybody = |hash| {
+        entries().iter().any(|it| it.fires(hash) && it.timestamp > cx.state.downtime.resumed_at())
+    };
     let has_ended = |alert: &alert::Entry| {
-        let (config, source) = (cx.state.config, &route.receiver);
-        let entries =
-            || counts::first_entries(cx.log, config, source, &key.group_key, cx.has_peers());
-        alert.restored.is_unconfirmed && counts::resolved_at(now, alert, &entries()).is_some()
+        cx.has_peers()
+            && alert.restored.is_unconfirmed
+            && counts::resolved_at(now, alert, &entries()).is_some()
     };
     let (own, others) = (
         recipient(&route.receiver),
@@ -239,7 +246,9 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         let is_postponed = !is_owed
             && overdue.is_some_and(|(_, step)| match step.is_first() {
                 // A first notification waits only if the peers may have ended its count.
-                true => !cx.is_synced && step.since < cx.state.downtime.resumed_at(),
+                true if !cx.is_synced && step.since < cx.state.downtime.resumed_at() => true,
+                // A stale alert pages once, and not again at a handoff.
+                true => stored().is_some_and(|it| it.is_stale(now)) && has_reached_anybody(hash),
                 false => !cx.is_synced || stored().is_some_and(|it| it.is_stale(now)),
             });
         // A pending step survives a new firing, but not an end that the peers have handled.

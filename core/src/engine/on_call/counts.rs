@@ -23,17 +23,12 @@ use crate::{
 };
 
 /// Returns the log entries of a group's first receiver `source`, or of the people whom it selects.
-/// They can have news only in a cluster.
 pub(in crate::engine) fn first_entries<'a>(
     log: &'a NotificationLog,
     config: &Config,
     source: &Arc<str>,
     group_key: &Arc<str>,
-    has_peers: bool,
 ) -> Vec<&'a Notified> {
-    if !has_peers {
-        return Vec::new();
-    }
     let mut names = Vec::from([source]);
     if config.extensions().schedules.target(source).is_some() {
         names.extend(

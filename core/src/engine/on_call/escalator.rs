@@ -106,7 +106,11 @@ impl Escalator {
             return Vec::new();
         };
         let (mut next, mut overdue) = (None, Vec::new());
-        let entries = first_entries(cx.log, config, source, &group_key, cx.has_peers());
+        let entries = if cx.has_peers() {
+            first_entries(cx.log, config, source, &group_key)
+        } else {
+            Vec::new()
+        };
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
         for &member in state.members(id) {

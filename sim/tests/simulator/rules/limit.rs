@@ -187,3 +187,19 @@ fn each_templated_destination_gets_its_own_summary() {
         assert!(parts.iter().all(|it| text.contains(it)), "{text}");
     }
 }
+
+#[test]
+fn a_cluster_sends_as_much_as_one_server_in_a_long_storm() {
+    let [alone, cluster] = [1, 3].map(|members| {
+        let mut test = storm(members, &config("", ""));
+        for round in 1..=30 {
+            test.until(10.0 + 10.0 * f64::from(round));
+            let prefix = format!("B{round}-");
+            (0..members as usize).for_each(|it| test.post_groups(it, &prefix, 3, "warning"));
+        }
+        test.until(600.0);
+        let counts = test.counts(6);
+        (counts.len(), counts.iter().map(|it| it.1).sum::<usize>())
+    });
+    assert_eq!((alone, cluster), ((6, 90), (6, 90)));
+}

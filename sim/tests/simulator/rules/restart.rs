@@ -164,3 +164,17 @@ fn a_reboot_notifies_again_only_if_the_sender_gives_a_new_start() {
         assert_eq!(test.alerts("pager"), vec!["+A/a"; expected]);
     }
 }
+
+#[test]
+fn warm_ups_do_not_add_up_in_a_crash_loop() {
+    let mut test = Test::new(1, &config("", INHIBIT), &[]);
+    for second in [0.0, 30.0, 60.0, 90.0, 120.0] {
+        test.until(second);
+        test.kill(0);
+        test.start(0);
+        test.post(0, "A/a", -5.0, HOUR);
+    }
+    test.until(150.0);
+    // Each of the two kills within the warm-up can lose 3 s.
+    assert!(matches!(test.delivered("pager")[..], [(75..=81, _)]), "{:?}", test.delivered("pager"));
+}

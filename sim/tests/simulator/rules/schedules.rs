@@ -340,3 +340,41 @@ fn renaming_a_receiver_keeps_the_count() {
         test.assert_delivered("lead", &[(301, "+A/a")]);
     }
 }
+
+#[test]
+fn the_fallback_gets_a_page_again_when_an_acknowledgement_expires() {
+    let fallback = "{name: ann, on_failure: {receiver: dee, after: 30s}, webhook";
+    for members in [1, 3] {
+        let mut test = team(members, &[("{name: ann, webhook", fallback)]);
+        test.set("ann", responds(500, None, 0.0));
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        test.until(50.5);
+        test.acknowledge(0, "100s");
+        test.assert_pages(290.0, "31 dee, 180 dee");
+    }
+}
+
+#[test]
+fn a_twin_route_has_its_own_fallback() {
+    let routes = "70s, routes: [{receiver: duty, continue: true}, {receiver: second}]}";
+    let second = "- {name: second, on_call: {schedule: db, via: push, next: true},
+   on_failure: {receiver: dee, after: 30s}}\n- {name: backup,";
+    let main = "- {name: duty}\n- {name: second}\n";
+    let edits = [("70s}", routes), ("- {name: backup,", second), ("- {name: duty}\n", main)];
+    let mut test = team(1, &edits);
+    test.set("bob", responds(500, None, 0.0));
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.assert_pages(290.0, "1 ann, 31 dee");
+}
+
+#[test]
+fn an_acknowledged_alert_that_flaps_pages_at_the_next_flush() {
+    for members in [1, 3] {
+        let mut test = paged(members, &[]);
+        test.until(10.0);
+        test.acknowledge(0, "1h");
+        test.post_at(20.0, "A/a", 0.0, 20.0);
+        test.post_at(25.0, "A/a", 25.0, DAY);
+        test.assert_pages(290.0, "1 ann, 71 ann");
+    }
+}

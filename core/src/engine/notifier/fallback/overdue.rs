@@ -123,11 +123,14 @@ impl<'a> Overdue<'a> {
         if !last.fires(hash) {
             return (entry.mark != Mark::Suppressed).then_some(now.instant);
         }
+        // A peer's digest may have only carried the alert over.
+        let carried = last.kept(hash).filter(|_| !entry.restored.is_unconfirmed);
+        let sent_at = carried.unwrap_or(last.timestamp);
         let last_due = |until: Timestamp| {
-            let page = due::last_page(cx, entry, &self.failed.name, &(last.timestamp..until));
-            let is_new = firing::started_after(&entry.alert, last.timestamp + POST_SPREAD);
+            let page = due::last_page(cx, entry, &self.failed.name, &(sent_at..until));
+            let is_new = firing::started_after(&entry.alert, sent_at + POST_SPREAD);
             let start = Some(entry.alert.starts_at.at).filter(|at| is_new && *at <= until);
-            page.max(start).filter(|at| *at > last.timestamp)
+            page.max(start).filter(|at| *at > sent_at)
         };
         // Rounds that follow each other more quickly must not restart the wait for ever.
         let due_at = last_due(now.wall - self.wait).or_else(|| last_due(now.wall))?;

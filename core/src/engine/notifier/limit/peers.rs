@@ -59,14 +59,20 @@ impl Notifier {
     }
 
     /// Returns until when a notification that is pending `since` a time is left to the next summary
-    /// of a peer. It waits for one interval and this member's lead at most.
+    /// of a peer. Each of its alerts waits for about one interval and this member's lead.
     pub(super) fn left_to_peers(
         &self,
         cx: &Context<'_>,
         scope: &Scope,
+        key: &Key,
         since: Instant,
     ) -> Option<Instant> {
-        let lead = self.lead(cx);
+        let (now, lead) = (cx.state.now, self.lead(cx));
+        // If a peer has delivered a part of it, the rest is newer.
+        let rest =
+            cx.log.pending(key).map(|it| it.since).or(cx.log.get(key).map(|it| it.timestamp));
+        let rest = rest.map_or(since, |at| now.instant.before(now.wall.since(at)));
+        let since = rest.clamp(since, since + SUMMARY_INTERVAL);
         // After a summary of a later member, the first one takes over again.
         let own = self.limits.quiet_until.get(scope).filter(|_| !lead.is_zero());
         let quiet_until = *own.max(self.limits.peers_quiet_until.get(scope))?;
@@ -78,5 +84,22 @@ impl Notifier {
     pub(in crate::engine::notifier) fn lead(&self, cx: &Context<'_>) -> Duration {
         let now = cx.state.now.instant;
         self.position_due_at(cx, now).map_or(Duration::ZERO, |at| at.since(now))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shared_values_keep_their_format() {
+        let mut data = Data::new();
+        mark_counted(&mut data, Timestamp::from_nanos(0x1f));
+        mark_summarized(&mut data, Timestamp::from_nanos(0x20), 0xabc);
+        let stored = [
+            ("campana/counted", "000000000000001f"),
+            ("campana/summarized", "00000000000000200000000000000abc"),
+        ];
+        assert_eq!(data, Data::from(stored.map(|it| (it.0.into(), Value::Str(it.1.into())))));
     }
 }
