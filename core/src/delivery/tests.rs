@@ -267,9 +267,9 @@ fn failures_are_retried_with_exponential_backoff() {
             let middle = 0.5 * 1.5_f64.powi(attempt - 2);
             assert!((middle * 0.5..middle * 1.5).contains(&wait), "{attempt}: {wait}");
         }
-        // The wait counts from the attempt's end.
-        bench.pass_to(bench.now + Duration::from_millis(100));
+        // The wait counts from the attempt's start.
         before = bench.now;
+        bench.pass_to(bench.now + Duration::from_millis(100));
         let code = if attempt == 3 { 502 } else { 500 };
         bench.respond(send, status(if attempt == 6 { 200 } else { code }));
     }
@@ -283,15 +283,14 @@ fn failures_are_retried_with_exponential_backoff() {
 }
 
 #[test]
-fn a_slow_attempt_is_followed_by_the_whole_pause() {
+fn an_attempt_that_outlasts_its_pause_is_retried_at_once() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
     bench.pass_to(ms(31_000));
     bench.respond(send, status(500));
     bench.next_send();
-    let pause = bench.now.since(ms(31_000));
-    assert!((250..750).contains(&pause.as_millis()), "{pause:?}");
+    assert_eq!(bench.now, ms(31_000));
 }
 
 #[test]

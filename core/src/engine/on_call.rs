@@ -192,7 +192,7 @@ impl OnCall {
         self.escalator.check_groups(state, id);
     }
 
-    /// Checks the steps of a new alert whose count has been running, as it has after a disk was lost.
+    /// Checks the steps of a new alert whose count is running, as it is after a lost disk.
     pub(super) fn on_new(&mut self, state: &mut StateRef<'_>, records: &OnCallStore, id: AlertId) {
         if records.counts(state.alert(id).nflog_hash).any(|it| it.1.since.is_some()) {
             self.escalator.check_groups(state, id);

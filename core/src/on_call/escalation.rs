@@ -233,6 +233,8 @@ impl<'a> Schedule<'a> {
                 }
             }
         }
+        // What a receiver got before the alert's own count began is no step of its group's count.
+        steps.iter_mut().for_each(|it| it.due_at = it.due_at.max(own.min(self.now)));
         steps
     }
 

@@ -43,12 +43,23 @@ fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
     let (cluster, past) = (&facts.cluster, Times::between(0.0, attempt.at));
     let earlier = facts.attempts(webhook, alert).filter(|it| std::ptr::from_ref(*it) < attempt);
     let Some(last) = earlier.clone().next_back().filter(|it| it.fires(alert)) else { return true };
-    let mut events =
-        vec![facts.known(last, member).complement(), cluster.ready[member].complement()];
-    events.push(earlier.map(|it| Span::new(it.at, facts.finished(it))).collect());
+    let others = earlier.filter(|it| !std::ptr::eq(*it, last));
+    let mut events = vec![cluster.ready[member].complement()];
+    // Requests that overlap leave the state of the receiver unknown.
+    events.push(
+        others
+            .map(|it| {
+                Span::new(
+                    it.at,
+                    facts.known(it, last.member).next(0.0).max(facts.finished(it)).min(last.at),
+                )
+            })
+            .collect(),
+    );
     for (peer, state) in facts.states[alert].iter().enumerate() {
-        // Members that can reach each other exchange their entries.
+        // Members that reach each other again exchange their entries.
         let heard = cluster.spread(peer, last.at).swap_remove(member);
+        let heard = heard.iter().filter(|it| it.from > last.at + cluster.gossip_time(last.at));
         let posts = cluster.new_starts(peer, &state.firing).map(|it| Span::new(it.at, it.at + 0.1));
         let changes = [&state.notifiable.must, &state.muted.may, &state.muted.must]
             .into_iter()
@@ -59,12 +70,19 @@ fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
             .flat_map(|it| Vec::from_iter(facts.states[it][peer].firing.ends().iter()));
         events.extend([
             posts.chain(changes.map(|at| Span::new(at, at + 0.1))).chain(ends).collect(),
-            heard.iter().map(|it| Span::new(it.from, it.from + 0.1)).collect(),
+            heard.map(|it| Span::new(it.from, it.from + 0.1)).collect(),
             cluster.reloading[peer].clone(),
             state.warming.may.clone(),
         ]);
     }
     let latest = Times::from_iter(events).and(&past).iter().last().map_or(0.0, |it| it.until);
+    let known = facts.known(last, member);
+    let turn = if facts.schedule.members > 1 { facts.tick() + facts.lateness() } else { 0.0 };
+    if latest + turn < facts.decided(last).from && known.covers(facts.decided(attempt)) {
+        return false;
+    }
+    let unknown = known.complement().and(&past).iter().last().map_or(0.0, |it| it.until);
+    let latest = latest.max(unknown).max(facts.finished(last));
     let tick = facts.settings.group_interval.max(rules::FALLBACK_INTERVAL);
     let tick = if facts.role(webhook).is_fallback() {
         tick + facts.settings.fallback_after

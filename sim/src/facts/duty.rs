@@ -51,7 +51,7 @@ pub(super) fn shifts(facts: &Facts<'_>) -> Vec<Vec<[Bounds; 2]>> {
 }
 
 impl Facts<'_> {
-    /// Returns the receivers whose pages a fallback receiver takes, each with its duties that count.
+    /// Returns the receivers that a fallback receiver replaces, each with its duties that count.
     pub(crate) fn replaced(&self, role: Role, member: usize) -> Vec<(Role, Vec<Duty>)> {
         match (role, role.replaces()) {
             (Role::LevelFallback(level), _) => (0..=Rota::EVERYONE)

@@ -149,7 +149,7 @@ impl Notifier {
         self.act(cx, (&open, &plan), verdict, warms_until, stored);
     }
 
-    /// Gives a plan the alerts and recipients that are due now. Returns `None` if it stays as it is.
+    /// Gives a plan the alerts and recipients that are due now, or returns `None` to keep it.
     #[inline]
     fn redraft(
         &mut self,

@@ -155,7 +155,7 @@ impl Rules<'_> {
                 _ => {}
             }
         }
-        // A repeat may be inhibited by now. The alerts that inhibit a restored one were restored too.
+        // A repeat may be inhibited by now. What inhibits a restored alert was restored too.
         let may_warm = record != Record::Delivered || is_repeat_due && restored.is_none();
         let is_warming = may_warm && self.cx.state.awaits_source(&copy.alert);
         Page { evidence: self.evidence(copy, restored, record), record, duty, is_warming }

@@ -69,8 +69,8 @@ pub(in crate::engine) fn on_posted(
     records.unpublished() > unpublished
 }
 
-/// Handles the post that resolves an alert. An acknowledged firing ends at once, and not at the next
-/// flush: only the records outlast a rolling restart with empty disks.
+/// Handles the post that resolves an alert. An acknowledged firing ends at once, and not at the
+/// next flush: only the records outlast a rolling restart with empty disks.
 pub(in crate::engine) fn on_resolution_posted(cx: &mut Context<'_>, id: AlertId) {
     let (now, entry) = (cx.state.now.wall, cx.state.alert(id));
     if cx.records.acknowledgements().covers(entry.nflog_hash, now) {

@@ -47,7 +47,7 @@ impl Runs {
         }
     }
 
-    /// Returns how much of a `period` the earlier runs have served for something that began `since`.
+    /// Returns how much of a `period` the runs `since` a time have served, without this one.
     pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
         let runs = self.earlier.iter().take_while(|it| it.started_at > since);
         let lengths = runs.map(|it| Duration::from_millis(it.millis.into()));

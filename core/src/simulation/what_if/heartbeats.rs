@@ -10,7 +10,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
+use core::{ops::Range, time::Duration};
 
 use crate::{
     alert::Alert,
@@ -209,7 +209,8 @@ fn add(
     start: Timestamp,
     &Gap { until: beat, has_failed, .. }: &Gap,
 ) -> bool {
-    let at = raised_at(script, start, if has_failed { Duration::ZERO } else { heartbeat.grace() });
+    let grace = if has_failed { Duration::ZERO } else { heartbeat.grace() };
+    let at = raised_at(script, start - heartbeat.timeout..start, grace);
     let end = beat.unwrap_or(script.replay_input.ends);
     if end <= at {
         return false;
@@ -246,16 +247,24 @@ fn add(
     true
 }
 
-/// Returns the first time from `start` on at which the server ran and its `grace` was over.
-fn raised_at(script: &Script, start: Timestamp, grace: Duration) -> Timestamp {
-    let first =
-        script.replay_input.begins + if script.first.is_start { grace } else { Duration::ZERO };
-    let (mut at, mut down_since) = (start.max(first), None);
+/// Returns the first time after a `timeout` at which the server ran and its `grace` was over. Short
+/// runs since the last beat serve one grace period together.
+fn raised_at(script: &Script, timeout: Range<Timestamp>, grace: Duration) -> Timestamp {
+    let (begins, is_start) = (script.replay_input.begins, script.first.is_start);
+    let first = begins + if is_start { grace } else { Duration::ZERO };
+    let (mut at, mut down_since) = (timeout.end.max(first), None);
+    let (mut started, mut served) = (is_start.then_some(begins), Duration::ZERO);
     for step in &script.steps {
         match step.action {
             Action::Step(Step::Stop) | Action::Pause => down_since = down_since.or(Some(step.at)),
-            Action::Restart(_) if down_since.take().unwrap_or(step.at) <= at => {
-                at = at.max(step.at + grace);
+            Action::Restart(_) => {
+                let stopped = down_since.take().unwrap_or(step.at);
+                let run = started.replace(step.at).filter(|it| *it > timeout.start);
+                let length = run.map(|it| stopped.since(it)).filter(|it| *it < grace);
+                served = length.map_or(Duration::ZERO, |it| (served + it).min(grace));
+                if stopped <= at {
+                    at = at.max(step.at + (grace - served));
+                }
             }
             Action::Resume if down_since.take().is_some_and(|it| it <= at) && at < step.at => {
                 at = step.at + grace;

@@ -25,15 +25,14 @@ fn reasons(test: &mut Test) -> Vec<String> {
 #[test]
 fn a_missed_scrape_of_one_sender_ends_no_acknowledgement() {
     for members in [1, 3] {
-        for (starts, expected) in [([0.0, 25.0], &[][..]), ([25.0, 0.0], &["resolved", "resumed"])]
-        {
+        for starts in [[0.0, 25.0], [25.0, 0.0]] {
             let mut test = acknowledged(standard(members));
             test.post_at(20.0, "A/a", 5.0, 20.0);
             test.post_at(30.0, "A/a", starts[0], DAY);
             test.post_at(50.0, "A/a", starts[1], DAY);
             test.until(600.0);
             test.assert_delivered("phone", &[]);
-            assert_eq!(reasons(&mut test), expected);
+            assert_eq!(reasons(&mut test), ["resolved", "resumed"]);
         }
     }
 }

@@ -116,7 +116,7 @@ impl<'a> Overdue<'a> {
         due.is_some_and(|at| at <= now.instant)
     }
 
-    /// Returns when an integration of the fallback, which has had a firing alert, is to get it again.
+    /// Returns when an integration of the fallback is to get a firing alert again.
     fn due_again(&self, cx: &Context<'_>, key: &Key, entry: &alert::Entry) -> Option<Instant> {
         let (now, hash) = (cx.state.now, entry.nflog_hash);
         let last = cx.log.get(key).filter(|it| it.is_open(hash) && !has(cx.log.owed(key), hash))?;

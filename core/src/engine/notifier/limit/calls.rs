@@ -105,6 +105,18 @@ impl Calls {
         waits.then_some(now + RECHECK)
     }
 
+    /// Gives a summary that is about to ask its place among the calls that wait.
+    pub(super) fn announce(&mut self, now: Instant, id: DeliveryId, plan: &Plan, urgency: Urgency) {
+        if !numbers(&plan.integration).is_empty() {
+            let turn = Some(Turn { first_asked: now, last_asked: now, blocked_at: None });
+            let integration = plan.integration.clone();
+            self.0
+                .entry(id)
+                .or_insert(Call { integration, urgency, is_counted: false, turn })
+                .urgency = urgency;
+        }
+    }
+
     /// Removes the deliveries that have ended.
     pub(super) fn sweep(&mut self, deliveries: &Deliveries) {
         self.0.retain(|id, _| deliveries.plan(*id).is_some());

@@ -80,6 +80,9 @@ impl Notifier {
             is_collecting: false,
         });
         summary.urgency = summary.urgency.min(urgency);
+        if self.deliveries.plan(id).is_some_and(|it| it.due <= now + GATHER_TIME) {
+            self.limits.calls.announce(now, id, plan, summary.urgency);
+        }
         if summary.is_collecting {
             summary.attached.push((member, reason));
         } else {
