@@ -75,6 +75,7 @@ fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
             state.warming.may.clone(),
         ]);
     }
+    events.push(facts.states[alert][member].firing.valid.must.complement());
     let latest = Times::from_iter(events).and(&past).iter().last().map_or(0.0, |it| it.until);
     let known = facts.known(last, member);
     let turn = if facts.schedule.members > 1 { facts.tick() + facts.lateness() } else { 0.0 };

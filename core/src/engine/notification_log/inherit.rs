@@ -401,9 +401,9 @@ impl NotificationLog {
                     let first: Vec<_> = first.collect();
                     keys.retain(|key| first.contains(&&key.receiver));
                     // The receiver of another route may have had the whole firing.
-                    let since = self.pending(old).map(|it| it.since);
                     let has_got = |key: &Key| {
-                        let last = self.get(key).filter(|it| Some(it.timestamp) >= since);
+                        let last =
+                            self.get(key).filter(|it| it.timestamp >= entry.alert.starts_at.at);
                         last.is_some_and(|it| has(&it.resolved, entry.nflog_hash))
                     };
                     if !keys.iter().all(has_got) {

@@ -118,7 +118,8 @@ impl Rules<'_> {
         if !mentioned.is_empty() {
             let has_firing = left_out.len() + mentioned.len() + resolved < alerts.len();
             // Good news must not reopen a group that the receiver has seen close.
-            let is_shown = self.entry.is_some_and(|it| !it.firing.is_empty());
+            let is_shown =
+                self.group.is_none() || self.entry.is_some_and(|it| !it.firing.is_empty());
             draft.is_recovery =
                 has_good_news && !has_firing && is_shown && plan.integration.send_resolved;
             is_open = true;

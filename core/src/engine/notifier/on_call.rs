@@ -10,7 +10,7 @@ use super::{
     page::Duty,
 };
 use crate::{
-    alert,
+    alert::{self, firing},
     decision_log::Note,
     delivery::Plan,
     engine::{
@@ -213,8 +213,10 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
     let entries =
         || counts::first_entries(cx.log, cx.state.config, &route.receiver, &key.group_key);
-    let has_reached_anybody = |hash| {
-        entries().iter().any(|it| it.fires(hash) && it.timestamp > cx.state.downtime.resumed_at())
+    let has_reached_anybody = |alert: &alert::Entry| {
+        entries()
+            .iter()
+            .any(|it| it.fires(alert.nflog_hash) && firing::started_by(alert, it.timestamp))
     };
     let has_ended = |alert: &alert::Entry| {
         cx.has_peers()
@@ -248,7 +250,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
                 // A first notification waits only if the peers may have ended its count.
                 true if !cx.is_synced && step.since < cx.state.downtime.resumed_at() => true,
                 // A stale alert pages once, and not again at a handoff.
-                true => stored().is_some_and(|it| it.is_stale(now)) && has_reached_anybody(hash),
+                true => stored().is_some_and(|it| it.is_stale(now) && has_reached_anybody(it)),
                 false => !cx.is_synced || stored().is_some_and(|it| it.is_stale(now)),
             });
         // A pending step survives a new firing, but not an end that the peers have handled.
@@ -257,7 +259,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
             is_owed
                 && !is_acknowledged(cx, hash)
                 && resolution.map(|it| it.at) < pending.map(|it| it.since)
-                && stored().is_some_and(|it| !it.restored.is_unconfirmed)
+                && stored().is_some_and(|it| !it.restored.is_unconfirmed || !cx.has_peers())
         };
         let duty = match overdue {
             _ if found.is_off_duty => Duty::Elsewhere,

@@ -62,9 +62,10 @@ pub(super) fn audiences(
 /// Returns the reason of a follow-up `to` some recipients.
 pub(super) fn reason(plan: &Plan, deferred: &[Deferred], to: &[String]) -> Reason {
     let mut own = deferred.iter().filter(|it| to.contains(&it.recipient));
-    match own.any(|it| plan.hashes.firing.iter().any(|hash| it.lacks(*hash))) {
+    let (firing, resolved) = (&plan.hashes.firing, &plan.hashes.resolved);
+    match resolved.is_empty() || own.any(|it| it.pending.iter().any(|hash| has(firing, *hash))) {
         true => Reason::NewAlertsAdded,
-        false if plan.hashes.firing.is_empty() => Reason::AllAlertsResolved,
+        false if firing.is_empty() => Reason::AllAlertsResolved,
         false => Reason::SomeAlertsResolved,
     }
 }

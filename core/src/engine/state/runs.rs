@@ -49,7 +49,7 @@ impl Runs {
 
     /// Returns how much of a `period` the runs `since` a time have served, without this one.
     pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
-        let runs = self.earlier.iter().take_while(|it| it.started_at > since);
+        let runs = self.earlier.iter().take_while(|it| it.started_at >= since);
         let lengths = runs.map(|it| Duration::from_millis(it.millis.into()));
         // However short they are, the stored runs are enough to serve the period.
         let least = period / (RunLength::SLOTS - 1) + Duration::from_nanos(1);

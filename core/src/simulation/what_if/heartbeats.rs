@@ -259,7 +259,7 @@ fn raised_at(script: &Script, timeout: Range<Timestamp>, grace: Duration) -> Tim
             Action::Step(Step::Stop) | Action::Pause => down_since = down_since.or(Some(step.at)),
             Action::Restart(_) => {
                 let stopped = down_since.take().unwrap_or(step.at);
-                let run = started.replace(step.at).filter(|it| *it > timeout.start);
+                let run = started.replace(step.at).filter(|it| *it >= timeout.start);
                 let length = run.map(|it| stopped.since(it)).filter(|it| *it < grace);
                 served = length.map_or(Duration::ZERO, |it| (served + it).min(grace));
                 if stopped <= at {

@@ -448,3 +448,17 @@ fn a_failure_reaches_every_member_and_outlasts_a_restart() {
     test.until(HOUR + 5.0);
     (0..3).for_each(|member| assert!(missing(&mut test, member).is_empty()));
 }
+
+#[test]
+fn restarts_do_not_extend_the_grace_period_of_a_new_heartbeat() {
+    let mut test = start(1, &job("100s"));
+    for second in [30.0, 60.0] {
+        test.stop_at(second, 0);
+        test.start(0);
+    }
+    // The process started at second -20.
+    test.until(75.0);
+    assert!(missing(&mut test, 0).is_empty());
+    test.until(85.0);
+    assert_eq!(missing(&mut test, 0).len(), 1);
+}

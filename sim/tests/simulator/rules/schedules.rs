@@ -378,3 +378,17 @@ fn an_acknowledged_alert_that_flaps_pages_at_the_next_flush() {
         test.assert_pages(290.0, "1 ann, 71 ann");
     }
 }
+
+#[test]
+fn the_fallback_hears_of_an_alert_that_flaps_in_step_with_its_checks() {
+    let fallback = "{name: ann, on_failure: {receiver: dee, after: 15s}, webhook";
+    let mut test = team(1, &[("{name: ann, webhook", fallback), ("70s}", "5s}")]);
+    test.set("ann", responds(500, None, 0.0));
+    for start in (0..20).map(|it| f64::from(it) * 10.0) {
+        test.post_at(start, "A/a", start, DAY);
+        test.post_at(start + 3.0, "A/a", start, start + 3.0);
+    }
+    test.until(200.0);
+    let firing = test.delivered("dee").into_iter().filter(|it| it.1 == "+A/a").map(|it| it.0);
+    assert_eq!(Vec::from_iter(firing), [16, 76, 136, 196]);
+}

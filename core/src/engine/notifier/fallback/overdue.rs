@@ -106,7 +106,13 @@ impl<'a> Overdue<'a> {
         let renewed = match (entry.alert.is_resolved(now.wall), is_open) {
             (false, false) => Some(due),
             (false, true) => current.iter().filter_map(|it| self.due_again(cx, it, entry)).min(),
-            (true, false) if digest.forwarded.contains(&hash) => None,
+            // The checks may keep finding a flapping alert between two firings.
+            (true, false) if digest.forwarded.contains(&hash) => {
+                let last =
+                    current.iter().filter_map(|it| cx.log.get(it)).map(|it| it.timestamp).max();
+                let last = last.filter(|at| firing::started_after(&entry.alert, *at + POST_SPREAD));
+                last.map(|at| now.instant + (at + self.wait).since(now.wall))
+            }
             (true, false) => (!all.iter().any(|it| has_got(cx, it, entry, since))).then_some(due),
             (true, true) => None,
         };
@@ -123,8 +129,8 @@ impl<'a> Overdue<'a> {
         if !last.fires(hash) {
             return (entry.mark != Mark::Suppressed).then_some(now.instant);
         }
-        // A peer's digest may have only carried the alert over.
-        let carried = last.kept(hash).filter(|_| !entry.restored.is_unconfirmed);
+        // A peer's digest may have only carried the alert over. A restored one has an older time.
+        let carried = last.kept(hash).filter(|at| *at > cx.state.downtime.resumed_at());
         let sent_at = carried.unwrap_or(last.timestamp);
         let last_due = |until: Timestamp| {
             let page = due::last_page(cx, entry, &self.failed.name, &(sent_at..until));

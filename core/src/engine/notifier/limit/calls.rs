@@ -47,7 +47,7 @@ struct Turn {
     first_asked: Instant,
     /// One that has stopped asking waits for something else, and holds up no other.
     last_asked: Instant,
-    /// When it last found the phone busy.
+    /// When it last found the phone in a call. An attempt that fails is none.
     blocked_at: Option<Instant>,
 }
 
@@ -87,7 +87,8 @@ impl Calls {
         let own = Some(numbers(integration)).filter(|it| !it.is_empty())?;
         self.sweep(deliveries);
         let old = self.0.remove(&id);
-        let (mut is_busy, mut is_next) = (is_ringing(cx, own), true);
+        let rings = is_ringing(cx, own);
+        let (mut is_busy, mut is_next) = (rings, true);
         for (other, call) in &self.0 {
             if numbers(&call.integration).iter().any(|it| own.contains(it)) {
                 is_busy |= deliveries.is_in_attempt(*other);
@@ -96,7 +97,7 @@ impl Calls {
         }
         let (is_retry, turn) = old.map_or((false, None), |it| (it.turn.is_none(), it.turn));
         let first_asked = turn.map_or(now, |it| it.first_asked);
-        let blocked_at = is_busy.then_some(now).or(turn.and_then(|it| it.blocked_at));
+        let blocked_at = rings.then_some(now).or(turn.and_then(|it| it.blocked_at));
         let is_free = !is_busy && blocked_at.is_none_or(|at| now >= at + lead);
         let waited = now.since(first_asked);
         let waits = waited < RECHECK && !is_retry || waited < WAIT_MAX && !(is_free && is_next);
