@@ -115,7 +115,7 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
         // The entry of a restored alert has the time of its last post, and looks carried over.
         (
             Allowance::Restart,
-            facts.role(webhook).is_fallback()
+            !facts.role(webhook).is_routed()
                 && before.member != attempt.member
                 && is_restored(before),
         ),

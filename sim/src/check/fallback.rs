@@ -93,11 +93,19 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                 // An alert that flaps during an outage is delivered once.
                 let flaps =
                     span.until < it.until && facts.next_firing(webhook, alert, 0.0) < it.from;
-                first([(Allowance::Superseded, flaps)]).or_else(|| {
-                    primaries()
-                        .chain([webhook])
-                        .find_map(|webhook| Path { webhook, ..*path }.withdrawal(it))
-                })
+                // The first receiver has got it after all, so the acknowledgement ends the page.
+                let is_attended = primary.is_fallback()
+                    && state.acknowledged.may.overlaps(it)
+                    && facts
+                        .schedule
+                        .webhooks_of(Role::Primary)
+                        .any(|first| facts.next_firing(first, alert, span.from) < it.until);
+                first([(Allowance::Superseded, flaps), (Allowance::Acknowledged, is_attended)])
+                    .or_else(|| {
+                        primaries()
+                            .chain([webhook])
+                            .find_map(|webhook| Path { webhook, ..*path }.withdrawal(it))
+                    })
             },
         );
     }

@@ -84,13 +84,22 @@ impl Notifier {
         {
             return Verdict::Wait(Wait::RateLimit, Some(until));
         }
-        // Members that wait for a phone take turns by their positions.
-        let has_lease = open.wait == Some(Wait::Call);
-        let Some(cluster) = cx.cluster.filter(|it| it.member_count() > 1 && !has_lease) else {
+        // A call asks for its phone every second, and for its lease again once the phone is free.
+        if open.wait == Some(Wait::Call) {
+            return Verdict::Send(reason);
+        }
+        self.take_lease(cx, open, reason)
+    }
+
+    /// Lets a notification be sent once no peer may be sending it.
+    #[inline]
+    fn take_lease(&mut self, cx: &Context<'_>, open: &Open, reason: Reason) -> Verdict {
+        let Some(cluster) = cx.cluster.filter(|it| it.member_count() > 1) else {
             return Verdict::Send(reason);
         };
+        let plan = self.deliveries.plan(open.id).expect("open deliveries have a plan");
         match self.leases.acquire(
-            now.instant,
+            cx.state.now.instant,
             open.id,
             &plan.log_key,
             self.deliveries.has_slot(open.id),
@@ -212,8 +221,12 @@ impl Notifier {
         if let (Some(limit), Verdict::Send(reason)) = (limit, verdict) {
             let audience = draft.and_then(|it| it.audience.as_ref());
             verdict = self.apply_limit(cx, limit, open, (plan, reason), audience);
-            if let Verdict::Skip(reason) = verdict {
-                need = Decision::Skip(reason);
+            match verdict {
+                Verdict::Skip(reason) => need = Decision::Skip(reason),
+                Verdict::Send(reason) if open.wait == Some(Wait::Call) => {
+                    verdict = self.take_lease(cx, open, reason);
+                }
+                _ => {}
             }
         }
         self.report(open, cx.log.get(&plan.log_key).is_some(), need, verdict);

@@ -23,7 +23,6 @@ use crate::{
         Key,
         hashes::{has, sorted},
     },
-    on_call::escalation,
 };
 
 /// The effect of acknowledgements, steps and shifts on a notification.
@@ -207,9 +206,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let route = cx.state.config.tree.route(cx.state.groups.get(id).expect("it has the key").route);
     let (entry, pending, twins) = (cx.log.get(key), cx.log.pending(key), cx.twins(id));
     let routes = || twins.iter().copied().chain([route]);
-    // A peer's notification may have only carried over an alert that is pending here.
-    let carried = pending.iter().flat_map(|it| &*it.owed).filter_map(|it| entry?.kept(*it));
-    let notified = entry.map(|it| carried.fold(it.timestamp, Ord::min));
+    let notified = entry.map(Context::notified_at);
     let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
     let entries =
         || counts::first_entries(cx.log, cx.state.config, &route.receiver, &key.group_key);
@@ -242,7 +239,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
             it.1.since < cx.state.downtime.resumed_at() || !stored().is_some_and(has_ended)
         });
         let overdue = due.as_ref().filter(|(at, _)| {
-            !escalation::is_delivered(entry, hash, *at)
+            !cx.has_step(entry, hash, *at)
                 || is_owed && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < *at)
         });
         let is_postponed = !is_owed

@@ -27,7 +27,7 @@ use crate::{
     id::{AlertId, GroupId},
     label::Labels,
     nflog::{Key, hashes::has},
-    on_call::{OnCallStore, escalation},
+    on_call::OnCallStore,
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
@@ -135,9 +135,8 @@ impl Escalator {
         }
         for alert in firing(state, flush) {
             for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
-                let is_missing = |key: Key| {
-                    !escalation::is_delivered(cx.log.get(&key), alert.nflog_hash, step.due_at)
-                };
+                let is_missing =
+                    |key: Key| !cx.has_step(cx.log.get(&key), alert.nflog_hash, step.due_at);
                 if step.due_at > now.wall {
                     next = earliest(next, Some(step.due_at));
                 } else if occasion == Occasion::Timer
@@ -272,10 +271,10 @@ fn add_channels(
     let is_overdue = |key: Key| {
         let entry = cx.log.get(&key);
         let recipient =
-            schedule.recipient(Some(source), &key.receiver, entry.map(|it| it.timestamp));
+            schedule.recipient(Some(source), &key.receiver, entry.map(Context::notified_at));
         firing(&cx.state, flush).any(|it| {
             let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
-            due.is_some_and(|(at, _)| !escalation::is_delivered(entry, it.nflog_hash, at))
+            due.is_some_and(|(at, _)| !cx.has_step(entry, it.nflog_hash, at))
         })
     };
     match occasion {

@@ -129,9 +129,7 @@ impl<'a> Overdue<'a> {
         if !last.fires(hash) {
             return (entry.mark != Mark::Suppressed).then_some(now.instant);
         }
-        // A peer's digest may have only carried the alert over. A restored one has an older time.
-        let carried = last.kept(hash).filter(|at| *at > cx.state.downtime.resumed_at());
-        let sent_at = carried.unwrap_or(last.timestamp);
+        let sent_at = cx.carried(last, hash).unwrap_or(last.timestamp);
         let last_due = |until: Timestamp| {
             let page = due::last_page(cx, entry, &self.failed.name, &(sent_at..until));
             let is_new = firing::started_after(&entry.alert, sent_at + POST_SPREAD);
