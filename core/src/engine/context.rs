@@ -59,8 +59,8 @@ impl Context<'_> {
         schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
     }
 
-    /// Returns when an alert was sent that an entry only carries over, as a peer's does if that lacks
-    /// the alert. A time from before this run is that of the last post of a restored alert.
+    /// Returns when an alert was sent that an entry only carries over, as that of a peer without
+    /// the alert does. A time from before this run is the last post of a restored alert.
     pub(super) fn carried(&self, entry: &Notified, hash: u64) -> Option<Timestamp> {
         entry.kept(hash).filter(|at| *at > self.state.downtime.resumed_at())
     }

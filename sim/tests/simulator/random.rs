@@ -247,11 +247,12 @@ fn every_invariant_notices_a_falsified_run() {
         "schedules",
         "withdrawal",
     ];
-    let falsifications: [fn(&mut Run<'_>); 5] = [
+    let falsifications: [fn(&mut Run<'_>); 6] = [
         |it| it.attempts.retain(|it| !it.response.is_success()),
         |it| it.attempts.iter_mut().for_each(|it| it.at += 100.0),
         |it| it.attempts.iter_mut().for_each(|it| it.at *= 0.5),
         |it| it.pages.iter_mut().for_each(|it| (it.messages, it.notices) = Default::default()),
+        |it| it.pages.iter_mut().for_each(|it| it.acknowledgements.clear()),
         |it| it.errors.push((1.0, 0, LoggedError::Other("a forged error".into()))),
     ];
     let bounds = Bounds { members: Some(1), duration: 900.0, ..Bounds::default() };

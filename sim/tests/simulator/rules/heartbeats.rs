@@ -220,6 +220,8 @@ fn the_last_beat_outlasts_the_retention_and_a_long_downtime() {
 fn a_start_waits_for_the_timeout_or_three_minutes() {
     for (timeout, wait) in [("1m", 60), ("10m", 180)] {
         let mut test = start(1, &job(timeout));
+        // A run without a beat would have served a part of the wait.
+        beat(&mut test, 0, "job");
         restart(&mut test, 0.0, HOUR);
         test.until(2.0 * HOUR);
         test.assert_delivered("pager", &[(3600 + wait, FIRES)]);
