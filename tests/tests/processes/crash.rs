@@ -134,8 +134,8 @@ struct CrashTest {
     alerts: BTreeMap<String, usize>,
     /// Groups whose notification was confirmed, and by which run.
     confirmed: BTreeMap<String, usize>,
-    /// When each run began.
-    runs: Vec<Instant>,
+    /// The number of starts.
+    runs: usize,
     figures: Figures,
 }
 
@@ -185,7 +185,7 @@ impl CrashTest {
             silences: BTreeMap::new(),
             alerts: BTreeMap::new(),
             confirmed: BTreeMap::new(),
-            runs: Vec::new(),
+            runs: 0,
             figures: Figures::default(),
         }
     }
@@ -203,7 +203,9 @@ impl CrashTest {
             );
             all.extend(flags.iter().map(|flag| (*flag).to_owned()));
         }
-        self.runs.push(Instant::now());
+        // A notification names its run. The receiver may read it only after the next has begun.
+        all.push(format!("--web.external-url=http://run-{}.example", self.runs));
+        self.runs += 1;
         Launcher::new(&self.executable, &self.directory).flags(all).start()
     }
 
@@ -315,13 +317,15 @@ impl CrashTest {
         self.figures.unnotified = self.unnotified();
         let mut copies: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for notice in self.sink.received() {
-            let run = self.runs.iter().rposition(|began| *began <= notice.at).unwrap_or(0);
             let body = String::from_utf8_lossy(&notice.body).into_owned();
+            let run = (0..self.runs).find(|it| body.contains(&format!("//run-{it}.example")));
+            let run = run.expect("a notification has the external URL");
             if let Some(name) = name_in(&body) {
                 copies.entry(name).or_default().push(run);
             }
         }
-        for (name, runs) in copies {
+        for (name, mut runs) in copies {
+            runs.sort_unstable();
             self.figures.notified += runs.len();
             for pair in runs.windows(2) {
                 let was_confirmed = self.confirmed.get(&name).is_some_and(|run| *run < pair[1]);
