@@ -142,7 +142,7 @@ pub(super) fn notifiable(
             && it.kind != OutageKind::Pause
             && !firing.posts.is_empty()
         {
-            // The next start decides anew whether the alert was muted.
+            // The next start checks again whether the alert was muted.
             let later = cluster.schedule.outages_of(member).find(|it| it.span.from >= until);
             let process = Times::between(until, later.map_or(f64::INFINITY, |it| it.span.until));
             must_hold = must_hold.or(&held(-margin).and(&process));
