@@ -2,7 +2,9 @@
 #![allow(clippy::print_stderr, reason = "a failed wait prints the state of each member")]
 
 use std::{
-    net::{SocketAddr, TcpListener, UdpSocket},
+    collections::BTreeSet,
+    fs,
+    net::{Ipv4Addr, SocketAddr},
     ops::Range,
     path::Path,
     process::{self},
@@ -215,14 +217,25 @@ impl Member {
 pub fn free_address() -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let first = process::id().wrapping_mul(101);
-    let mut pairs = (0..PORTS.len()).filter_map(|_| {
+    let used = used_ports();
+    let mut ports = (0..PORTS.len()).map(|_| {
         let number = first.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) as usize;
-        let port = PORTS.start + (number % PORTS.len()) as u16;
-        let streams = TcpListener::bind(("127.0.0.1", port)).ok()?;
-        let address = streams.local_addr().ok()?;
-        UdpSocket::bind(address).ok().map(|_| address)
+        PORTS.start + (number % PORTS.len()) as u16
     });
-    pairs.next().expect("a free port")
+    let port = ports.find(|port| !used.contains(port)).expect("a free port");
+    SocketAddr::from((Ipv4Addr::LOCALHOST, port))
+}
+
+/// Returns the local ports of all TCP and UDP sockets, as the kernel lists them.
+///
+/// Binding a port to try it would occupy it: a process that another thread spawns meanwhile keeps
+/// a copy of the socket until its `exec`, which can take long on a busy machine.
+fn used_ports() -> BTreeSet<u16> {
+    let read = |table| fs::read_to_string(format!("/proc/net/{table}")).unwrap_or_default();
+    let tables = ["tcp", "tcp6", "udp", "udp6"].map(read);
+    let local = tables.iter().flat_map(|table| table.lines());
+    let local = local.filter_map(|line| line.split_whitespace().nth(1)?.rsplit_once(':'));
+    local.filter_map(|(_, port)| u16::from_str_radix(port, 16).ok()).collect()
 }
 
 /// Waits until a condition holds.
@@ -263,5 +276,20 @@ pub fn wait_ready(members: &[&Member]) {
         wait(&format!("{names:?} seen by {}", member.name), members, SETTLE_TIMEOUT, || {
             member.peers() == names
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{TcpListener, UdpSocket};
+
+    use super::{free_address, used_ports};
+
+    #[test]
+    fn bound_ports_count_as_used() {
+        let (tcp, udp) = (free_address(), free_address());
+        let _sockets = (TcpListener::bind(tcp).expect("free"), UdpSocket::bind(udp).expect("free"));
+        let used = used_ports();
+        assert!(used.contains(&tcp.port()) && used.contains(&udp.port()), "{used:?}");
     }
 }
