@@ -174,8 +174,12 @@ impl<'a> Facts<'a> {
         if let Some(first) = first {
             return Span { until: sent + 0.002, ..self.decided(first) };
         }
-        let pause = self.cluster.paused[attempt.member].around(sent - PROCESSING);
-        Span::new(pause.map_or(sent, |it| it.from) - PROCESSING, sent + 0.002)
+        // A resolution follows the request that stops the ringing.
+        let cancels = self.schedule.webhooks[attempt.webhook].medium == Medium::Push
+            && attempt.firing.is_empty();
+        let began = if cancels { sent - 2.0 * self.schedule.latency } else { sent };
+        let pause = self.cluster.paused[attempt.member].around(began - PROCESSING);
+        Span::new(pause.map_or(began, |it| it.from) - PROCESSING, sent + 0.002)
     }
 
     /// Returns when the sender of an attempt has its result. A hang lasts to the end of the flush.

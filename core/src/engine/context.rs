@@ -8,10 +8,10 @@ use crate::{
     engine::{notification_log::NotificationLog, state::StateRef},
     health::HealthTracker,
     id::GroupId,
-    nflog::{Key, Notified, hashes::sorted},
+    nflog::{Key, hashes::sorted},
     on_call::{
         OnCallStore,
-        escalation::{self, DueStep, Recipient, Schedule},
+        escalation::{DueStep, Recipient, Schedule},
     },
     route::Route,
     time::Timestamp,
@@ -57,23 +57,6 @@ impl Context<'_> {
             steps.extend(schedule.first_without_count(source, hash, alert));
         }
         schedule.last_due(&steps, to).map(|(at, step)| (at, step.clone()))
-    }
-
-    /// Returns when an alert was sent that an entry only carries over, as that of a peer without
-    /// the alert does. A time from before this run is the last post of a restored alert.
-    pub(super) fn carried(&self, entry: &Notified, hash: u64) -> Option<Timestamp> {
-        entry.kept(hash).filter(|at| *at > self.state.downtime.resumed_at())
-    }
-
-    /// Returns whether an integration has got a step of an alert, or a later notification.
-    pub(super) fn has_step(&self, entry: Option<&Notified>, hash: u64, due_at: Timestamp) -> bool {
-        escalation::is_delivered(entry, hash, due_at)
-            && entry.and_then(|it| self.carried(it, hash)).is_none_or(|at| at >= due_at)
-    }
-
-    /// Returns the time from which handoffs can be news for one of an entry's alerts.
-    pub(super) fn notified_at(entry: &Notified) -> Timestamp {
-        entry.notes().kept.iter().map(|it| it.1).fold(entry.timestamp, Ord::min)
     }
 
     /// Returns the other routes whose groups share the key of a group, and so its log entries.

@@ -288,8 +288,9 @@ impl NotificationLog {
             // A peer's entry from after the decision is newer than this notification.
             Some(mut peer) if has_peers && !is_revised && peer.timestamp > plan.basis.wall => {
                 notes.kept.retain(|(hash, _)| has(&firing, *hash));
-                (peer.firing, peer.resolved, peer.notes_mut().kept) =
-                    (firing, resolved, notes.kept);
+                (peer.firing, peer.resolved) = (firing, resolved);
+                let theirs = peer.notes_mut();
+                (theirs.kept, theirs.carried) = (notes.kept, notes.carried);
                 Some(peer)
             }
             unseen => {

@@ -636,7 +636,8 @@ impl Notifier {
         }
         self.throttles.remove(now.instant, finished.id);
         let Some(open) = self.open.remove(&plan.log_key) else {
-            return self.finish_summary(cx, finished);
+            self.finish_summary(cx, finished);
+            return self.end_lease(cx, finished);
         };
         // A permanent refusal waits for the next tick. Otherwise two integrations that refuse would
         // keep flushing the group for each other.
@@ -672,17 +673,24 @@ impl Notifier {
                     .then_some(now.instant));
             self.failed.insert(plan.log_key.clone(), Open { failed_at, ..open });
         }
-        if let Some(cluster) = cx.cluster
-            && self.leases.end(now.instant, finished)
-        {
-            // Otherwise the peers would leave their next flush to this node, too.
-            let entry = cx.log.get(&plan.log_key);
-            let lease = self.leases.message(&plan.log_key, cluster.name(), Duration::ZERO, entry);
-            self.reports.push_back(Report::GossipLease(Box::new(lease)));
-        }
+        self.end_lease(cx, finished);
         if let Some(group) = flush_again {
             cx.state.groups.schedule_flush(group, now.instant);
         }
+    }
+
+    /// Ends the lease of a delivery. Otherwise the peers would leave their next flush to this node.
+    #[inline]
+    fn end_lease(&mut self, cx: &Context<'_>, finished: &Finished) {
+        if cx.cluster.is_some() && self.leases.end(cx.state.now.instant, finished) {
+            let lease = self.withdrawal(cx, &finished.plan.log_key);
+            self.reports.extend(lease.map(|it| Report::GossipLease(Box::new(it))));
+        }
+    }
+
+    /// Returns the message that withdraws this node's lease.
+    fn withdrawal(&self, cx: &Context<'_>, key: &Key) -> Option<LeaseMessage> {
+        Some(self.leases.message(key, cx.cluster?.name(), Duration::ZERO, cx.log.get(key)))
     }
 
     /// Records that all or some recipients have accepted a notification. `store` is the data of the
@@ -709,8 +717,10 @@ impl Notifier {
             deferred =
                 audience.unwrap_or(&everybody).deferred_after((plan, reason), old, &failed, &news);
             let members = sorted(members.clone().map(|it| it.nflog_hash).collect());
-            // An alert that only a peer has stays while the entry carries it over.
-            let is_carried = |hash| has_peers && cx.log.get(key).is_some_and(|it| it.fires(hash));
+            // An alert that only a peer has stays while the entry knows of it.
+            let entry = cx.log.get(key).filter(|_| has_peers);
+            let is_carried =
+                |hash| entry.is_some_and(|it| it.fires(hash) || it.resolution(hash).is_some());
             deferred.retain_mut(|it| it.retain(|hash| has(&members, hash) || is_carried(hash)));
         }
         if let Some(Audience::Only(..)) = audience {

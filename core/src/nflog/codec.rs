@@ -22,6 +22,8 @@ pub(crate) const UNCONFIRMED: &str = "campana/unsure";
 pub(crate) const LINEAGE: &str = "campana/after";
 /// Pairs of a hash and a time: [`Notes::kept`].
 pub(crate) const KEPT: &str = "campana/kept";
+/// Pairs of a hash and a time: [`Notes::carried`].
+const CARRIED: &str = "campana/carried";
 /// Pairs of a hash and a time: [`Notes::resolutions`].
 const RESOLUTIONS: &str = "campana/resolutions";
 /// The hashes among them that may never have been delivered as firing.
@@ -144,6 +146,7 @@ fn take_notes(entry: &mut Entry) -> Notes {
     Notes {
         unconfirmed: sorted(take_numbers(data, UNCONFIRMED)),
         kept: take_pairs(data, KEPT),
+        carried: take_pairs(data, CARRIED),
         lineage: take_numbers(data, LINEAGE).into_iter().map(time).collect(),
         resolutions: take_pairs(data, RESOLUTIONS).into_iter().map(resolution).collect(),
         deferred: deferred.collect(),
@@ -151,9 +154,11 @@ fn take_notes(entry: &mut Entry) -> Notes {
 }
 
 fn put_notes(data: &mut Data, notes: &Notes) {
-    let Notes { unconfirmed, kept, lineage, resolutions, deferred } = notes;
+    let Notes { unconfirmed, kept, carried, lineage, resolutions, deferred } = notes;
     put_numbers(data, UNCONFIRMED, unconfirmed.iter().copied());
-    put_numbers(data, KEPT, kept.iter().flat_map(|(hash, at)| [*hash, number(*at)]));
+    for (name, pairs) in [(KEPT, kept), (CARRIED, carried)] {
+        put_numbers(data, name, pairs.iter().flat_map(|(hash, at)| [*hash, number(*at)]));
+    }
     put_numbers(data, LINEAGE, lineage.iter().copied().map(number));
     put_numbers(data, RESOLUTIONS, resolutions.iter().flat_map(|it| [it.hash, number(it.at)]));
     let unsure = resolutions.iter().filter(|it| !it.was_delivered);
@@ -235,6 +240,7 @@ mod tests {
         let [one, two, three, nine] = [1, 2, 3, 9].map(|it| format!("{it:016x}"));
         let sample = entry(&[
             ("campana/after", &nine),
+            ("campana/carried", &format!("{one}{two}")),
             ("campana/deferred", "a@x\nb@x"),
             ("campana/deferred-alerts", &format!("{one},\n,{two}")),
             ("campana/kept", &format!("{one}{three}")),
@@ -246,6 +252,7 @@ mod tests {
         let expected = Notes {
             unconfirmed: vec![3],
             kept: vec![(1, time(3))],
+            carried: vec![(1, time(2))],
             lineage: vec![time(9)],
             resolutions: vec![Resolution { hash: 2, at: time(9), was_delivered: false }],
             deferred: vec![

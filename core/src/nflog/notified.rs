@@ -49,6 +49,8 @@ pub(crate) struct Notes {
     pub(crate) unconfirmed: Vec<u64>,
     /// The alerts that were last known to fire before the entry's time, with that time.
     pub(crate) kept: Vec<(u64, Timestamp)>,
+    /// The firing alerts among them that the notification did not have, and when they were sent.
+    pub(crate) carried: Vec<(u64, Timestamp)>,
     /// The entry's own timestamp, then those of the earlier entries that its writer knew.
     /// Alertmanager copies it into new entries, so the first shows whether it belongs to this one.
     pub(crate) lineage: Vec<Timestamp>,
@@ -94,6 +96,7 @@ impl Deferred {
 static NO_NOTES: Notes = Notes {
     unconfirmed: Vec::new(),
     kept: Vec::new(),
+    carried: Vec::new(),
     lineage: Vec::new(),
     resolutions: Vec::new(),
     deferred: Vec::new(),
@@ -172,6 +175,19 @@ impl Notified {
         let index = kept.binary_search_by_key(&hash, |it| it.0).ok()?;
         // Alertmanager copies the times into its own entries, which carry nothing over.
         (lineage.is_empty() || self.lineage().is_some()).then(|| kept[index].1)
+    }
+
+    /// Returns when a firing alert was last sent.
+    pub(crate) fn sent_at(&self, hash: u64) -> Timestamp {
+        let carried = &self.notes().carried;
+        let index = carried.binary_search_by_key(&hash, |it| it.0).ok();
+        // A writer that does not know the list passes it on unchanged.
+        index.filter(|_| self.kept(hash).is_some()).map_or(self.timestamp, |it| carried[it].1)
+    }
+
+    /// Returns the earliest [`sent_at`](Self::sent_at) of its alerts.
+    pub(crate) fn first_sent_at(&self) -> Timestamp {
+        self.notes().carried.iter().map(|it| it.1).fold(self.timestamp, Ord::min)
     }
 
     /// Returns when an alert was last known to fire, if it ever was.

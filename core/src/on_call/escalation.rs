@@ -14,7 +14,7 @@ use super::{
 use crate::{
     alert::{
         Alert,
-        firing::{End, Evidence},
+        firing::{self, End, Evidence},
     },
     interval::Intervals,
     nflog::{
@@ -215,15 +215,10 @@ impl<'a> Schedule<'a> {
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
-        if is_on_call {
-            // A start by a faster clock must not delay the first notification at all.
-            let since = if since > self.now { Timestamp::EPOCH } else { since };
-            steps.push(DueStep::new(source, self.start(hash, since), Duration::ZERO));
-        }
         let own = self.start(hash, since);
         for escalation in all {
             let since = if escalation.is_per_group { count.group_start(own) } else { own };
-            steps.reserve_exact(escalation.steps.len());
+            steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));
             for step in
                 escalation.steps.iter().map(|it| DueStep::new(&it.receiver, since, it.after))
             {
@@ -235,6 +230,14 @@ impl<'a> Schedule<'a> {
         }
         // What a receiver got before the alert's own count began is no step of its group's count.
         steps.iter_mut().for_each(|it| it.due_at = it.due_at.max(own.min(self.now)));
+        if is_on_call {
+            // A start by a faster clock must not delay the first notification at all.
+            let since = if since > self.now { Timestamp::EPOCH } else { since };
+            // A late page for the last firing may have shown this one before a flush counted it.
+            let began = count.not_before.max(firing::start(alert)).min(since);
+            let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
+            steps.insert(0, DueStep { due_at: self.start(hash, began), ..first });
+        }
         steps
     }
 
@@ -326,5 +329,5 @@ impl<'a> Schedule<'a> {
 
 /// Returns whether an integration, whose last notification is `entry`, has received a step.
 pub(crate) fn is_delivered(entry: Option<&Notified>, hash: u64, due_at: Timestamp) -> bool {
-    entry.is_some_and(|it| it.timestamp >= due_at && it.fires(hash))
+    entry.is_some_and(|it| it.fires(hash) && it.sent_at(hash) >= due_at)
 }

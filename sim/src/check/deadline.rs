@@ -132,8 +132,9 @@ impl<'a> Path<'a> {
                 })
         };
         // A resolution can be posted long after the end.
-        let end = state.firing.last_post(valid).filter(|it| !it.fires());
-        let gives_up = end.map_or(valid, |it| it.times.until.min(valid))
+        let mut later = state.firing.posts.iter().filter(|it| it.at > valid);
+        let ends = [state.firing.last_post(valid), later.next()].into_iter().flatten();
+        let gives_up = ends.filter(|it| !it.fires()).fold(valid, |at, it| at.min(it.times.until))
             + facts.flush_timeout()
             + rules::PENDING_GRACE;
         let is_abandoned = facts.run.errors.iter().any(|(at, by, error)| {
@@ -243,13 +244,22 @@ impl<'a> Path<'a> {
                 ));
             }
             if it.is_summary {
-                // The summaries of peers delay an alert for one interval in all.
-                let from = facts.finished(it).min(if it.member == member { NEVER } else { due });
+                // The summaries of peers delay an alert for one interval in all, or for two if one has
+                // a part of its group.
+                let last = match it.group == facts.schedule.alerts[alert].group {
+                    _ if it.member == member => NEVER,
+                    true => due + rules::SUMMARY_INTERVAL,
+                    false => due,
+                };
+                let from = facts.finished(it).min(last);
                 waits.push((Allowance::Summary, Span::new(it.at, from + rules::SUMMARY_INTERVAL)));
             }
-            if facts.schedule.webhooks[webhook].medium == Medium::Call && it.response.is_success() {
+            if facts.schedule.webhooks[webhook].medium == Medium::Call {
                 let last = asked + rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX;
-                let until = (it.at + rules::CALL_TIME_MAX).min(last);
+                // A request that fails takes the phone only until its response.
+                let rings = it.response.is_success();
+                let until =
+                    if rings { it.at + rules::CALL_TIME_MAX } else { facts.finished(it) }.min(last);
                 waits.push((Allowance::OtherCall, Span::new(it.at, until)));
             }
             in_flight.retain(|until| *until > it.at);

@@ -99,12 +99,12 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
 /// Checks that a firing which began while no member ran is notified, whatever the webhook shows.
 fn new_firings(path: &Path<'_>, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
-    let dues =
-        facts.certain_new_starts(alert).map(|it| Span::new(it.until, it.until + facts.tick()));
-    for due in
-        dues.filter(|it| state.notifiable.must.minus(&facts.cluster.reloading[member]).covers(*it))
+    let dues = facts
+        .certain_new_starts(alert)
+        .map(|it| (it.from, Span::new(it.until, it.until + facts.tick())));
+    for (started, due) in
+        dues.filter(|it| state.notifiable.must.minus(&facts.cluster.reloading[member]).covers(it.1))
     {
-        let started = facts.cluster.running[member].around(due.from).map_or(0.0, |it| it.from);
         let met_at = facts.next_firing(webhook, alert, started);
         path.expect(
             found,

@@ -13,13 +13,13 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let before = facts.previous(it, alert)?;
             let path = Path::new(facts, it.webhook, alert, it.member);
             // The numbers of an integration share one time of their last notification.
-            let shared = facts
-                .other_numbers(it.webhook)
-                .filter_map(|other| facts.deliveries(other, alert).rfind(|old| old.at < before.at));
-            let is_late =
-                before.reason == "new alerts added" && it.reason == "repeat interval elapsed";
-            let mut bases = shared.filter(|_| is_late).chain([before]);
-            (!bases.any(|before| is_news(&path, before, it))).then_some((path, before))
+            let decided = facts.decided(it);
+            let mut shared = facts.other_numbers(it.webhook).filter_map(|other| {
+                facts.deliveries(other, alert).rfind(|old| old.at < decided.from)
+            });
+            let is_due =
+                it.fires(alert) && shared.any(|old| old.fires(alert) && is_repeat(&path, old, it));
+            (!is_due && !is_news(&path, before, it)).then_some((path, before))
         });
         let holds = unchanged.collect::<Option<Vec<_>>>().is_none_or(|all| {
             found.excuses(all.iter().find_map(|(path, before)| allowance(path, before, it)))
@@ -61,9 +61,18 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
         .started_at(decided.until)
         .zip(known)
         .is_some_and(|(started, known)| started + skew > known.at);
-    let is_repeat = between.length() >= facts.settings.repeat_interval
-        && state.notifiable.may.minus(&state.acknowledged.must).overlaps(decided);
-    has_refired || is_newer || is_repeat || escalation::may_fall_due(path, between)
+    has_refired
+        || is_newer
+        || is_repeat(path, before, attempt)
+        || escalation::may_fall_due(path, between)
+}
+
+/// Returns whether an attempt is a due repeat of a notification `before` it.
+fn is_repeat(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
+    let (Path { facts, state, .. }, decided) = (*path, path.facts.decided(attempt));
+    let since = facts.decided(before).from - 2.0 * facts.cluster.skew;
+    decided.until - since >= facts.settings.repeat_interval
+        && state.notifiable.may.minus(&state.acknowledged.must).overlaps(decided)
 }
 
 fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<Allowance> {
@@ -111,13 +120,6 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             Allowance::PeerOverride,
             attempt.fires(alert)
                 && (facts.attempts(webhook, alert).any(closes) || peers.any(closes_silently)),
-        ),
-        // The entry of a restored alert has the time of its last post, and looks carried over.
-        (
-            Allowance::Restart,
-            !facts.role(webhook).is_routed()
-                && before.member != attempt.member
-                && is_restored(before),
         ),
         (Allowance::SeparateCounts, escalation::may_have_restarted(path, between)),
     ])

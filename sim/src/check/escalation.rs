@@ -70,7 +70,11 @@ fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
         due.last(decided.until).is_some_and(|last| {
             let since =
                 state.firing.started_at(last.until).map_or(last.from, |it| it.max(last.from));
-            let delivered = facts.next_firing(other, alert, since);
+            // A delivery counts if the member knows of it.
+            let delivered = facts.deliveries(other, alert).find(|it| {
+                it.at >= since && it.fires(alert) && facts.known(it, member).contains(decided.from)
+            });
+            let delivered = delivered.map_or(NEVER, |it| it.at);
             let during = Span::new(last.from, decided.until.min(delivered));
             let duties = facts.duties(facts.role(other), member);
             delivered > last.until.min(decided.from)

@@ -47,7 +47,8 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
             // After a delivery, the alert can become pending again with any change or failure.
             let attempts = facts.attempts(webhook, alert).map(|it| facts.decided(it).from);
             let changes = state.notifiable.may.minus(&facts.cluster.reloading[member]);
-            let starts = changes.iter().map(|it| it.from).chain(attempts);
+            let unattended = state.acknowledged.must.iter().map(|it| it.until);
+            let starts = changes.iter().map(|it| it.from).chain(attempts).chain(unattended);
             let until = |from: f64| {
                 let later = facts.deliveries(webhook, alert).filter(|it| it.at >= from);
                 later

@@ -81,7 +81,9 @@ fn first_flush(path: &Path<'_>, at: f64) -> Option<Span> {
         let mut own = facts.attempts(webhook, alert).filter(|it| it.at < at);
         let pause = if is_slow { rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX } else { 0.0 };
         facts.siblings(alert).all(|it| {
-            !facts.states[it][member].firing.kept.may.overlaps(before.widened(pause, 0.0))
+            // The post of a resolved alert starts a group too.
+            let (firing, before) = (&facts.states[it][member].firing, before.widened(pause, 0.0));
+            !firing.kept.may.overlaps(before) && firing.next_post(before.from) > before.until
         }) && own.all(|it| facts.is_confirmed(it) && facts.finished(it) < at)
     };
     let steady = facts.cluster.ready[member].minus(&facts.cluster.reloading[member]);

@@ -87,7 +87,9 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
     for pair in
         summaries.windows(2).filter(|it| it[0].member < it[1].member && is_healthy(it[0], it[1]))
     {
-        let holds = pair[1].at - pair[0].at >= rules::SUMMARY_INTERVAL - facts.lateness();
+        let mut parts = own.clone().filter(|it| (it.at, it.member) == (pair[1].at, pair[1].member));
+        let holds = pair[1].at - pair[0].at >= rules::SUMMARY_INTERVAL - facts.lateness()
+            || parts.any(|it| it.alerts().any(|alert| was_left_out(facts, it, alert)));
         let name = "limit: a healthy cluster sends one summary a minute";
         found.case(name, pair[1].at, holds, || facts.run.describe(pair[1]));
     }
@@ -111,6 +113,18 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
             });
         }
     }
+}
+
+/// Returns whether an attempt has a change of an alert that has waited for a whole interval.
+fn was_left_out(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> bool {
+    let (valid, last) =
+        (&facts.states[alert][attempt.member].firing.valid, facts.previous(attempt, alert));
+    let changes = if attempt.fires(alert) { valid.may.clone() } else { valid.must.complement() };
+    let waited = Span::new(
+        last.map_or(0.0, |it| it.at - rules::SUMMARY_INTERVAL),
+        attempt.at - rules::SUMMARY_INTERVAL,
+    );
+    last.is_some_and(|it| it.fires(alert)) != attempt.fires(alert) && changes.overlaps(waited)
 }
 
 /// Requires at most `count` attempts in any period of length `per` without a restart or reload.

@@ -128,7 +128,10 @@ fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &
     };
     let is_replaced = |alert: &usize| {
         let later = facts.deliveries(it.webhook, *alert).filter(|other| other.fires(*alert));
-        later.filter(|other| it.at < other.at && other.at < until).count() >= rules::RINGING_MAX
+        // Members order messages by their own clocks.
+        let since = Span::new(it.at - 2.0 * facts.cluster.skew, until);
+        later.filter(|other| since.contains(other.at) && !is_part(other)).count()
+            >= rules::RINGING_MAX
     };
     let holds = until == NEVER || !firing.iter().any(|it| is_wanted(it) && !is_replaced(it));
     found.require(facts, "withdrawal: a page rings until it ends", (it, first), holds);

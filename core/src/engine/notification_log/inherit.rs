@@ -404,7 +404,10 @@ impl NotificationLog {
                     let has_got = |key: &Key| {
                         let last =
                             self.get(key).filter(|it| it.timestamp >= entry.alert.starts_at.at);
-                        last.is_some_and(|it| has(&it.resolved, entry.nflog_hash))
+                        last.is_some_and(|it| {
+                            has(&it.resolved, entry.nflog_hash)
+                                || entry.alert.is_resolved(it.timestamp)
+                        })
                     };
                     if !keys.iter().all(has_got) {
                         keys.retain(|key| !has_got(key));

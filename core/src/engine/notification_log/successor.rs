@@ -99,11 +99,13 @@ impl Successor<'_> {
                 }
             }
         }
+        carried.sort_unstable();
         notes.unconfirmed.sort_unstable();
         notes.kept.sort_unstable();
         if let Some(old) = old.filter(|_| has_resolutions) {
             notes.resolutions = self.resolutions(old, ended);
         }
+        notes.carried.extend(carried.iter().filter_map(|it| Some((*it, old?.sent_at(*it)))));
         (with(&sent.firing, &carried), notes)
     }
 

@@ -10,7 +10,6 @@ use super::{
     limit::Admission,
     news,
     pacing::Pacing,
-    page::Duty,
     peer_log::PeerLog,
     recipients::{self, Audience},
     throttle::{Target, Urgency},
@@ -88,27 +87,32 @@ impl Notifier {
         if open.wait == Some(Wait::Call) {
             return Verdict::Send(reason);
         }
-        self.take_lease(cx, open, reason)
+        let lease = self.await_lease(cx, open.id, open.wait == Some(Wait::PeerPosition));
+        lease.map_or(Verdict::Send(reason), |(wait, until)| Verdict::Wait(wait, Some(until)))
     }
 
-    /// Lets a notification be sent once no peer may be sending it.
+    /// Takes the lease for a delivery, or returns its wait. One that `was_behind` has waited for
+    /// the members before this one.
     #[inline]
-    fn take_lease(&mut self, cx: &Context<'_>, open: &Open, reason: Reason) -> Verdict {
-        let Some(cluster) = cx.cluster.filter(|it| it.member_count() > 1) else {
-            return Verdict::Send(reason);
-        };
-        let plan = self.deliveries.plan(open.id).expect("open deliveries have a plan");
+    pub(super) fn await_lease(
+        &mut self,
+        cx: &Context<'_>,
+        id: DeliveryId,
+        was_behind: bool,
+    ) -> Option<(Wait, Instant)> {
+        let cluster = cx.cluster.filter(|it| it.member_count() > 1)?;
+        let plan = self.deliveries.plan(id).expect("open deliveries have a plan");
         match self.leases.acquire(
             cx.state.now.instant,
-            open.id,
+            id,
             &plan.log_key,
-            self.deliveries.has_slot(open.id),
-            open.wait == Some(Wait::PeerPosition),
+            self.deliveries.has_slot(id),
+            was_behind,
             cluster,
         ) {
-            Start::Now => Verdict::Send(reason),
-            Start::AfterPeer(until) => Verdict::Wait(Wait::PeerLease, Some(until)),
-            Start::AfterClaim(until) => Verdict::Wait(Wait::OwnLease, Some(until)),
+            Start::Now => None,
+            Start::AfterPeer(until) => Some((Wait::PeerLease, until)),
+            Start::AfterClaim(until) => Some((Wait::OwnLease, until)),
         }
     }
 
@@ -137,8 +141,13 @@ impl Notifier {
         cx.log.mark_refired(now, |key| *key == plan.log_key);
         let is_fresh = core::mem::take(&mut open.is_fresh);
         let mut draft = self.redraft(cx, &mut open, &mut plan, is_fresh);
-        let need = need(cx, &plan, draft.as_ref());
-        let verdict = self.pass_gates(cx, &mut open, (&plan, draft.as_ref()), need);
+        let entry = cx.log.get(&plan.log_key);
+        let (need, basis) = (
+            need(cx, &plan, entry, draft.as_ref()),
+            Basis { wall: now, entry: entry.map(|it| it.timestamp) },
+        );
+        let (verdict, need) = self.pass_gates(cx, &mut open, (&plan, draft.as_ref()), need);
+        self.report(&mut open, basis.entry.is_some(), need, verdict);
         let stored = self.prepare(cx, &open, (&plan, draft.as_ref()), verdict);
         let warms_until = draft.as_ref().and_then(|it| it.warms_until);
         if let Some(Draft { owed, audience, .. }) = draft.take() {
@@ -155,7 +164,7 @@ impl Notifier {
             cx.log.apply(now, &plan.log_key, Cause::Followed(open.follow_up()));
         }
         self.open.get_mut(&plan.log_key).into_iter().for_each(|it| *it = open);
-        self.act(cx, (&open, &plan), verdict, warms_until, stored);
+        self.act(cx, (&open, &plan), (verdict, basis), warms_until, stored);
     }
 
     /// Gives a plan the alerts and recipients that are due now, or returns `None` to keep it.
@@ -201,8 +210,8 @@ impl Notifier {
         Some(draft)
     }
 
-    /// Passes a notification through the cluster's waits, the throttles and the limit, and reports
-    /// the result.
+    /// Passes a notification through the cluster's waits, the throttles and the limit, which can
+    /// also change the `need` for it.
     #[inline]
     fn pass_gates(
         &mut self,
@@ -210,7 +219,7 @@ impl Notifier {
         open: &mut Open,
         (plan, draft): (&Plan, Option<&Draft>),
         mut need: Decision,
-    ) -> Verdict {
+    ) -> (Verdict, Decision) {
         self.throttles.leave_queue(open.id);
         let limit = cx.state.config.limit(&plan.log_key.receiver);
         if limit.is_none() {
@@ -221,16 +230,11 @@ impl Notifier {
         if let (Some(limit), Verdict::Send(reason)) = (limit, verdict) {
             let audience = draft.and_then(|it| it.audience.as_ref());
             verdict = self.apply_limit(cx, limit, open, (plan, reason), audience);
-            match verdict {
-                Verdict::Skip(reason) => need = Decision::Skip(reason),
-                Verdict::Send(reason) if open.wait == Some(Wait::Call) => {
-                    verdict = self.take_lease(cx, open, reason);
-                }
-                _ => {}
+            if let Verdict::Skip(reason) = verdict {
+                need = Decision::Skip(reason);
             }
         }
-        self.report(open, cx.log.get(&plan.log_key).is_some(), need, verdict);
-        verdict
+        (verdict, need)
     }
 
     /// Gives a delivery the changes and the recipients of its next attempt. Returns the data for
@@ -271,16 +275,14 @@ impl Notifier {
         &mut self,
         cx: &mut Context<'_>,
         (open, plan): (&Open, &Plan),
-        verdict: Verdict,
+        (verdict, basis): (Verdict, Basis),
         warms_until: Option<Instant>,
         stored: BTreeMap<String, nflog::Value>,
     ) {
         let (now, id) = (cx.state.now, open.id);
-        let basis =
-            Basis { wall: now.wall, entry: cx.log.get(&plan.log_key).map(|it| it.timestamp) };
         let decision = match verdict {
             Verdict::Join(..) => return self.deliveries.attach(id, basis),
-            Verdict::Wait(Wait::Limit, until) => return self.deliveries.wait(id, until),
+            Verdict::Wait(Wait::Limit, until) => return self.wait(cx, id, Wait::Limit, until),
             Verdict::Send(reason) => Decision::Notify(reason),
             Verdict::Skip(reason) => Decision::Skip(reason),
             // The delivery ends, so that it does not delay other alerts. The group flushes again.
@@ -295,16 +297,31 @@ impl Notifier {
                 cx.state.groups.hold(plan.flight);
                 Decision::Skip(SkipReason::ClaimedByPeer)
             }
-            Verdict::Wait(wait, until) => {
-                if wait == Wait::OwnLease {
-                    let lease = self.announce(cx, id);
-                    self.reports.extend(lease.map(|lease| Report::GossipLease(Box::new(lease))));
-                }
-                return self.deliveries.wait(id, until);
-            }
+            Verdict::Wait(wait, until) => return self.wait(cx, id, wait, until),
         };
         self.deliveries.set_retry(id, open.failed_at.is_some());
         self.decided = Some((id, basis, decision, stored));
+    }
+
+    /// Lets a delivery wait, and announces or withdraws its lease.
+    pub(super) fn wait(
+        &mut self,
+        cx: &Context<'_>,
+        id: DeliveryId,
+        wait: Wait,
+        until: Option<Instant>,
+    ) {
+        let lease = match wait {
+            Wait::OwnLease => self.announce(cx, id),
+            // The peers would meet the same limit.
+            Wait::RateLimit | Wait::EndpointDown => None,
+            _ => {
+                let key = self.deliveries.plan(id).map(|it| &it.log_key);
+                key.filter(|it| self.leases.release(id, it)).and_then(|it| self.withdrawal(cx, it))
+            }
+        };
+        self.reports.extend(lease.map(|lease| Report::GossipLease(Box::new(lease))));
+        self.deliveries.wait(id, until);
     }
 
     /// Selects the recipients of the next attempt if some are deferred, and adapts the plan to
@@ -333,11 +350,13 @@ impl Notifier {
 
         let entry = cx.log.get(&plan.log_key)?;
         let has_news = matches!(dedup_draft(cx, plan, Some(entry), draft), Decision::Notify(_));
-        let all = recipients::audiences(plan, &entry.notes().deferred, has_news, draft.may_repeat);
+        let held = recipients::held(cx, plan, entry).map(|it| it.hash);
+        let (held, deferred) = (sorted(held.collect()), &entry.notes().deferred);
+        let all = recipients::audiences(plan, (deferred, &held), has_news, draft.may_repeat);
         // They take turns, so that one which keeps failing delays no other.
         let audience = all[usize::from(open.failures).checked_rem(all.len())?].clone();
         if let Audience::Only(_, revived) = &audience {
-            draft::change(plan, &[], revived);
+            draft::change(plan, &held, revived);
         }
         cx.state.groups.hold(plan.flight);
         Some(audience)
@@ -473,11 +492,6 @@ impl Notifier {
         open.is_step = on_call.is_escalation;
         open.no_repeat = on_call.no_repeat(plan);
 
-        if on_call.is_off_duty {
-            let mut deferred = cx.log.deferred(&plan.log_key).to_vec();
-            deferred.iter_mut().for_each(|it| it.pending.clear());
-            cx.log.apply(now.wall, &plan.log_key, Cause::Deferred(deferred));
-        }
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
         let rules = Rules {
             cx,
@@ -494,9 +508,13 @@ impl Notifier {
             on_call: &on_call,
         };
         let mut draft = rules.apply(plan);
+        let is_behind = entry.is_some_and(|it| !it.notes().deferred.is_empty());
         if draft.owed.iter().any(|hash| !has(owed, *hash)) {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
+        }
+        if is_behind {
+            recipients::revise(cx, plan, &on_call, &mut draft);
         }
         let quiet = Vec::from_iter(on_call.alerts(|it| !it.repeats()));
         if !draft.may_repeat && plan.hashes.firing.len() > draft.owed.len() || !quiet.is_empty() {
@@ -521,12 +539,6 @@ impl Notifier {
         if let Some(at) = draft.warms_until.filter(|_| open.group.is_none()) {
             self.fallbacks.hasten(at, &plan.log_key);
         }
-        // The next entry would carry a step that is held back over as delivered.
-        let is_held = |hash: &u64| !has(&plan.hashes.firing, *hash) && !has(&draft.owed, *hash);
-        let held = Vec::from_iter(on_call.alerts(|it| it == Duty::Step).filter(is_held));
-        if !held.is_empty() && !plan.hashes.firing.is_empty() && draft.awaits_post {
-            cx.log.reopen(now.wall, &plan.log_key, &held);
-        }
         if !draft.expired.is_empty() {
             self.abandon(plan, core::mem::take(&mut draft.expired));
         }
@@ -536,8 +548,12 @@ impl Notifier {
 
 /// Returns whether a plan has anything that its recipients lack. `draft` is its last revision.
 #[inline]
-fn need(cx: &Context<'_>, plan: &Plan, draft: Option<&Draft>) -> Decision {
-    let entry = cx.log.get(&plan.log_key);
+fn need(
+    cx: &Context<'_>,
+    plan: &Plan,
+    entry: Option<&Notified>,
+    draft: Option<&Draft>,
+) -> Decision {
     match draft {
         Some(Draft { audience: Some(Audience::Only(to, _)), .. }) => {
             Decision::Notify(recipients::reason(plan, cx.log.deferred(&plan.log_key), to))

@@ -215,6 +215,7 @@ impl Rules<'_> {
         let record = self.record(copy, Duty::Open);
         let is_pending = has(self.owed, copy.hash)
             && record != Record::Delivered
+            && self.on_call.duty(copy.hash) != Duty::Elsewhere
             && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)));
         let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.gives_up_after;
         draft.expired.extend((is_pending && !is_missed).then(|| copy.clone()));
@@ -277,7 +278,7 @@ impl Rules<'_> {
 }
 
 impl Draft {
-    fn warm_until(&mut self, at: Instant) {
+    pub(super) fn warm_until(&mut self, at: Instant) {
         self.warms_until = earliest(self.warms_until, Some(at));
     }
 }

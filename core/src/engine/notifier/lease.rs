@@ -10,6 +10,7 @@
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
 //!   its own way to the receiver.
 //! * Fewer failed leases go first, then the lower name.
+//! * A holder that has to wait for anything but its receiver withdraws its lease.
 //!
 //! A lease only delays: by one peer timeout before the first attempt and one per member after that,
 //! counted from the holder's last success at the integration. The pause after the own claim comes
@@ -289,6 +290,16 @@ impl Leases {
             self.received.remove(key);
         }
         self.own.remove(key).is_some_and(|own| own.is_announced)
+    }
+
+    /// Ends the current lease of a delivery that makes no attempt for now. That is no failure.
+    /// Returns whether it has to be withdrawn.
+    pub(super) fn release(&mut self, id: DeliveryId, key: &Key) -> bool {
+        self.announcements.clear(id);
+        self.own.get_mut(key).is_some_and(|own| {
+            own.ends = None;
+            core::mem::take(&mut own.is_announced)
+        })
     }
 
     /// Removes this node's leases for a key whose integration has changed.

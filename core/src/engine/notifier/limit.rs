@@ -153,6 +153,11 @@ impl Notifier {
             if let Some(until) = self.await_phone(cx, (open.id, urgency, is_counted)) {
                 return Verdict::Wait(Wait::Call, Some(until));
             }
+            if open.wait == Some(Wait::Call)
+                && let Some((wait, until)) = self.await_lease(cx, open.id, false)
+            {
+                return Verdict::Wait(wait, Some(until));
+            }
             if is_counted {
                 self.limits.count(now.instant, key, limit);
                 open.admission = Admission::Alone;

@@ -20,9 +20,11 @@ use crate::{
     },
     id::GroupId,
     nflog::{
-        Key,
+        Key, Notified, Pending,
         hashes::{has, sorted},
     },
+    notify::NotificationAlert,
+    on_call::escalation::is_delivered,
 };
 
 /// The effect of acknowledgements, steps and shifts on a notification.
@@ -30,7 +32,7 @@ use crate::{
 pub(super) struct OnCall {
     /// Whether the receiver gets the group's alerts only as steps.
     pub(super) is_step_receiver: bool,
-    /// The duties other than [`Duty::Open`] for the firing alerts, by ascending hash.
+    /// The duties other than [`Duty::Open`], by ascending hash.
     duties: Vec<(u64, Duty)>,
     /// Whether an overdue step is more than the first notification of a person.
     pub(super) is_escalation: bool,
@@ -66,8 +68,8 @@ impl OnCall {
     /// Returns why none of the firing alerts causes a repeat, if that is so.
     #[inline]
     pub(super) fn no_repeat(&self, plan: &Plan) -> Option<Note> {
-        let firing = || plan.notification.alerts.iter().filter(|it| !it.resolved).count();
-        if self.duties.is_empty() || self.alerts(|it| !it.repeats()).count() < firing() {
+        let mut firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
+        if self.duties.is_empty() || firing.any(|it| self.duty(it.hash).repeats()) {
             return None;
         }
         let mut unacknowledged = self.alerts(|it| matches!(it, Duty::Waiting | Duty::Elsewhere));
@@ -206,7 +208,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let route = cx.state.config.tree.route(cx.state.groups.get(id).expect("it has the key").route);
     let (entry, pending, twins) = (cx.log.get(key), cx.log.pending(key), cx.twins(id));
     let routes = || twins.iter().copied().chain([route]);
-    let notified = entry.map(Context::notified_at);
+    let notified = entry.map(Notified::first_sent_at);
     let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
     let entries =
         || counts::first_entries(cx.log, cx.state.config, &route.receiver, &key.group_key);
@@ -238,10 +240,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         let due = due.max_by_key(|it| it.0).filter(|it| {
             it.1.since < cx.state.downtime.resumed_at() || !stored().is_some_and(has_ended)
         });
-        let overdue = due.as_ref().filter(|(at, _)| {
-            !cx.has_step(entry, hash, *at)
-                || is_owed && entry.and_then(|it| it.kept(hash)).is_some_and(|it| it < *at)
-        });
+        let overdue = due.as_ref().filter(|(at, _)| !is_delivered(entry, hash, *at));
         let is_postponed = !is_owed
             && overdue.is_some_and(|(_, step)| match step.is_first() {
                 // A first notification waits only if the peers may have ended its count.
@@ -256,7 +255,8 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
             is_owed
                 && !is_acknowledged(cx, hash)
                 && resolution.map(|it| it.at) < pending.map(|it| it.since)
-                && stored().is_some_and(|it| !it.restored.is_unconfirmed || !cx.has_peers())
+                && stored()
+                    .is_some_and(|it| !has_ended(it) && !(cx.has_peers() && it.is_stale(now)))
         };
         let duty = match overdue {
             _ if found.is_off_duty => Duty::Elsewhere,
@@ -268,6 +268,22 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         found.is_escalation |= duty == Duty::Step && overdue.is_some_and(|it| !it.1.is_first());
         found.is_postponed |= is_postponed;
         found.add(cx, key, hash, duty);
+    }
+    // The flush at a start makes a restored alert pending for whoever is on call by then, although
+    // the peers may have sent its whole firing to a predecessor.
+    let resumed_at = cx.state.downtime.resumed_at();
+    let is_restored = |it: &&Pending| it.since.since(resumed_at) <= firing::POST_SPREAD;
+    if let Some(pending) =
+        pending.filter(|_| cx.has_peers() && !own.1.duties.is_empty()).filter(is_restored)
+    {
+        let resolved =
+            plan.notification.alerts.iter().filter(|it| it.resolved && has(&pending.owed, it.hash));
+        let is_over = |copy: &&NotificationAlert| {
+            let firing = firing::earliest_start(&copy.alert)..pending.since;
+            let mut ends = entries().into_iter().filter_map(|it| it.resolution(copy.hash));
+            ends.any(|it| it.was_delivered && firing.contains(&it.at))
+        };
+        found.duties.extend(resolved.filter(is_over).map(|it| (it.hash, Duty::Elsewhere)));
     }
     found
 }

@@ -8,13 +8,17 @@ use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use campana_integrations::nflog::{DEFERRED, SKIPPED};
 
+use super::{draft::Draft, on_call::OnCall, page::Duty};
 use crate::{
+    alert::Mark,
     delivery::Plan,
+    engine::{context::Context, notification_log::Cause},
     nflog::{
         Notified, Reason, Value,
         hashes::{has, sorted},
         notified::Deferred,
     },
+    notify::NotificationAlert,
 };
 
 /// The recipients of one attempt.
@@ -34,23 +38,59 @@ pub(super) fn are_behind(plan: &Plan, entry: &Notified) -> bool {
         .any(|it| plan.notification.alerts.iter().any(|copy| it.lacks(copy.hash)))
 }
 
-/// Returns the attempts that are due, the one for everybody first if the plan `has_news`.
+/// Applies the rules for pages to the deferred recipients.
+#[cold]
+pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft: &mut Draft) {
+    let key = &plan.log_key;
+    let is_muted = |hash: u64| {
+        let mut resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
+        let stored = resolved.find(|it| it.hash == hash).and_then(|it| cx.state.find(it));
+        stored.is_some_and(|id| cx.state.alert(id).mark == Mark::Suppressed)
+    };
+    let has_ended = |hash: u64| {
+        on_call.is_off_duty
+            || matches!(on_call.duty(hash), Duty::Withdrawn | Duty::Elsewhere)
+            || is_muted(hash)
+    };
+    let mut deferred = cx.log.deferred(key).to_vec();
+    deferred.iter_mut().for_each(|it| it.pending.retain(|hash| !has_ended(*hash)));
+    cx.log.apply(cx.state.now.wall, key, Cause::Deferred(deferred));
+    for copy in cx.log.get(key).into_iter().flat_map(|it| held(cx, plan, it)) {
+        draft.warm_until(cx.state.downtime.warm_up_ends_for(&copy.alert));
+    }
+}
+
+/// Returns the alerts that are pending for a deferred recipient, and that the warm-up holds.
+pub(super) fn held<'a>(
+    cx: &'a Context<'_>,
+    plan: &'a Plan,
+    entry: &'a Notified,
+) -> impl Iterator<Item = &'a NotificationAlert> {
+    plan.notification.alerts.iter().filter(|copy| {
+        cx.state.awaits_source(&copy.alert)
+            && entry.notes().deferred.iter().any(|it| has(&it.pending, copy.hash))
+    })
+}
+
+/// Returns the attempts that are due, the one for everybody first if the plan `has_news`. The
+/// alerts that are [`held`] cause none.
 pub(super) fn audiences(
     plan: &Plan,
-    deferred: &[Deferred],
+    (deferred, held): (&[Deferred], &[u64]),
     has_news: bool,
     may_repeat: bool,
 ) -> Vec<Audience> {
     let (firing, resolved) = (&*plan.hashes.firing, &*plan.hashes.resolved);
     let (mut skipped, mut follow_ups) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for Deferred { recipient, pending, outdated } in deferred {
-        let revived: Vec<u64> = pending.iter().copied().filter(|it| has(resolved, *it)).collect();
-        let lacks_state = pending.iter().any(|it| has(firing, *it))
+        let mut due = pending.iter().copied().filter(|it| !has(held, *it));
+        let revived: Vec<u64> = due.clone().filter(|it| has(resolved, *it)).collect();
+        let lacks_state = due.any(|it| has(firing, it))
             || outdated.iter().any(|it| {
                 has(resolved, *it) && plan.integration.send_resolved
                     || has(firing, *it) && may_repeat
             });
-        skipped.extend((!revived.is_empty()).then(|| recipient.clone()));
+        skipped.extend(pending.iter().any(|it| has(resolved, *it)).then(|| recipient.clone()));
         if !revived.is_empty() || lacks_state && !has_news {
             follow_ups.entry(revived).or_default().push(recipient.clone());
         }

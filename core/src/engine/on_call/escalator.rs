@@ -26,8 +26,8 @@ use crate::{
     },
     id::{AlertId, GroupId},
     label::Labels,
-    nflog::{Key, hashes::has},
-    on_call::OnCallStore,
+    nflog::{Key, Notified, hashes::has},
+    on_call::{OnCallStore, escalation::is_delivered},
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
@@ -136,7 +136,7 @@ impl Escalator {
         for alert in firing(state, flush) {
             for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
                 let is_missing =
-                    |key: Key| !cx.has_step(cx.log.get(&key), alert.nflog_hash, step.due_at);
+                    |key: Key| !is_delivered(cx.log.get(&key), alert.nflog_hash, step.due_at);
                 if step.due_at > now.wall {
                     next = earliest(next, Some(step.due_at));
                 } else if occasion == Occasion::Timer
@@ -271,10 +271,10 @@ fn add_channels(
     let is_overdue = |key: Key| {
         let entry = cx.log.get(&key);
         let recipient =
-            schedule.recipient(Some(source), &key.receiver, entry.map(Context::notified_at));
+            schedule.recipient(Some(source), &key.receiver, entry.map(Notified::first_sent_at));
         firing(&cx.state, flush).any(|it| {
             let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
-            due.is_some_and(|(at, _)| !cx.has_step(entry, it.nflog_hash, at))
+            due.is_some_and(|(at, _)| !is_delivered(entry, it.nflog_hash, at))
         })
     };
     match occasion {

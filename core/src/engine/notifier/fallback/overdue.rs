@@ -129,7 +129,7 @@ impl<'a> Overdue<'a> {
         if !last.fires(hash) {
             return (entry.mark != Mark::Suppressed).then_some(now.instant);
         }
-        let sent_at = cx.carried(last, hash).unwrap_or(last.timestamp);
+        let sent_at = last.sent_at(hash);
         let last_due = |until: Timestamp| {
             let page = due::last_page(cx, entry, &self.failed.name, &(sent_at..until));
             let is_new = firing::started_after(&entry.alert, sent_at + POST_SPREAD);

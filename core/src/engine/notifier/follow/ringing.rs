@@ -4,7 +4,7 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
 use super::{FOLLOWED_PER_GROUP_MAX, has_ended, integration_of, is_acknowledged};
 use crate::{
-    alert,
+    alert::{self, firing::POST_SPREAD},
     engine::{
         context::Context,
         notification_log::{alert_keys, group_key, is_outside, is_same_integration},
@@ -68,7 +68,9 @@ fn silent(
     if is_acknowledged(cx, hash) {
         return Some(Silent::Attended);
     }
-    let Some(alert) = alert else { return has_ended.then_some(Silent::Attended) };
+    let Some(alert) = alert.filter(|it| !is_outdated(cx, cx.state.alert(*it), message)) else {
+        return has_ended.then_some(Silent::Attended);
+    };
     let entry = cx.state.alert(alert);
     if entry.alert.is_resolved(now) {
         // Until a flush has found that, it may be a flap, which causes no new page.
@@ -83,6 +85,17 @@ fn silent(
         return Some(Silent::Attended);
     }
     is_muted(cx, alert, message).then_some(Silent::Muted)
+}
+
+/// Returns whether an alert has resolved here, and a peer has sent a later firing.
+fn is_outdated(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> bool {
+    let ended = alert.alert.ends_at.at + POST_SPREAD;
+    cx.has_peers()
+        && ended < message.as_of
+        && alert_keys(cx.state.config, alert)
+            .filter(|it| is_same_integration(it, &message.key))
+            .filter_map(|it| cx.log.get(&it).filter(|it| it.fires(alert.nflog_hash)))
+            .any(|it| it.last_fired(alert.nflog_hash) > Some(ended))
 }
 
 /// Returns whether the recipient of a message is no longer on call, and a successor has been paged.

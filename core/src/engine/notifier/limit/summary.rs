@@ -23,6 +23,7 @@ use crate::{
             Notifier,
             pacing::Pacing,
             throttle::{Target, Urgency},
+            wait::Wait,
         },
         submission::{NO_FLUSH, hashes},
     },
@@ -118,7 +119,12 @@ impl Notifier {
         }
         let call = (id, summary.urgency, false);
         if let Some(until) = self.await_phone(cx, call) {
-            return self.deliveries.wait(id, Some(until));
+            return self.wait(cx, id, Wait::Call, Some(until));
+        }
+        if !self.is_stopping
+            && let Some((wait, until)) = self.await_lease(cx, id, false)
+        {
+            return self.wait(cx, id, wait, Some(until));
         }
         let summary = self.limits.summaries.get_mut(&id).expect("just seen");
         summary.is_collecting = true;
