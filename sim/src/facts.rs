@@ -54,6 +54,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) states: Vec<Vec<State>>,
     /// When each person is selected at each level, by member.
     shifts: Vec<Vec<[Bounds; 2]>>,
+    /// The times of the flushes by member and group key.
+    flushes: BTreeMap<(usize, &'a str), Vec<f64>>,
     /// The attempts by webhook and group. A fallback receiver has one group for all alerts.
     by_group: BTreeMap<(usize, Option<usize>), Vec<&'a Attempt>>,
 }
@@ -70,10 +72,14 @@ impl<'a> Facts<'a> {
             cluster,
             states: Vec::new(),
             shifts: Vec::new(),
+            flushes: BTreeMap::new(),
             by_group: BTreeMap::new(),
         };
         for it in &run.attempts {
             facts.by_group.entry(facts.key(it.webhook, it.group)).or_default().push(it);
+        }
+        for it in &run.flushes {
+            facts.flushes.entry((it.member, &it.key)).or_default().push(it.at);
         }
         facts.shifts = duty::shifts(&facts);
         let mut firing = firing::of_all(&facts.cluster);
@@ -113,12 +119,6 @@ impl<'a> Facts<'a> {
         (0..alerts.len()).filter(move |it| alerts[*it].group == alerts[alert].group)
     }
 
-    /// Returns whether a webhook gets two alerts in the same notifications.
-    pub(crate) fn share_group(&self, webhook: usize, alert: usize, other: usize) -> bool {
-        let alerts = &self.schedule.alerts;
-        self.key(webhook, alerts[alert].group) == self.key(webhook, alerts[other].group)
-    }
-
     /// Returns the union of a set over all members.
     pub(crate) fn anywhere(&self, alert: usize, set: impl Fn(&State) -> &Times) -> Times {
         self.states[alert].iter().flat_map(|it| set(it).iter()).collect()
@@ -132,6 +132,20 @@ impl<'a> Facts<'a> {
     ) -> impl DoubleEndedIterator<Item = &'a Attempt> + Clone {
         let key = self.key(webhook, self.schedule.alerts[alert].group);
         self.by_group.get(&key).into_iter().flatten().copied()
+    }
+
+    /// Returns the periods of a member's logged flushes of the group that leads an alert to a webhook.
+    /// Those of twin routes cannot be told apart.
+    pub(crate) fn flushes(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
+        let (label, rota) = (self.schedule.alerts[alert].label(), self.role(webhook).is_in_rota());
+        let (name, instance) = label.split_once('/').expect("a label has two parts");
+        let endings = [format!("=\"{name}\"}}"), format!("=\"{name}\", instance=\"{instance}\"}}")];
+        let is_own =
+            |key: &str| key.contains("=~") == rota && endings.iter().any(|it| key.ends_with(it));
+        let own = self.flushes.iter().filter(|it| it.0.0 == member && is_own(it.0.1));
+        let times = own.flat_map(|it| it.1).map(|at| Span::new(*at, *at));
+        let skew = self.cluster.skew;
+        times.map(|it| it.widened(skew + PROCESSING, skew + INSTANT)).collect()
     }
 
     /// Returns the notifications with an alert that a webhook accepted.

@@ -15,7 +15,7 @@ use crate::{
     Behaviour, Clock, Fault, Fleet, HostId, HostSpec, Link,
     clock::START,
     generate::default_settings,
-    run::{LoggedError, Run},
+    run::{Flush, LoggedError, Run},
     schedule::{Config, Cut, Event, Outage, OutageKind, Responder, Schedule, Settings},
 };
 
@@ -57,6 +57,7 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         pages: (0..schedule.pages.len()).map(|it| phone::log(&fleet, it)).collect(),
         substitute: requests.substitute,
         errors: errors(&fleet),
+        flushes: flushes(&fleet),
         disagreement: None,
         digest: fleet.world.trace().digest(),
     };
@@ -109,7 +110,8 @@ fn start(schedule: &Schedule, traces: bool) -> Result<Fleet, String> {
             drift_ppm: (error.drift * 1e6).round() as i64,
             monotonic_ppm: (error.timer_drift * 1e6).round() as i64,
         };
-        let debug = traces.then(|| "--log.level=debug".to_owned());
+        // The checker reads the times of the flushes from the log.
+        let debug = ["--log.level=debug".to_owned()];
         let flags = flags(schedule.settings).chain(schedule.flags.clone()).chain(debug).collect();
         let plain = HostSpec::new(file(schedule, &schedule.config));
         HostSpec { flags, clock, batch_size, keeps_history, ..plain }
@@ -187,23 +189,37 @@ fn set_network(fleet: &mut Fleet, schedule: &Schedule, at: f64) {
     }
 }
 
-fn errors(fleet: &Fleet) -> Vec<(f64, usize, LoggedError)> {
-    let (began, mut errors) = (Clock::default().now(START).wall, Vec::new());
-    for (member, id) in fleet.world.host_ids().enumerate() {
-        for (at, event) in fleet.world.log(id).iter().filter(|it| it.1.level() == Level::Error) {
-            let error = match event {
-                LogEvent::NotifyFailed { err, .. } if err.ends_with("status undelivered") => {
-                    LoggedError::Undelivered
-                }
-                LogEvent::NotifyFailed { .. } => LoggedError::Notification,
-                LogEvent::NotifyAbandoned { .. } => LoggedError::Abandoned,
-                LogEvent::MaintenanceFailed { .. } | LogEvent::AppendFailed { .. } => {
-                    LoggedError::Disk
-                }
-                other => LoggedError::Other(format!("{other:?}")),
-            };
-            errors.push((at.since(began).as_secs_f64(), member, error));
+/// Returns the log events of all members, each with its time by the member's clock.
+fn log(fleet: &Fleet) -> impl Iterator<Item = (f64, usize, &LogEvent)> {
+    let began = Clock::default().now(START).wall;
+    fleet.world.host_ids().enumerate().flat_map(move |(member, id)| {
+        fleet.world.log(id).iter().map(move |(at, it)| (at.since(began).as_secs_f64(), member, it))
+    })
+}
+
+fn flushes(fleet: &Fleet) -> Vec<Flush> {
+    let flushes = log(fleet).filter_map(|(at, member, event)| match event {
+        LogEvent::GroupFlushing { group_key, .. } => {
+            Some(Flush { at, member, key: group_key.clone() })
         }
+        _ => None,
+    });
+    flushes.collect()
+}
+
+fn errors(fleet: &Fleet) -> Vec<(f64, usize, LoggedError)> {
+    let mut errors = Vec::new();
+    for (at, member, event) in log(fleet).filter(|it| it.2.level() == Level::Error) {
+        let error = match event {
+            LogEvent::NotifyFailed { err, .. } if err.ends_with("status undelivered") => {
+                LoggedError::Undelivered
+            }
+            LogEvent::NotifyFailed { .. } => LoggedError::Notification,
+            LogEvent::NotifyAbandoned { .. } => LoggedError::Abandoned,
+            LogEvent::MaintenanceFailed { .. } | LogEvent::AppendFailed { .. } => LoggedError::Disk,
+            other => LoggedError::Other(format!("{other:?}")),
+        };
+        errors.push((at, member, error));
     }
     errors
 }

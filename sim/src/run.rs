@@ -1,6 +1,9 @@
 //! The observations of a played schedule, as plain data, and their timeline.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use crate::schedule::{Attempt, Event, PageLog, Response, Schedule};
 
@@ -21,6 +24,8 @@ pub struct Run<'a> {
     pub substitute: Receipt,
     /// The log events of level error, each with its time by the member's clock, and the member.
     pub errors: Vec<(f64, usize, LoggedError)>,
+    /// The flushes that the members have logged.
+    pub flushes: Vec<Flush>,
     /// A difference between the members that remained after the run.
     pub disagreement: Option<String>,
     /// The digest of the trace, which is the same whenever the schedule is played.
@@ -38,6 +43,17 @@ pub struct Receipt {
     pub expired_at: Option<f64>,
     /// Whether its expiry got status 200.
     pub is_expiry_confirmed: bool,
+}
+
+/// A flush of a group.
+#[derive(Clone, Debug)]
+pub struct Flush {
+    /// Its time by the member's clock.
+    pub at: f64,
+    /// The member.
+    pub member: usize,
+    /// The group key.
+    pub key: Arc<str>,
 }
 
 /// A log event of level error.

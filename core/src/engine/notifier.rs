@@ -606,11 +606,15 @@ impl Notifier {
         // A rate-limited attempt keeps its position among the first attempts.
         open.failed_at = (failure.scope != FailureScope::RateLimit).then_some(now.instant);
         open.failures = open.failures.wrapping_add(1);
-        let open = *open;
+        let (last, is_partial) = (*open, failure.partial.is_some());
+        if is_partial && open.admission == Admission::Alone {
+            // The follow-ups are free, but the limit applies to the group's next news.
+            open.admission = Admission::Undecided;
+        }
         let target = throttle::Target::of(&self.deliveries.job_for(plan), now.wall);
         self.throttles.on_failure(now.instant, id, &target, &failure);
         if let Some((reason, store)) = failure.partial {
-            self.record_delivery(cx, &open, (plan, reason), Some(store));
+            self.record_delivery(cx, &last, (plan, reason), Some(store));
         }
         if self.is_stopping {
             self.deliveries.cancel(now.instant, id);

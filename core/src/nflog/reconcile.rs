@@ -51,7 +51,18 @@ pub(crate) fn reconciled(
     let (mut firing, mut resolved, mut unconfirmed) = (Vec::new(), Vec::new(), Vec::new());
     for hash in sorted(all.collect()) {
         let states = (alert_state(later, hash), alert_state(earlier, hash));
+        // One writer only carried the alert over, and the other knows of a resolution.
+        let is_outdated = |one: &Notified, other: &Notified| {
+            one.fires(hash)
+                && one.sent_at(hash) < one.timestamp
+                && !other.is_open(hash)
+                && !has(&other.resolved, hash)
+                && other.resolution(hash).is_some()
+        };
         let merged = match states {
+            _ if is_outdated(later, earlier) || is_outdated(earlier, later) => {
+                AlertState::Unconfirmed
+            }
             (AlertState::Firing, AlertState::Resolved)
             | (AlertState::Resolved, AlertState::Firing)
                 if !is_clear =>
@@ -100,13 +111,19 @@ pub(crate) fn reconciled(
         Some((hash, later.last_fired(hash).or_else(|| earlier.last_fired(hash))?))
     });
     let kept = sorted(kept.collect());
+    let carried = firing.iter().filter_map(|&hash| {
+        let sent =
+            [later, earlier].into_iter().filter(|it| it.fires(hash)).map(|it| it.sent_at(hash));
+        Some((hash, sent.max().filter(|at| *at < later.timestamp)?))
+    });
+    let carried = carried.collect();
     let mut known = later.known();
     known.extend(earlier.known().into_iter().take(1));
     known.sort_unstable_by(|one, other| other.cmp(one));
     let (mut both, at) = (later.clone(), next(later.timestamp));
     (both.timestamp, both.firing, both.resolved) = (at, firing.into(), resolved.into());
     let notes = both.notes_mut();
-    notes.resolutions = sorted(resolutions);
+    (notes.resolutions, notes.carried) = (sorted(resolutions), carried);
     (notes.unconfirmed, notes.kept, notes.lineage) = (unconfirmed, kept, lineage(at, &known));
     Some(both)
 }

@@ -5,6 +5,7 @@
 //! compact form of the most frequent change: a known alert was posted again with a later end time.
 
 use alloc::{borrow::Cow, vec::Vec};
+use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -92,6 +93,12 @@ pub(crate) struct RunLength {
 
 impl RunLength {
     pub(crate) const SLOTS: u32 = 32;
+
+    /// Returns how much of a `period` a run of some length serves, if it ends within it. However
+    /// short they are, the stored runs are enough to serve the period.
+    pub(crate) fn share(length: Duration, period: Duration) -> Option<Duration> {
+        (length < period).then(|| length.max(period / (Self::SLOTS - 1) + Duration::from_nanos(1)))
+    }
 
     pub(crate) fn decode(&(mark, state): &(GroupMark, GroupState)) -> Option<Self> {
         let (number, millis) = ((state.flushes >> 32) as u32, state.flushes as u32);

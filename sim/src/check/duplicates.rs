@@ -92,19 +92,35 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
     };
     // Without `send_resolved`, a member closes a group without a request.
     let closes_silently = |peer: usize| {
-        let recent = between.widened(facts.tick() + facts.lateness(), 0.0);
-        !facts.schedule.webhooks[webhook].send_resolved
-            && !facts.states[alert][peer].notifiable.must.covers(between)
-            && ((0..facts.states.len())
-                .filter(|it| facts.share_group(webhook, alert, *it))
-                .any(|it| facts.states[it][peer].firing.ends().overlaps(recent))
-                // A reload has ended the mute of a resolved alert.
-                || facts.cluster.reloading[peer].overlaps(between)
-                // Another webhook keeps its group, and with it an older end.
-                || facts.run.attempts.iter().any(|it| {
-                    (it.member, it.group) == (peer, attempt.group)
-                        && recent.overlaps(Span::new(it.at, facts.finished(it)))
-                }))
+        let finds_none = |flush: &Span| {
+            let decided = flush.widened(0.0, facts.lateness() + facts.flush_timeout());
+            // A step's receiver need not have the other alerts.
+            let fires = |it: usize| {
+                (it == alert || facts.role(webhook).is_routed())
+                    && facts.states[it][peer].notifiable.must.covers(decided)
+            };
+            decided.overlaps(between) && !facts.siblings(alert).any(fires)
+        };
+        // The flushes of a digest are not logged. It closes when one of its alerts has ended.
+        let mut flushes = facts.flushes(webhook, alert, peer);
+        if facts.role(webhook).is_fallback() {
+            let ends =
+                facts.states.iter().flat_map(|it| Vec::from_iter(it[peer].firing.ends().iter()));
+            flushes = ends.map(|it| it.widened(0.0, rules::FALLBACK_INTERVAL)).collect();
+        }
+        !facts.schedule.webhooks[webhook].send_resolved && flushes.iter().any(finds_none)
+    };
+    // A new group on a member drops the alerts from before that member's start.
+    let drops = |peer: usize| {
+        let posted = facts.states[alert][before.member].firing.last_post(before.at);
+        let fired = posted.filter(|_| is_restored(before)).map_or(before.at, |it| it.at);
+        let starts = |other: usize| {
+            let valid = &facts.states[other][peer].firing.valid.may;
+            valid.iter().any(|it| between.contains(it.from))
+        };
+        !facts.cluster.alive[peer].covers(Span::new(fired, attempt.at))
+            && !facts.states[alert][peer].firing.valid.must.overlaps(between)
+            && facts.siblings(alert).any(starts)
     };
     // A route that gets an earlier key back finds its old log entry.
     let moved = facts.cluster.with_config(attempt.member, |it| it.layout == Layout::Moved);
@@ -119,7 +135,8 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
         (
             Allowance::PeerOverride,
             attempt.fires(alert)
-                && (facts.attempts(webhook, alert).any(closes) || peers.any(closes_silently)),
+                && (facts.attempts(webhook, alert).any(closes)
+                    || peers.any(|it| closes_silently(it) || drops(it))),
         ),
         (Allowance::SeparateCounts, escalation::may_have_restarted(path, between)),
     ])

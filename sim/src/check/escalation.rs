@@ -150,7 +150,10 @@ pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
     let has_both = all.iter().filter(|it| it.shifts.may.overlaps(period)).count() > 1;
     all.iter().any(|duty| {
         let due = due_by(path, duty);
-        let slack = if has_both && duty.after > 0.0 { path.facts.tick() } else { 0.0 };
+        // Without its start, a firing is not known to be in a notification before its first flush.
+        let lacks_start = path.state.firing.posts.iter().any(|it| !it.has_start);
+        let is_early = if duty.after > 0.0 { has_both } else { lacks_start };
+        let slack = if is_early { path.facts.tick() } else { 0.0 };
         // The phase of the rounds depends on the flush that started the count.
         let may_recur = duty.round.is_some() || duty.is_per_group;
         // A shift can begin at any time between the earliest and the latest.

@@ -119,7 +119,15 @@ fn overdue_steps(path: &Path<'_>, (primary, duty): (Role, &Duty), found: &mut Fi
     let all = Vec::from_iter(all.map(|webhook| Path { webhook, ..*path }));
     for page in escalation::required(&all[0], duty) {
         let met_at = all.iter().map(|it| page.met_at(it)).fold(NEVER, f64::min);
-        let due = Span::new(page.due, page.due + delay_max(facts));
+        // The wait starts again when a peer delivers another page of the group.
+        let attempts =
+            all[..all.len() - 1].iter().flat_map(|it| facts.attempts(it.webhook, it.alert));
+        let peers = attempts.filter(|it| it.member != path.member && it.response.is_success());
+        let since = peers.fold(page.due, |since, it| {
+            let waited = facts.settings.fallback_after + facts.lateness();
+            if it.at < since + waited { since.max(facts.finished(it)) } else { since }
+        });
+        let due = Span::new(page.due, since + delay_max(facts));
         path.expect(found, "fallback: an overdue page is forwarded", due, met_at, |waiting| {
             first([(Allowance::OffDuty, !duty.shifts.must.covers(waiting))])
                 .or_else(|| all.iter().find_map(|it| page.waiver(it, waiting)))

@@ -1,6 +1,6 @@
 //! Flushes: an alert is due as soon as a flush has found it, however short it is. The other
 //! invariants allow for any phase of the group's timer. These know the phase, from the start of the
-//! group or from its notifications.
+//! group or from the member's log.
 
 use super::{
     Findings,
@@ -17,8 +17,13 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for path in paths(facts, Role::is_routed) {
         let Path { webhook, alert, member, .. } = path;
         let (due, configured) = (findable(&path), facts.configured(webhook, member).must);
-        for at in times(&path).into_iter().filter(|it| configured.covers(*it)) {
-            expect_shown(&path, "flush: every integration gets a found alert", at, found);
+        let times = times(&path);
+        for span in due.and(&configured).iter() {
+            let within =
+                times.iter().filter(|it| span.contains(it.from) && span.contains(it.until));
+            if let Some(&at) = within.min_by(|a, b| a.until.total_cmp(&b.until)) {
+                expect_shown(&path, "flush: every integration gets a found alert", at, found);
+            }
         }
         let own = facts.attempts(webhook, alert).filter(|it| it.member == member);
         for it in own.filter(|it| !it.is_summary && !it.is_regrouped && !it.firing.is_empty()) {
@@ -41,30 +46,12 @@ fn findable(path: &Path<'_>) -> Times {
 
 /// Returns periods within which a member's flush has certainly found an alert.
 pub(super) fn times(path: &Path<'_>) -> Vec<Span> {
-    let Path { facts, alert, member, .. } = *path;
-    let (schedule, due) = (facts.schedule, findable(path));
-    let mut times = Vec::from_iter(due.iter().filter_map(|it| first_flush(path, it.from)));
-    // The routes of a rota have their own groups, each with its own timer.
-    let shows_flush = |role: Role| match &schedule.rota {
-        Some(rota) if facts.role(path.webhook).is_in_rota() => {
-            matches!(role, Role::Person(_)) && !rota.has_twin
-        }
-        _ => role.is_routed(),
-    };
-    // Nothing but the member's turn delays the requests to these webhooks.
-    let prompt =
-        schedule.webhooks.iter().enumerate().filter(|(_, it)| {
-            shows_flush(it.role) && it.faults.is_empty() && it.rate_limit.is_none()
-        });
-    let turn = if schedule.members > 1 { facts.lateness() } else { 0.0 };
-    for (webhook, it) in prompt.filter(|it| schedule.limit(it.1.role).is_none()) {
-        let slots = if it.response_time > 0.0 { facts.lateness() + it.response_time } else { 0.0 };
-        let own = facts.attempts(webhook, alert).filter(|it| it.member == member);
-        // A step between two flushes lists the alerts that a person has.
-        let is_new = |at| it.role.is_routed() || facts.shown(webhook, alert, at).is_none();
-        let flushes = own.filter(|it| it.fires(alert) && !it.is_regrouped && is_new(it.at));
-        times.extend(flushes.map(|it| facts.decided(it).widened(turn + slots, 0.0)));
-    }
+    let Path { facts, webhook, alert, member, .. } = *path;
+    let has_twin = facts.role(webhook).is_in_rota()
+        && facts.schedule.rota.as_ref().is_some_and(|it| it.has_twin);
+    let due = findable(path);
+    let mut times = if has_twin { Vec::new() } else { facts.flushes(webhook, alert, member) };
+    times.extend(due.iter().filter_map(|it| first_flush(path, it.from)));
     times.retain(|it| due.covers(*it));
     times
 }

@@ -15,15 +15,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         for member in 0..facts.schedule.members {
             let own =
                 facts.run.attempts.iter().filter(|it| (it.webhook, it.member) == (webhook, member));
-            // A number that has missed a message gets its own retries and summaries.
-            let numbers = Vec::from_iter(facts.schedule.webhooks_of(facts.role(webhook)));
-            let is_sms = facts.schedule.webhooks[webhook].medium == Medium::Sms;
-            let missed = facts
-                .run
-                .attempts
-                .iter()
-                .find(|it| is_sms && numbers.contains(&it.webhook) && !facts.is_confirmed(it));
-            let own = own.filter(move |it| missed.is_none_or(|missed| it.at < missed.at));
+            let own = own.filter(|it| !is_follow_up(facts, it));
             let mut summaries: Vec<_> =
                 own.clone().filter(|it| it.is_summary && facts.is_confirmed(it)).collect();
             summaries.dedup_by_key(|it| it.at);
@@ -42,21 +34,33 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let is_call = facts.schedule.webhooks[webhook].medium == Medium::Call;
             let is_first = |it: &Attempt| {
                 let last = own.clone().rfind(|old| old.at < it.at && old.group == it.group);
+                // A call that got the busy tone is placed again, by any member.
+                let mut calls = facts
+                    .run
+                    .attempts
+                    .iter()
+                    .filter(|old| is_call && old.webhook == webhook && old.group == it.group);
                 !lost.may.overlaps(Span::new(last.map_or(0.0, |it| it.at), it.at))
-                    && !facts.run.attempts.iter().any(|old| {
-                        let is_busy =
-                            is_call && old.webhook == webhook && old.rings_until.is_none();
-                        is_busy && old.at < it.at && old.group == it.group
-                    })
-                    && !own.clone().any(|old| {
-                        old.at < it.at && old.group == it.group && !facts.is_confirmed(old)
-                    })
+                    && last.is_none_or(|it| facts.is_confirmed(it))
+                    && calls.rfind(|old| old.at < it.at).is_none_or(|it| it.rings_until.is_some())
             };
             let firing = own.clone().filter(|it| !it.is_summary && !it.is_good_news());
             let counted: Vec<_> = firing.filter(|it| is_first(it)).collect();
             spaced(facts, "limit: the excess is not sent alone", &counted, (count, per), found);
         }
     }
+}
+
+/// Returns whether an attempt is for a number that has missed a message, and so gets its own retries
+/// and summaries.
+fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
+    let alert = attempt.alerts().next().expect("a notification has alerts");
+    let numbers = facts.other_numbers(attempt.webhook).flat_map(|it| facts.attempts(it, alert));
+    let is_shared = |it: &Attempt| {
+        it.member == attempt.member && facts.decided(it).overlaps(facts.decided(attempt))
+    };
+    let others = Vec::from_iter(numbers);
+    facts.other_numbers(attempt.webhook).next().is_some() && !others.into_iter().any(is_shared)
 }
 
 /// Checks the messages of all members to a webhook, for as long as nothing has failed.
@@ -78,7 +82,8 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
             facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
         };
         is_calm(facts, span.widened(rules::CALL_WAIT_MAX.min(span.from - 70.0), 0.0))
-            && !facts.cluster.reloading[last.member].overlaps(span)
+            && !facts.cluster.reloading[last.member]
+                .overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
             && (first.member == last.member
                 || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
     };

@@ -1,10 +1,13 @@
 //! Memory: an alert starts a notification only while it is valid and not muted, or pending. One
 //! that is restored and past its `endsAt`, or that a peer knows to have ended, starts nothing.
 
-use super::{Allowance, Findings, deadline::Path, duplicates::uncertainty, muting::half_edit};
+use super::{
+    Allowance, Findings, deadline::Path, duplicates::uncertainty, escalation::may_fall_due,
+    muting::half_edit,
+};
 use crate::{
     facts::{Facts, NEVER},
-    schedule::{Alert, Attempt, Role, Times},
+    schedule::{Alert, Attempt, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -103,6 +106,14 @@ pub(super) fn has_cause(
                 }) =>
             {
                 Some(Allowance::PeerOverride)
+            }
+            // By a clock that is ahead, the member's last post is newer than the peer's resolution.
+            Some((resolution, delivery))
+                if facts.cluster.skew > 0.0
+                    && resolution.member != member
+                    && may_fall_due(path, Span::new(delivery.at, last.until)) =>
+            {
+                Some(Allowance::ClockError)
             }
             Some((_, delivery)) => uncertainty(facts, delivery, attempt),
             None => Some(Allowance::Pending),

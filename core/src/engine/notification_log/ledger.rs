@@ -9,6 +9,7 @@
 mod tests;
 
 use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use super::{Change, NotificationLog};
 use crate::{
@@ -22,6 +23,10 @@ use crate::{
     },
     time::Timestamp,
 };
+
+/// For how long an entry lasts after its deferred recipients have changed. Peers refuse one that
+/// has expired, and would send the follow-up again.
+const DEFERRED_SHARED_FOR: Duration = Duration::from_secs(120);
 
 /// The pending notifications of this member.
 #[derive(Clone, Debug, Default)]
@@ -200,7 +205,7 @@ impl NotificationLog {
         if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
         {
             entry.notes_mut().deferred = deferred;
-            let expires_at = entry.expires_at.max(now);
+            let expires_at = entry.expires_at.max(now + DEFERRED_SHARED_FOR);
             self.renew(now, key, entry, expires_at);
         }
     }

@@ -9,6 +9,7 @@ use super::{
     lease::Start,
     limit::Admission,
     news,
+    on_call::withdraw_obsolete,
     pacing::Pacing,
     peer_log::PeerLog,
     recipients::{self, Audience},
@@ -349,7 +350,13 @@ impl Notifier {
         cx.log.apply(now, &plan.log_key, Cause::Deferred(deferred));
 
         let entry = cx.log.get(&plan.log_key)?;
-        let has_news = matches!(dedup_draft(cx, plan, Some(entry), draft), Decision::Notify(_));
+        let has_news = match dedup_draft(cx, plan, Some(entry), draft) {
+            // A repeat that a limit postpones must not take the place of the follow-ups.
+            Decision::Notify(Reason::RepeatIntervalElapsed) => {
+                self.limits.repeat_due_at(cx, open, plan).is_none()
+            }
+            decision => matches!(decision, Decision::Notify(_)),
+        };
         let held = recipients::held(cx, plan, entry).map(|it| it.hash);
         let (held, deferred) = (sorted(held.collect()), &entry.notes().deferred);
         let all = recipients::audiences(plan, (deferred, &held), has_news, draft.may_repeat);
@@ -491,6 +498,14 @@ impl Notifier {
         let on_call = self.on_call(cx, open.group, plan);
         open.is_step = on_call.is_escalation;
         open.no_repeat = on_call.no_repeat(plan);
+        // A page that has been attempted stays pending.
+        if on_call.is_step_receiver
+            && open.failures == 0
+            && cx.has_peers()
+            && let Some(group) = open.group
+        {
+            withdraw_obsolete(cx, group, plan);
+        }
 
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
         let rules = Rules {

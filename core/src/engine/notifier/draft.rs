@@ -215,7 +215,6 @@ impl Rules<'_> {
         let record = self.record(copy, Duty::Open);
         let is_pending = has(self.owed, copy.hash)
             && record != Record::Delivered
-            && self.on_call.duty(copy.hash) != Duty::Elsewhere
             && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)));
         let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.gives_up_after;
         draft.expired.extend((is_pending && !is_missed).then(|| copy.clone()));

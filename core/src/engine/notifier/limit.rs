@@ -19,12 +19,13 @@ use super::{
     wait::Wait,
 };
 use crate::{
+    alert::firing::POST_SPREAD,
     config::Limit,
     delivery::{Deliveries, Plan},
     engine::{context::Context, digest::SUMMARY_KEY},
     id::DeliveryId,
     nflog::{Key, Notified, Reason, SkipReason},
-    time::Instant,
+    time::{Instant, Timestamp},
 };
 
 /// The key in a log entry's data that marks a group as summarized, until its next incident.
@@ -101,6 +102,24 @@ impl Limits {
             && self.is_full(cx.state.now.instant, open.id, plan, limit)
     }
 
+    /// Returns when a repeat is due, if it is above the limit and that is later: once per window.
+    pub(super) fn repeat_due_at(
+        &self,
+        cx: &Context<'_>,
+        open: &Open,
+        plan: &Plan,
+    ) -> Option<Timestamp> {
+        let (now, limit) = (cx.state.now, cx.state.config.limit(&plan.log_key.receiver)?);
+        let is_excess = match open.admission {
+            Admission::Undecided => {
+                open.group.is_some() && self.is_full(now.instant, open.id, plan, limit)
+            }
+            admission => admission == Admission::Summarized,
+        };
+        Some(cx.log.get(&plan.log_key)?.timestamp + limit.per)
+            .filter(|at| is_excess && *at > now.wall)
+    }
+
     /// Returns whether a window has no room for a delivery, besides the calls that wait.
     fn is_full(&self, now: Instant, id: DeliveryId, plan: &Plan, limit: Limit) -> bool {
         let times = self.windows.get(&summary_key(&plan.log_key));
@@ -165,8 +184,7 @@ impl Notifier {
             return Verdict::Send(reason);
         }
         if reason == Reason::RepeatIntervalElapsed
-            && let Some(due_at) = entry.map(|it| it.timestamp + limit.per)
-            && due_at > now.wall
+            && let Some(due_at) = self.limits.repeat_due_at(cx, open, plan)
         {
             cx.log.keep_alive(now.wall, plan);
             return Verdict::Skip(SkipReason::RepeatNotDue { due_at });
@@ -204,11 +222,13 @@ pub(super) fn is_summarized(entry: &Notified) -> bool {
     entry.data.contains_key(SUMMARIZED)
 }
 
-/// Returns whether all new alerts of a notification were in a message that did not arrive.
+/// Returns whether all new alerts of a notification were in the last message, which did not arrive.
 fn follows_failed_receipt(cx: &Context<'_>, plan: &Plan) -> bool {
     let Some(entry) = cx.log.get(&plan.log_key) else { return false };
     let mut new = plan.hashes.firing.iter().filter(|it| !entry.fires(**it)).peekable();
-    new.peek().is_some() && new.all(|it| receipts::has_failed(cx, &plan.log_key, *it))
+    let is_last = |at: Timestamp| at + POST_SPREAD >= entry.timestamp;
+    new.peek().is_some()
+        && new.all(|it| receipts::failed_at(cx, &plan.log_key, *it).is_some_and(is_last))
 }
 
 fn summary_key(key: &Key) -> Key {

@@ -20,7 +20,7 @@ use crate::{
     },
     id::GroupId,
     nflog::{
-        Key, Notified, Pending,
+        Key, Notified,
         hashes::{has, sorted},
     },
     notify::NotificationAlert,
@@ -32,7 +32,7 @@ use crate::{
 pub(super) struct OnCall {
     /// Whether the receiver gets the group's alerts only as steps.
     pub(super) is_step_receiver: bool,
-    /// The duties other than [`Duty::Open`], by ascending hash.
+    /// The duties other than [`Duty::Open`] for the firing alerts, by ascending hash.
     duties: Vec<(u64, Duty)>,
     /// Whether an overdue step is more than the first notification of a person.
     pub(super) is_escalation: bool,
@@ -54,7 +54,7 @@ impl OnCall {
         let duty = match duty {
             _ if !is_acknowledged(cx, hash) => duty,
             // A phone that did not answer is not called again.
-            _ if duty.pages() && !receipts::has_failed(cx, key, hash) => Duty::Acknowledged,
+            _ if duty.pages() && receipts::failed_at(cx, key, hash).is_none() => Duty::Acknowledged,
             _ => Duty::Withdrawn,
         };
         self.duties.extend((duty != Duty::Open).then_some((hash, duty)));
@@ -180,7 +180,8 @@ impl Notifier {
             let has_ended = |failed| due::last_page(cx, alert, failed, &(now..now)).is_none();
             let digests = digests.map(|(failed, key)| (has_ended(failed), key));
             for (is_step, key) in own.chain(digests).filter(|it| cx.log.is_pending(&it.1, hash)) {
-                let is_retry = || is_acknowledged(cx, hash) && receipts::has_failed(cx, &key, hash);
+                let is_retry =
+                    || is_acknowledged(cx, hash) && receipts::failed_at(cx, &key, hash).is_some();
                 if has_steps && is_step || is_retry() {
                     pages.entry(key).or_default().push(hash);
                 }
@@ -198,6 +199,29 @@ impl Notifier {
             && cx.log.deferred(&key).is_empty()
             && self.failed.remove(&key).is_some();
         self.reports.extend(is_settled.then_some(Report::Settled(key)));
+    }
+}
+
+/// Ends the pages that the flush at a start has made due to whoever is on call by then, for alerts
+/// whose whole firing the peers had sent to a predecessor.
+#[cold]
+pub(super) fn withdraw_obsolete(cx: &mut Context<'_>, id: GroupId, plan: &Plan) {
+    let (key, resumed_at) = (&plan.log_key, cx.state.downtime.resumed_at());
+    let start = resumed_at..resumed_at + firing::POST_SPREAD;
+    let pending = cx.log.pending(key).filter(|it| start.contains(&it.since));
+    let Some((pending, group)) = pending.zip(cx.state.groups.get(id)) else { return };
+    let source = &cx.state.config.tree.route(group.route).receiver;
+    let entries = counts::first_entries(cx.log, cx.state.config, source, &key.group_key);
+    let is_over = |copy: &&NotificationAlert| {
+        let firing = firing::earliest_start(&copy.alert)..pending.since;
+        let mut ends = entries.iter().filter_map(|it| it.resolution(copy.hash));
+        copy.resolved
+            && has(&pending.owed, copy.hash)
+            && ends.any(|it| it.was_delivered && firing.contains(&it.at))
+    };
+    let over = sorted(plan.notification.alerts.iter().filter(is_over).map(|it| it.hash).collect());
+    if !over.is_empty() {
+        cx.log.apply(cx.state.now.wall, key, Cause::Withdrawn(&over));
     }
 }
 
@@ -268,22 +292,6 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         found.is_escalation |= duty == Duty::Step && overdue.is_some_and(|it| !it.1.is_first());
         found.is_postponed |= is_postponed;
         found.add(cx, key, hash, duty);
-    }
-    // The flush at a start makes a restored alert pending for whoever is on call by then, although
-    // the peers may have sent its whole firing to a predecessor.
-    let resumed_at = cx.state.downtime.resumed_at();
-    let is_restored = |it: &&Pending| it.since.since(resumed_at) <= firing::POST_SPREAD;
-    if let Some(pending) =
-        pending.filter(|_| cx.has_peers() && !own.1.duties.is_empty()).filter(is_restored)
-    {
-        let resolved =
-            plan.notification.alerts.iter().filter(|it| it.resolved && has(&pending.owed, it.hash));
-        let is_over = |copy: &&NotificationAlert| {
-            let firing = firing::earliest_start(&copy.alert)..pending.since;
-            let mut ends = entries().into_iter().filter_map(|it| it.resolution(copy.hash));
-            ends.any(|it| it.was_delivered && firing.contains(&it.at))
-        };
-        found.duties.extend(resolved.filter(is_over).map(|it| (it.hash, Duty::Elsewhere)));
     }
     found
 }

@@ -1,6 +1,6 @@
 //! What a log entry, which a peer may have written, proves about the alerts of this member.
 
-use core::ops::Range;
+use core::{ops::Range, time::Duration};
 
 use crate::{
     alert::{Alert, AtStop, Restored, firing},
@@ -14,6 +14,10 @@ use crate::{
     notify::NotificationAlert,
     time::{Now, Timestamp},
 };
+
+/// After how long an entry has reached a connected member, even if its gossip was lost: two
+/// exchanges of the whole state.
+const STATE_EXCHANGE_WAIT: Duration = Duration::from_secs(120);
 
 /// A log entry in a cluster.
 pub(super) struct PeerLog<'a> {
@@ -80,7 +84,11 @@ impl<'a> PeerLog<'a> {
         let is_restored =
             since >= self.downtime.end && since <= self.downtime.end + firing::POST_SPREAD;
         let fired_at = if is_restored { self.downtime.start } else { since };
-        let fired_at = fired_at.min(firing::known_until(&copy.alert));
+        // If that flush knew the entry, it has found a later firing, whatever was posted since.
+        let written_at = self.entry.timestamp;
+        let was_known = written_at + STATE_EXCHANGE_WAIT < fired_at && self.have_stayed(written_at);
+        let fired_at =
+            if was_known { fired_at } else { fired_at.min(firing::known_until(&copy.alert)) };
         self.has_resolved_firing(copy)
             && self
                 .entry
@@ -163,12 +171,14 @@ impl<'a> PeerLog<'a> {
     }
 
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
-        let stayed = |at| {
-            let (now, age) = (self.now.instant, self.now.wall.since(at));
-            self.cluster.have_stayed(now.before(age))
-                && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
-        };
         // The renewal of an entry moves its timestamp a little, and proves nothing.
-        self.last_fired(copy).is_some_and(|at| at > after + SAME_WITHIN && stayed(at))
+        self.last_fired(copy).is_some_and(|at| at > after + SAME_WITHIN && self.have_stayed(at))
+    }
+
+    /// Returns whether this member and its peers have been together since a time.
+    fn have_stayed(&self, since: Timestamp) -> bool {
+        let (now, age) = (self.now.instant, self.now.wall.since(since));
+        self.cluster.have_stayed(now.before(age))
+            && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
     }
 }

@@ -10,7 +10,7 @@ use campana_integrations::nflog::{DEFERRED, SKIPPED};
 
 use super::{draft::Draft, on_call::OnCall, page::Duty};
 use crate::{
-    alert::Mark,
+    alert::{Entry, Mark, firing},
     delivery::Plan,
     engine::{context::Context, notification_log::Cause},
     nflog::{
@@ -45,7 +45,13 @@ pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft:
     let is_muted = |hash: u64| {
         let mut resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
         let stored = resolved.find(|it| it.hash == hash).and_then(|it| cx.state.find(it));
-        stored.is_some_and(|id| cx.state.alert(id).mark == Mark::Suppressed)
+        // A mute from before this run may be older than a peer's page.
+        let is_current = |it: &Entry| {
+            !cx.has_peers() || cx.state.downtime.resumed_at() <= firing::start(&it.alert)
+        };
+        stored
+            .map(|id| cx.state.alert(id))
+            .is_some_and(|it| it.mark == Mark::Suppressed && is_current(it))
     };
     let has_ended = |hash: u64| {
         on_call.is_off_duty

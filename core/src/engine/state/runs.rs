@@ -51,9 +51,7 @@ impl Runs {
     pub(super) fn served(&self, period: Duration, since: Timestamp) -> Duration {
         let runs = self.earlier.iter().take_while(|it| it.started_at >= since);
         let lengths = runs.map(|it| Duration::from_millis(it.millis.into()));
-        // However short they are, the stored runs are enough to serve the period.
-        let least = period / (RunLength::SLOTS - 1) + Duration::from_nanos(1);
-        lengths.take_while(|it| *it < period).map(|it| it.max(least)).sum::<Duration>().min(period)
+        lengths.map_while(|it| RunLength::share(it, period)).sum::<Duration>().min(period)
     }
 
     pub(super) const fn next_write(&self) -> Option<Instant> {

@@ -25,6 +25,7 @@ use crate::{
         Heartbeat,
         heartbeat::{FAILED, HEARTBEAT_GAP_DIVISOR},
     },
+    persist::RunLength,
     simulation::{ReplayError, past::read_recorded_config},
     time::{Stamp, Timestamp, duration::format_prometheus},
 };
@@ -260,7 +261,7 @@ fn raised_at(script: &Script, timeout: Range<Timestamp>, grace: Duration) -> Tim
             Action::Restart(_) => {
                 let stopped = down_since.take().unwrap_or(step.at);
                 let run = started.replace(step.at).filter(|it| *it >= timeout.start);
-                let length = run.map(|it| stopped.since(it)).filter(|it| *it < grace);
+                let length = run.and_then(|it| RunLength::share(stopped.since(it), grace));
                 served = length.map_or(Duration::ZERO, |it| (served + it).min(grace));
                 if stopped <= at {
                     at = at.max(step.at + (grace - served));

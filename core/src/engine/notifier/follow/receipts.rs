@@ -125,12 +125,17 @@ impl Notifier {
     }
 }
 
-/// Returns whether an integration has sent an alert's current firing in a message that failed.
+/// Returns when an integration has last sent an alert's current firing in a message that failed.
 #[inline]
-pub(in crate::engine::notifier) fn has_failed(cx: &Context<'_>, key: &Key, hash: u64) -> bool {
-    cx.records.messages().naming(hash).any(|(id, it)| {
+pub(in crate::engine::notifier) fn failed_at(
+    cx: &Context<'_>,
+    key: &Key,
+    hash: u64,
+) -> Option<Timestamp> {
+    let failed = cx.records.messages().naming(hash).filter(|(id, it)| {
         it.failed().next().is_some()
             && is_same_integration(&it.key, key)
             && !has_ended(cx, &id.acknowledgement(), hash)
-    })
+    });
+    failed.map(|it| it.1.as_of).max()
 }

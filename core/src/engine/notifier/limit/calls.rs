@@ -37,8 +37,7 @@ struct Call {
     urgency: Urgency,
     /// Whether it will count towards the limit.
     is_counted: bool,
-    /// `None` once it may call. Its attempt or backoff holds up no other.
-    turn: Option<Turn>,
+    turn: Turn,
 }
 
 /// A delivery's wait for its phone.
@@ -49,6 +48,15 @@ struct Turn {
     last_asked: Instant,
     /// When it last found the phone in a call. An attempt that fails is none.
     blocked_at: Option<Instant>,
+    /// The number of its attempts when it was let through. From then on it holds up no other. If it
+    /// asks again without a further attempt, it has waited for its lease, and the turn continues.
+    granted: Option<u32>,
+}
+
+impl Turn {
+    const fn new(now: Instant) -> Self {
+        Self { first_asked: now, last_asked: now, blocked_at: None, granted: None }
+    }
 }
 
 fn numbers(integration: &Integration) -> &[String] {
@@ -57,7 +65,7 @@ fn numbers(integration: &Integration) -> &[String] {
 
 impl Call {
     fn is_waiting(&self, now: Instant) -> bool {
-        self.turn.is_some_and(|it| now < it.last_asked + 2 * RECHECK)
+        self.turn.granted.is_none() && now < self.turn.last_asked + 2 * RECHECK
     }
 }
 
@@ -95,13 +103,20 @@ impl Calls {
                 is_next &= !call.is_waiting(now) || (urgency, id) < (call.urgency, *other);
             }
         }
-        let (is_retry, turn) = old.map_or((false, None), |it| (it.turn.is_none(), it.turn));
-        let first_asked = turn.map_or(now, |it| it.first_asked);
-        let blocked_at = rings.then_some(now).or(turn.and_then(|it| it.blocked_at));
+        let (old, attempts) = (old.map(|it| it.turn), deliveries.attempts(id));
+        let is_retry = old.is_some_and(|it| it.granted.is_some());
+        let old = old.filter(|it| it.granted.is_none_or(|it| it == attempts));
+        let Turn { first_asked, blocked_at, .. } = old.unwrap_or(Turn::new(now));
+        let blocked_at = rings.then_some(now).or(blocked_at);
         let is_free = !is_busy && blocked_at.is_none_or(|at| now >= at + lead);
         let waited = now.since(first_asked);
         let waits = waited < RECHECK && !is_retry || waited < WAIT_MAX && !(is_free && is_next);
-        let turn = waits.then_some(Turn { first_asked, last_asked: now, blocked_at });
+        let turn = Turn {
+            first_asked,
+            last_asked: now,
+            blocked_at,
+            granted: (!waits).then_some(attempts),
+        };
         self.0.insert(id, Call { integration: integration.clone(), urgency, is_counted, turn });
         waits.then_some(now + RECHECK)
     }
@@ -109,7 +124,7 @@ impl Calls {
     /// Gives a summary that is about to ask its place among the calls that wait.
     pub(super) fn announce(&mut self, now: Instant, id: DeliveryId, plan: &Plan, urgency: Urgency) {
         if !numbers(&plan.integration).is_empty() {
-            let turn = Some(Turn { first_asked: now, last_asked: now, blocked_at: None });
+            let turn = Turn::new(now);
             let integration = plan.integration.clone();
             self.0
                 .entry(id)
