@@ -134,8 +134,8 @@ impl<'a> Facts<'a> {
         self.by_group.get(&key).into_iter().flatten().copied()
     }
 
-    /// Returns the periods of a member's logged flushes of the group that leads an alert to a webhook.
-    /// Those of twin routes cannot be told apart.
+    /// Returns the periods of a member's logged flushes of the group that leads an alert to a
+    /// webhook. Those of twin routes cannot be told apart.
     pub(crate) fn flushes(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
         let (label, rota) = (self.schedule.alerts[alert].label(), self.role(webhook).is_in_rota());
         let (name, instance) = label.split_once('/').expect("a label has two parts");

@@ -182,7 +182,8 @@ impl Notified {
         let carried = &self.notes().carried;
         let index = carried.binary_search_by_key(&hash, |it| it.0).ok();
         // A writer that does not know the list passes it on unchanged.
-        index.filter(|_| self.kept(hash).is_some()).map_or(self.timestamp, |it| carried[it].1)
+        let index = index.filter(|_| self.kept(hash).is_some());
+        index.map_or(self.timestamp, |it| carried[it].1.min(self.timestamp))
     }
 
     /// Returns the earliest [`sent_at`](Self::sent_at) of its alerts.

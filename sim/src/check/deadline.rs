@@ -244,9 +244,8 @@ impl<'a> Path<'a> {
                 ));
             }
             if it.is_summary {
-                // The summaries of peers delay an alert for one interval in all, or for two if one has
-                // a part of its group.
-                // A new group waits again.
+                // The summaries of peers delay an alert for one interval in all, or for two if one
+                // has a part of its group. A reload that regroups it starts the wait again.
                 let regrouped = facts.regrouping(webhook).last(it.at + rules::SUMMARY_INTERVAL);
                 let due = regrouped.map_or(due, |it| it.until.max(due));
                 let last = match it.group == facts.schedule.alerts[alert].group {

@@ -51,16 +51,15 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     }
 }
 
-/// Returns whether an attempt is for a number that has missed a message, and so gets its own retries
-/// and summaries.
+/// Returns whether an attempt is for only one of several numbers. One that has missed a message
+/// gets its own retries and summaries.
 fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
     let alert = attempt.alerts().next().expect("a notification has alerts");
-    let numbers = facts.other_numbers(attempt.webhook).flat_map(|it| facts.attempts(it, alert));
+    let mut others = facts.other_numbers(attempt.webhook).flat_map(|it| facts.attempts(it, alert));
     let is_shared = |it: &Attempt| {
         it.member == attempt.member && facts.decided(it).overlaps(facts.decided(attempt))
     };
-    let others = Vec::from_iter(numbers);
-    facts.other_numbers(attempt.webhook).next().is_some() && !others.into_iter().any(is_shared)
+    facts.other_numbers(attempt.webhook).next().is_some() && !others.any(is_shared)
 }
 
 /// Checks the messages of all members to a webhook, for as long as nothing has failed.

@@ -279,8 +279,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
             is_owed
                 && !is_acknowledged(cx, hash)
                 && resolution.map(|it| it.at) < pending.map(|it| it.since)
-                && stored()
-                    .is_some_and(|it| !has_ended(it) && !(cx.has_peers() && it.is_stale(now)))
+                && stored().is_some_and(|it| !(has_ended(it) || cx.has_peers() && it.is_stale(now)))
         };
         let duty = match overdue {
             _ if found.is_off_duty => Duty::Elsewhere,
