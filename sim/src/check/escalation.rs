@@ -49,7 +49,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let holds = holds
             || found.excuses(first([
                 (Allowance::Unconfirmed, is_listed),
-                (Allowance::Pending, is_inherited(&path, decided)),
+                (Allowance::Pending, is_inherited(&path, decided) || is_left_by_peer(&path, it)),
             ]))
             || found.excuses(unknown_resolution(&path, decided));
         found.require(facts, name, (it, path.alert), holds);
@@ -60,6 +60,21 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             path.expect(found, page.name, due, page.met_at(&path), |it| page.waiver(&path, it));
         }
     }
+}
+
+/// Returns whether a peer's page is still pending for one of several numbers. Members share that.
+fn is_left_by_peer(path: &Path<'_>, attempt: &Attempt) -> bool {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let is_pending = |it: &Attempt| {
+        it.member != member
+            && it.at < attempt.at
+            && it.fires(alert)
+            && facts.next_firing(webhook, alert, it.at) >= attempt.at
+            && !facts.states[alert][it.member].muted.must.overlaps(Span::new(it.at, attempt.at))
+    };
+    facts.other_numbers(webhook).next().is_some()
+        && !state.acknowledged.must.covers(facts.decided(attempt))
+        && facts.attempts(webhook, alert).any(is_pending)
 }
 
 /// Returns whether a person takes over a page that a predecessor has not got.
