@@ -42,21 +42,18 @@ pub(super) fn are_behind(plan: &Plan, entry: &Notified) -> bool {
 #[cold]
 pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft: &mut Draft) {
     let key = &plan.log_key;
-    let is_muted = |hash: u64| {
-        let mut resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
-        let stored = resolved.find(|it| it.hash == hash).and_then(|it| cx.state.find(it));
-        // A mute from before this run may be older than a peer's page.
-        let is_current = |it: &Entry| {
-            !cx.has_peers() || cx.state.downtime.resumed_at() <= firing::start(&it.alert)
-        };
-        stored
-            .map(|id| cx.state.alert(id))
-            .is_some_and(|it| it.mark == Mark::Suppressed && is_current(it))
+    // A mute from before this run may be older than a peer's page.
+    let is_muted = |it: &&Entry| {
+        it.mark == Mark::Suppressed
+            && (!cx.has_peers() || cx.state.downtime.resumed_at() <= firing::start(&it.alert))
     };
+    let resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
+    let stored = resolved.filter_map(|it| cx.state.find(it)).map(|id| cx.state.alert(id));
+    let muted = sorted(stored.filter(is_muted).map(|it| it.nflog_hash).collect());
     let has_ended = |hash: u64| {
         on_call.is_off_duty
             || matches!(on_call.duty(hash), Duty::Withdrawn | Duty::Elsewhere)
-            || is_muted(hash)
+            || has(&muted, hash)
     };
     let mut deferred = cx.log.deferred(key).to_vec();
     deferred.iter_mut().for_each(|it| it.pending.retain(|hash| !has_ended(*hash)));
