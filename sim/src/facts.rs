@@ -135,7 +135,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns the periods of a member's logged flushes of the group that leads an alert to a
-    /// webhook. Those of twin routes cannot be told apart.
+    /// webhook. Twin routes share a key, so both count.
     pub(crate) fn flushes(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
         let (label, rota) = (self.schedule.alerts[alert].label(), self.role(webhook).is_in_rota());
         let (name, instance) = label.split_once('/').expect("a label has two parts");
