@@ -199,7 +199,10 @@ impl Page {
             "/what-if" => Self::WhatIf(WhatIfChoice::read(&last)),
             _ => {
                 if let Some(token) = path.strip_prefix(crate::template::ShortLink::PATH) {
-                    return Self::find(acknowledge::PATH, &[("link".into(), token.into())]);
+                    let name = crate::template::LinkStamp::PARAMETER;
+                    let mut query = Vec::from([("link".into(), token.into())]);
+                    query.extend(last(name).map(|it| (name.into(), it)));
+                    return Self::find(acknowledge::PATH, &query);
                 }
                 if let Some(fingerprint) = path.strip_prefix("/alerts/") {
                     let days = last("days").and_then(|days| days.parse().ok());

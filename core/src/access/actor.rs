@@ -10,8 +10,10 @@ use core::net::IpAddr;
 
 use super::{Grant, InvalidIdentity, Permission, Permissions, Scope, Source};
 use crate::{
+    alert,
     history::audit::AuditRecord,
     label::{Matchers, quote::quote},
+    on_call::Acknowledgement,
 };
 
 /// The reason why an actor may not create or change a silence or an acknowledgement.
@@ -123,6 +125,13 @@ impl Actor {
         let is_limited = Permission::SCOPED.contains(&permission) && !self.unscoped.has(permission);
         let grants = self.scoped.iter().filter(move |it| is_limited && it.may.has(permission));
         grants.filter_map(|grant| grant.scope.as_ref())
+    }
+
+    /// Returns whether an acknowledgement lists an alert that is within the actor's scopes. The
+    /// actor may end it for that alert, whatever its matchers.
+    pub(crate) fn may_release(&self, it: &Acknowledgement, alert: &alert::Entry) -> bool {
+        it.alerts.binary_search(&alert.nflog_hash).is_ok()
+            && self.scopes(Permission::Acknowledge).any(|it| it.contains(&alert.alert.labels))
     }
 
     /// Checks that every matcher set is within one of the scopes of a permission. `subject` names

@@ -87,6 +87,8 @@ pub(crate) enum Cause {
     Expired,
     /// It started again after a time in which no server ran.
     Restarted,
+    /// It goes on, but its team has ended one acknowledgement for it.
+    Released,
 }
 
 /// How certain an end is.
@@ -107,6 +109,9 @@ pub(crate) enum Evidence {
     Ended(End),
     /// It was posted as firing after this end, with this start if the sender gave one.
     Refired(End, Option<Timestamp>),
+    /// It has resolved and fired again with this start, and no flush has seen that. Only the record
+    /// of a message takes this, since nobody gets a new one.
+    Flapped(Timestamp),
     /// It was posted as firing since this time.
     FiresSince(Timestamp),
     /// A receiver has got a notification from this time, in which the alert is resolved.
@@ -218,6 +223,11 @@ impl Evidence {
                     revoked => revoked.or(new),
                 }
             }
+            // With the oldest `seen_at`, it loses a merge with the end that a peer's flush found.
+            (Self::Flapped(start), _) => known.is_none_or(|it| !it.holds()).then(|| End {
+                status: Status::Revoked,
+                ..End::new(start.max(now), known.map_or(began, |it| it.seen_at), Cause::Resolved)
+            }),
             (Self::FiresSince(start), Some(end)) => (end.holds() && start < end.at.max(began))
                 .then(|| End { status: Status::Revoked, seen_at: now.max(end.seen_at), ..end }),
             (Self::ResolutionSent(at), Some(end)) => {

@@ -100,6 +100,15 @@ impl Config {
             for integration in &receiver.integrations {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
+                if self.takes_replies(&receiver.name)
+                    && let Some(text) = renderer.missing_code(&receiver.name, integration)
+                {
+                    let path = format!("{path}.message");
+                    let node = document.as_deref().and_then(|it| find(it, &path));
+                    let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
+                    let text = format!("receiver {:?}: {text}", receiver.name);
+                    self.warnings.push(Warning(Problem { line, column, path, text }));
+                }
                 for defect in renderer.flaws(&receiver.name, integration) {
                     let hint = if renderer.lacks_template(&defect) { &unmatched_hint } else { "" };
                     let text = describe_failure(&receiver.name, integration, &defect, hint);

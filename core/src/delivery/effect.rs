@@ -69,8 +69,8 @@ pub(crate) struct SentMessage {
     pub(crate) references: Vec<Reference>,
     /// The reply code in the text.
     pub(crate) code: Option<u32>,
-    /// Whether an earlier message was edited.
-    pub(crate) is_edit: bool,
+    /// The earlier messages that were edited, which are not among the `references`.
+    pub(crate) edits: Vec<Reference>,
     /// Whether other recipients got the notification earlier.
     pub(crate) is_follow_up: bool,
 }

@@ -36,11 +36,13 @@ impl Deliveries {
             return;
         }
         let (references, stored) = (attempt.take_references(), &delivery.job().stored);
-        let is_stored = |id| stored.values().any(|it| matches!(it, Value::Str(it) if it == id));
+        let (edits, references) = references.into_iter().partition(|sent| {
+            stored.values().any(|it| matches!(it, Value::Str(id) if *id == sent.id))
+        });
         let sent = SentMessage {
             plan: delivery.plan.clone(),
             code: attempt.news().reply_code.as_ref().and_then(|it| it.parse().ok()),
-            is_edit: references.iter().any(|it| is_stored(&it.id)),
+            edits,
             is_follow_up: stored.contains_key(DEFERRED),
             references,
         };

@@ -16,6 +16,7 @@ use crate::{
     history::audit::{AuditRecord, Outcome},
     id::CallId,
     label::Matchers,
+    nflog::hashes::sorted,
     on_call::{Acknowledgement, OnCallStore, Override},
     request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
@@ -43,6 +44,8 @@ pub(super) struct Auditor {
     attempts: Vec<Option<AuditRecord>>,
     /// The reloads and receiver tests in progress, which are recorded with their outcomes.
     deferred: BTreeMap<CallId, AuditRecord>,
+    /// The alerts for which the request may end an acknowledgement, if not for all.
+    releasable: Option<Vec<u64>>,
     refusals: RefusalLimit,
     failures: RefusalLimit,
 }
@@ -107,9 +110,9 @@ impl Auditor {
                 self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
             }
             Request::ExpireAcknowledgement(id) => {
-                let sets = on_call.acknowledgements().get(id).map(|it| &*it.matcher_sets);
-                let object = describe(id, sets.unwrap_or_default());
-                let checked = sets.map_or(Ok(()), |sets| check_acknowledgement(actor, sets));
+                let stored = on_call.acknowledgements().get(id);
+                let object = describe(id, stored.map_or(&[], |it| &it.matcher_sets));
+                let checked = stored.map_or(Ok(()), |it| self.check_expiry(actor, it, state));
                 self.attempt(now, actor.audit(EXPIRE_ACKNOWLEDGEMENT, &object), checked)?;
             }
             Request::CreateOverride(draft) => {
@@ -128,6 +131,11 @@ impl Auditor {
             | Request::WhatIf(_) => {}
         }
         Ok(())
+    }
+
+    /// Takes the alerts to which the expiry of an acknowledgement is limited.
+    pub(super) const fn take_releasable(&mut self) -> Option<Vec<u64>> {
+        self.releasable.take()
     }
 
     /// Ends a request: records its failures, and adds the named authors to its changes.
@@ -290,6 +298,21 @@ impl Auditor {
             }
         });
         checked
+    }
+
+    /// A reply or another user may have acknowledged the actor's alerts with wider matchers.
+    fn check_expiry(
+        &mut self,
+        actor: &Actor,
+        stored: &Acknowledgement,
+        state: &State,
+    ) -> Result<(), ScopeError> {
+        check_acknowledgement(actor, &stored.matcher_sets).or_else(|error| {
+            let own = state.alerts().iter().filter(|it| actor.may_release(stored, it.1));
+            let own = sorted(own.map(|it| it.1.nflog_hash).collect());
+            self.releasable = (!own.is_empty()).then_some(own);
+            self.releasable.as_ref().map(drop).ok_or(error)
+        })
     }
 
     fn check_draft(

@@ -525,7 +525,9 @@ impl Engine {
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
             Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
             Report::Undelivered(it) => self.report(now, &Observation::Undelivered(&it)),
-            Report::Replied(it) => self.report(now, &Observation::Audited(&it)),
+            Report::Audited(it) => self.report(now, &Observation::Audited(&it)),
+            Report::ReplyAccepted(it) => self.report(now, &Observation::ReplyAccepted(&it)),
+            Report::ReplyIgnored(it) => self.report(now, &Observation::ReplyIgnored(&it)),
             Report::GossipLease(lease) => self.replication.broadcast_lease(now.instant, &lease),
             Report::Tested(id, results) => {
                 self.auditor.on_tested(id, &results);
@@ -677,7 +679,8 @@ impl Engine {
     }
 
     pub(super) fn expire_acknowledgement(&mut self, now: Now, id: &str) -> Handled {
-        let result = acknowledge::expire(now.wall, id, &mut self.records);
+        let only = self.auditor.take_releasable();
+        let result = acknowledge::expire(now.wall, id, only.as_deref(), &mut self.records);
         if let Ok(Some(ended)) = &result {
             self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, ended);
         }

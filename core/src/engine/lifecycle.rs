@@ -90,7 +90,7 @@ impl Engine {
         node.report(now, &Observation::Configured(&config));
 
         node.notifier.configure_fallbacks(now.instant, &config);
-        node.notifier.check_handoffs(now.instant, &config);
+        node.notifier.configure_following(now.instant, &config);
         node.observers.configure(now, &config, &node.settings, &mut node.effects);
         node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
@@ -270,7 +270,7 @@ impl Engine {
         self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
         self.notifier.deliveries_mut().redact(&self.state.config().expanded);
         self.notifier.configure_fallbacks(now.instant, self.state.config());
-        self.notifier.check_handoffs(now.instant, self.state.config());
+        self.notifier.configure_following(now.instant, self.state.config());
         self.on_call.configure(&self.state.lend(now), &mut self.records);
         self.drain(now, Scope::Changes);
         self.dispatcher.configure(now.wall, self.state.config());

@@ -44,7 +44,7 @@ use self::{
     withheld::Withheld,
 };
 pub(super) use self::{
-    follow::receipts::Undelivered,
+    follow::{receipts::Undelivered, replies::AcceptedReply},
     lease::{LEASES, LeaseMessage},
     wait::Wait,
 };
@@ -64,7 +64,7 @@ use crate::{
         Plan, Progress, state::FLUSH_TIME_MIN,
     },
     health::Checked,
-    history::audit::AuditRecord,
+    history::{audit::AuditRecord, detail::IgnoredReply},
     id::{CallId, DeliveryId, GroupId, WorkId},
     map::Map,
     nflog::{
@@ -92,8 +92,10 @@ pub(super) enum Report {
     Abandoned(Box<Abandoned>),
     Undelivered(Box<Undelivered>),
     Checked(Box<Checked>),
-    /// A reply was taken as an acknowledgement.
-    Replied(Box<AuditRecord>),
+    /// A reply has asked for an acknowledgement.
+    Audited(Box<AuditRecord>),
+    ReplyAccepted(Box<AcceptedReply>),
+    ReplyIgnored(Box<IgnoredReply>),
     /// A step of an escalation was delivered.
     Escalated(Key),
     /// Gossip a lease.
@@ -404,7 +406,7 @@ impl Notifier {
                     call.into_iter().for_each(|call| self.report_test(call));
                 }
                 Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, *sent),
-                Some(Progress::Polled(id, polled)) => self.on_polled(cx, id, *polled),
+                Some(Progress::Polled(id, polled)) => self.on_polled(cx, ids, id, *polled),
                 Some(Progress::Retrying(id, failure)) if self.is_notice(id) => {
                     self.on_notice_failed(id, *failure)
                 }
@@ -509,6 +511,7 @@ impl Notifier {
         log: &NotificationLog,
     ) {
         if !lease.is_over(log.entries())
+            && !lease.has_overtaken(log.entries())
             && let Some(id) = self.leases.receive(now, lease)
         {
             self.deliveries.wake(now, id);
@@ -653,7 +656,14 @@ impl Notifier {
             if open.is_step && (finished.attempts > 0 || open.admission == Admission::Summarized) {
                 self.reports.push_back(Report::Escalated(plan.log_key.clone()));
             }
-            if open.resolution_follows || self.audiences.contains_key(&open.id) {
+            // Other recipients may have their turn now. After the last follow-up, a flush would
+            // only wait for this member's position, and repeat a message whose receipt has failed.
+            let has_others = self.audiences.get(&open.id).is_some_and(|it| {
+                matches!(it, Audience::AllBut(_))
+                    || open.failures > 0
+                    || !cx.log.deferred(&plan.log_key).is_empty()
+            });
+            if open.resolution_follows || has_others {
                 flush_again = flush_again.or(open.group);
                 self.fallbacks.hasten(now.instant, &plan.log_key);
             }

@@ -4,7 +4,7 @@ use alloc::{collections::BTreeSet, string::String, sync::Arc};
 
 use super::{
     notification_log::NotificationLog,
-    notifier::{Abandoned, Notifier, Undelivered, Wait},
+    notifier::{Abandoned, AcceptedReply, Notifier, Undelivered, Wait},
     pipeline::Flush,
     state::Downtime,
     storage::Storage,
@@ -161,6 +161,9 @@ pub(super) enum Observation<'a> {
     Escalated(&'a nflog::Key),
     /// A user made a request, or was refused.
     Audited(&'a AuditRecord),
+    /// A reply has acknowledged alerts, or nothing.
+    ReplyAccepted(&'a AcceptedReply),
+    ReplyIgnored(&'a crate::history::detail::IgnoredReply),
     /// Something happened in the cluster.
     Cluster(&'a Event),
     /// A circumstance that only a replay needs.

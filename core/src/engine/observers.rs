@@ -702,6 +702,17 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             num_alerts: it.alerts.len() as u64,
         },
         Observation::Audited(record) => record.event(),
+        Observation::ReplyAccepted(it) => Event::ReplyAccepted {
+            receiver: it.receiver.clone(),
+            id: it.id.clone(),
+            alerts: it.alerts.iter().map(|it| format!("{it}").into()).collect(),
+        },
+        Observation::ReplyIgnored(it) => Event::ReplyIgnored {
+            receiver: it.receiver.clone(),
+            integration: it.integration.clone(),
+            author: it.author.clone(),
+            reason: it.reason.describe().1.into(),
+        },
         Observation::Cluster(event) => (*event).clone(),
         Observation::LogSwept { removed } => Event::MaintenanceDone {
             part: Part::Silences,

@@ -104,8 +104,11 @@ impl OnCall {
             // The peer may not have known an acknowledgement from just before the downtime.
             (Id::Count(hash, _), Content::Count(count)) => {
                 if let Some(end) = count.end.filter(|it| it.holds() && downtime.contains(&it.at)) {
-                    let later = downtime.start..Timestamp::MAX;
-                    records.update_acknowledgements(now.wall, *hash, Evidence::Ended(end), &later);
+                    let (later, evidence) = (downtime.start..Timestamp::MAX, Evidence::Ended(end));
+                    records.update_acknowledgements(now.wall, *hash, evidence, &later);
+                    records.update_messages(now.wall, *hash, evidence, |_, _, it| {
+                        it.as_of < downtime.start
+                    });
                 }
             }
             _ => {}

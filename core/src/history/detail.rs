@@ -24,7 +24,7 @@ use crate::{
     alert::{Alert, Restored, firing::Cause},
     label::{Labels, quote::quote},
     nflog::{self, Notified, Value, codec, group_key},
-    on_call::{Acknowledgement, record::Id},
+    on_call::{Acknowledgement, message::IgnoreReason, record::Id},
     persist::{GroupMark, GroupState},
     time::Timestamp,
 };
@@ -80,6 +80,18 @@ pub(crate) enum Detail {
     Coverage(Coverage),
     /// An override was created or ended. The record has its own format number.
     Override(nflog::Key, nflog::Entry),
+    /// A reply has acknowledged nothing.
+    IgnoredReply(IgnoredReply),
+}
+
+/// A reply that has acknowledged nothing, with the alerts that it may have been about.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct IgnoredReply {
+    pub(crate) author: Arc<str>,
+    pub(crate) receiver: Arc<str>,
+    pub(crate) integration: Arc<str>,
+    pub(crate) alerts: Vec<u64>,
+    pub(crate) reason: IgnoreReason,
 }
 
 /// A change of the alerts that an acknowledgement covers.
@@ -199,6 +211,7 @@ impl Detail {
                 | Self::Outcome(_)
                 | Self::Acknowledgement(..)
                 | Self::Coverage(_)
+                | Self::IgnoredReply(_)
         );
         records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
         put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));

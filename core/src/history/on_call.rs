@@ -4,7 +4,7 @@ use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     Event, HistoryFilter, Record, RecordedHistory,
-    detail::{CoverageChange, Detail},
+    detail::{CoverageChange, Detail, IgnoredReply},
     event_json, print,
     search::contains_words,
     time_json,
@@ -24,6 +24,9 @@ pub const ACKNOWLEDGEMENT_KIND: &str = "acknowledgement";
 
 /// The kind of [`CoverageEvent`]s in queries.
 pub const COVERAGE_KIND: &str = "acknowledgement-change";
+
+/// The kind of [`IgnoredReplyEvent`]s in queries.
+pub(crate) const IGNORED_REPLY_KIND: &str = "ignored-reply";
 
 /// The recorded reason of a notification that delivers a step of an escalation.
 pub const ESCALATION_REASON: &str = "escalation step";
@@ -73,6 +76,9 @@ impl CoverageEvent {
             CoverageChange::Ended(Cause::Restarted) => {
                 ("new-firing", "ended: the alert has a new start after a downtime")
             }
+            CoverageChange::Ended(Cause::Released) => {
+                ("released", "ended: the alert's team expired it")
+            }
             CoverageChange::TimedOut => ("timeout", "ended: its duration ran out"),
             CoverageChange::Resumed => ("resumed", "resumed: the alert never stopped firing"),
         }
@@ -90,6 +96,42 @@ impl CoverageEvent {
     }
 }
 
+/// A reply has acknowledged nothing.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct IgnoredReplyEvent {
+    /// When this server read it.
+    pub at: Timestamp,
+    /// The alerts that it may have been about and that the query selects, by their indexes in
+    /// [`RecordedHistory::alerts`].
+    pub alerts: Vec<u32>,
+    reply: IgnoredReply,
+}
+
+impl IgnoredReplyEvent {
+    /// Returns who has sent it.
+    pub fn author(&self) -> &str {
+        &self.reply.author
+    }
+
+    /// Returns the reason as a keyword and in words.
+    pub const fn reason(&self) -> (&'static str, &'static str) {
+        self.reply.reason.describe()
+    }
+
+    fn write_json(&self, json: &mut Json, history: &RecordedHistory) {
+        json.object(|json| {
+            time_json(json, "at", self.at);
+            json.text("kind", IGNORED_REPLY_KIND);
+            json.text("createdBy", self.author());
+            json.text("receiver", &self.reply.receiver);
+            json.text("integration", &self.reply.integration);
+            json.text("reason", self.reason().0);
+            acknowledged_json(json, history, &self.alerts);
+        });
+    }
+}
+
 /// An event of any kind.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -100,6 +142,8 @@ pub enum AnyEvent {
     Acknowledgement(AcknowledgementEvent),
     /// The end of an acknowledgement for some alerts, or its return.
     Coverage(CoverageEvent),
+    /// A reply that has acknowledged nothing.
+    IgnoredReply(IgnoredReplyEvent),
 }
 
 impl AnyEvent {
@@ -109,6 +153,7 @@ impl AnyEvent {
             Self::Event(event) => event.time(),
             Self::Acknowledgement(event) => event.at,
             Self::Coverage(event) => event.at,
+            Self::IgnoredReply(event) => event.at,
         }
     }
 
@@ -118,6 +163,7 @@ impl AnyEvent {
             Self::Event(event) => return event_json(json, history, event),
             Self::Acknowledgement(event) => event,
             Self::Coverage(event) => return event.write_json(json, history),
+            Self::IgnoredReply(event) => return event.write_json(json, history),
         };
         let it = &event.acknowledgement;
         json.object(|json| {
@@ -202,6 +248,20 @@ impl RecordedHistory {
         events.collect()
     }
 
+    /// As [`acknowledgement_events`](Self::acknowledgement_events), for the ignored replies.
+    pub(crate) fn ignored_replies(&self, query: &HistoryFilter) -> Vec<IgnoredReplyEvent> {
+        let mut by_hash = None;
+        let events = self.details_of(query, IGNORED_REPLY_KIND).filter_map(|(at, detail)| {
+            let Detail::IgnoredReply(it) = detail else { return None };
+            let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
+            let alerts = Vec::from_iter(it.alerts.iter().filter_map(|it| by_hash.get(it).copied()));
+            let is_selected = !alerts.is_empty()
+                || !query.is_about_some() && contains_words(&it.author, &query.words);
+            is_selected.then(|| IgnoredReplyEvent { at, alerts, reply: it.clone() })
+        });
+        events.collect()
+    }
+
     /// Returns the details in the period of a query, if it asks for events of this kind.
     fn details_of(
         &self,
@@ -225,6 +285,7 @@ impl RecordedHistory {
         let mut others: Vec<_> =
             self.acknowledgement_events(query).into_iter().map(AnyEvent::Acknowledgement).collect();
         others.extend(self.coverage_events(query).into_iter().map(AnyEvent::Coverage));
+        others.extend(self.ignored_replies(query).into_iter().map(AnyEvent::IgnoredReply));
         others.sort_by_key(AnyEvent::time);
         let mut others = others.into_iter().peekable();
         let mut all = Vec::new();

@@ -519,6 +519,7 @@ impl<'a> Builder<'a> {
             Detail::Alive
             | Detail::Audit(_)
             | Detail::Coverage(_)
+            | Detail::IgnoredReply(_)
             | Detail::Live(_)
             | Detail::AfterGap
             | Detail::Outcome(_)

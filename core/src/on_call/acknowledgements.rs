@@ -33,7 +33,9 @@ impl Acknowledgements {
                 self.ends.put((id.clone(), *hash), *end, |_, _| true);
             }
             (_, Content::Acknowledgement(new)) => {
-                if self.by_id.get(&new.id).is_none() {
+                // Members that read the same reply may know different alerts.
+                if self.by_id.get(&new.id).is_none_or(|old| old.alerts != new.alerts) {
+                    self.remove(id);
                     for &hash in &*new.alerts {
                         let mut ids = self.by_alert.get(&hash).cloned().unwrap_or_default();
                         ids.push(new.id.clone());
@@ -144,6 +146,13 @@ impl Acknowledgements {
 
     pub(crate) fn end(&self, acknowledgement: &Acknowledgement, hash: u64) -> Option<End> {
         self.end_by_id(&acknowledgement.id, hash)
+    }
+
+    /// Returns the alerts that an acknowledgement lists, or for which its ID has an end.
+    pub(crate) fn alerts_of(&self, id: &Arc<str>) -> impl Iterator<Item = u64> {
+        let ended = self.ends.iter_from(&(id.clone(), 0)).take_while(move |it| it.0.0 == *id);
+        let listed = self.get(id).into_iter().flat_map(|it| it.alerts.iter().copied());
+        ended.map(|it| it.0.1).chain(listed)
     }
 
     /// As [`end`](Self::end), also for an acknowledgement that a reply has yet to create.

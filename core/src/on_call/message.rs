@@ -58,6 +58,41 @@ pub(crate) enum Replies {
     Closed,
 }
 
+/// Why a reply has acknowledged nothing. History stores it, so variants are only ever appended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum IgnoreReason {
+    NoCode,
+    UnknownCode,
+    Quotation,
+    Ambiguous,
+    Acknowledged,
+    Resolved,
+    Closed,
+    BeforeEdit,
+    UnknownAlerts,
+    Failed,
+}
+
+impl IgnoreReason {
+    /// Returns the reason as a keyword and in words.
+    pub(crate) const fn describe(self) -> (&'static str, &'static str) {
+        match self {
+            Self::NoCode => ("no-code", "it has no reply code"),
+            Self::UnknownCode => ("unknown-code", "no message to this number has its code"),
+            Self::Quotation => ("quotation", "it only quotes the message; send the code"),
+            Self::Ambiguous => ("ambiguous", "the liked text has several codes; send the code"),
+            Self::Acknowledged => ("acknowledged", "its alerts are already acknowledged"),
+            Self::Resolved => ("resolved", "the firing that its message showed has ended"),
+            Self::Closed => ("closed", "its message can no longer be answered; answer a later one"),
+            Self::BeforeEdit => ("before-edit", "the check mark may be older than the last edit"),
+            Self::UnknownAlerts => {
+                ("unknown-alerts", "this server lacks the alerts of its message")
+            }
+            Self::Failed => ("failed", "a limit of acknowledgements is reached"),
+        }
+    }
+}
+
 /// The ID of a message, which has its reply code in the high bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MessageId(pub(crate) u64);

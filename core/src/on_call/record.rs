@@ -36,6 +36,7 @@ pub(crate) const ON_CALL_RETENTION: Duration = Duration::from_secs(5 * 24 * 3600
 const ACKNOWLEDGEMENT: &str = "campana/acknowledgement";
 const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
 const COUNT: &str = "campana/escalation";
+const HANDOFF: &str = "campana/handoff";
 const HEARTBEAT: &str = "campana/heartbeat";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
@@ -43,8 +44,12 @@ const OVERRIDE: &str = "campana/override";
 
 const FORMAT: i64 = 1;
 
-const CAUSES: [(Cause, &str); 3] =
-    [(Cause::Resolved, "resolved"), (Cause::Expired, "expired"), (Cause::Restarted, "restarted")];
+const CAUSES: [(Cause, &str); 4] = [
+    (Cause::Resolved, "resolved"),
+    (Cause::Expired, "expired"),
+    (Cause::Restarted, "restarted"),
+    (Cause::Released, "released"),
+];
 const STATUSES: [(Status, &str); 3] =
     [(Status::Unsent, "unsent"), (Status::Revoked, "revoked"), (Status::Sent, "sent")];
 
@@ -57,10 +62,13 @@ pub(crate) enum Id {
     AcknowledgedFiring(u64, Arc<str>),
     /// The escalation of an alert that this receiver is notified of.
     Count(u64, Arc<str>),
+    /// The last handoff of a schedule that has handoff messages.
+    Handoff(Arc<str>),
     /// A heartbeat, with the hash of its expected labels.
     Heartbeat(Arc<str>, Option<u64>),
     Message(MessageId),
-    /// The notice of an acknowledgement, with the hash of its destination.
+    /// Something that only one member should do, such as the notice of an acknowledgement, with the
+    /// hash of its destination.
     Notice(u64, Arc<str>),
     Override(Arc<str>),
 }
@@ -71,10 +79,12 @@ pub(crate) enum Content {
     Acknowledgement(Arc<Acknowledgement>),
     AcknowledgedFiring(End),
     Count(Count),
+    /// Who is on call, or an empty name in a gap, and since when.
+    Handoff(Arc<str>, Timestamp),
     Heartbeat(Sign),
     /// `None` once the message is no longer followed.
     Message(Option<Arc<Message>>),
-    /// The notice was delivered.
+    /// It was done.
     Notice,
     Override(Arc<Override>),
     /// The record is damaged or in another format, and is only passed on.
@@ -105,6 +115,7 @@ impl Id {
             ACKNOWLEDGEMENT => Self::Acknowledgement(name()),
             ACKNOWLEDGEMENT_END => Self::AcknowledgedFiring(hash()?, name()),
             COUNT => Self::Count(hash()?, name()),
+            HANDOFF => Self::Handoff(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
@@ -118,6 +129,7 @@ impl Id {
             Self::Acknowledgement(id) => (ACKNOWLEDGEMENT, id, None),
             Self::AcknowledgedFiring(hash, id) => (ACKNOWLEDGEMENT_END, id, Some(*hash)),
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
+            Self::Handoff(name) => (HANDOFF, name, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
             Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
@@ -205,6 +217,7 @@ impl Fields {
                 Some(json) => Some(Arc::new(serde_json::from_str(&json).ok()?)),
                 None => None,
             }),
+            Id::Handoff(_) => Content::Handoff(self.text("person")?.into(), self.time("since")?),
             Id::Notice(..) => Content::Notice,
             Id::Override(id) => Content::Override(Arc::new(Override {
                 id: id.clone(),
@@ -248,6 +261,10 @@ impl Fields {
                     self.put_time("group-for", group.own);
                 }
                 count.end.into_iter().for_each(|end| self.put_end(end));
+            }
+            Content::Handoff(person, since) => {
+                self.put_text("person", person);
+                self.put_time("since", *since);
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
             Content::Heartbeat(Sign::Failed(at, beat)) => {
@@ -307,5 +324,28 @@ impl Fields {
 
     fn put_time(&mut self, name: &str, at: impl Into<Option<Timestamp>>) {
         self.0.extend(at.into().map(|at| (name.into(), Value::Int(at.as_nanos()))));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_handoff_of_format_1_is_read_and_written() {
+        let (group_key, receiver, integration) =
+            ("campana/handoff".into(), "db".into(), "-".into());
+        let key = Key { group_key, receiver, integration, index: 0 };
+        let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
+        let fields = [
+            ("format", Value::Int(1)),
+            ("person", Value::Str("ann".into())),
+            ("since", Value::Int(7)),
+        ];
+        entry.receiver_data.extend(fields.map(|(name, value)| (name.into(), value)));
+        let id = Id::decode(&key).expect("a known key");
+        let record = Record::decode(&id, &entry);
+        assert_eq!(record.content, Content::Handoff("ann".into(), Timestamp::from_nanos(7)));
+        assert_eq!((id.encode(), record.encode()), (key, entry));
     }
 }

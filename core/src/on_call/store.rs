@@ -10,7 +10,7 @@ use super::{
     record::{Content, Id, ON_CALL_RETENTION, Record},
 };
 use crate::{
-    alert::firing::{Evidence, POST_SPREAD},
+    alert::firing::{Cause, End, Evidence, POST_SPREAD, Status},
     cow::Sorted,
     nflog::{Entry, Key, notified::next},
     time::Timestamp,
@@ -47,7 +47,10 @@ impl OnCallSnapshot {
 
     /// As [`encode`](Self::encode), without the messages, which have phone numbers.
     pub(crate) fn encode_for_history(&self) -> impl Iterator<Item = (Key, Entry)> {
-        let kept = self.0.iter().filter(|it| !matches!(it.0, Id::Message(_) | Id::Notice(..)));
+        let kept = self
+            .0
+            .iter()
+            .filter(|it| !matches!(it.0, Id::Handoff(_) | Id::Message(_) | Id::Notice(..)));
         kept.map(|(id, record)| (id.encode(), record.encode()))
     }
 
@@ -138,10 +141,20 @@ impl OnCallStore {
         &self.messages
     }
 
-    /// Returns whether a message has this reply code, even one that is no longer followed.
-    pub(crate) fn has_reply_code(&self, code: u32) -> bool {
-        let next = self.records.iter_from(&Id::Message(MessageId::new(code, 0))).next();
-        matches!(next, Some((Id::Message(it), _)) if it.code() == code)
+    /// Returns the messages with a reply code, even those that are no longer followed.
+    pub(crate) fn with_reply_code(&self, code: u32) -> impl Iterator<Item = MessageId> {
+        let all = self.records.iter_from(&Id::Message(MessageId::new(code, 0)));
+        all.map_while(move |(id, _)| match id {
+            Id::Message(it) if it.code() == code => Some(*it),
+            _ => None,
+        })
+    }
+
+    /// Returns the latest start of an alert that is still in the firing which a message has shown.
+    pub(crate) fn covers_until(&self, id: MessageId, message: &Message, hash: u64) -> Timestamp {
+        let end = self.acknowledgements.end_by_id(&id.acknowledgement(), hash);
+        let revoked = end.filter(|it| !it.holds());
+        revoked.map_or(message.covers_until, |it| message.covers_until.max(it.at).max(it.seen_at))
     }
 
     /// Returns whether a heartbeat of this name has a record.
@@ -174,6 +187,14 @@ impl OnCallStore {
         let expires_at =
             self.get(&id).map_or(new.ends_at + self.retention.max(last_step), |it| it.expires_at);
         self.write(now, id, expires_at, Content::Acknowledgement(Arc::new(new.clone())));
+    }
+
+    /// Ends an acknowledgement for one alert, for good.
+    pub(crate) fn release(&mut self, now: Timestamp, hash: u64, id: &Arc<str>) {
+        let Some(record) = self.get(&Id::Acknowledgement(id.clone())) else { return };
+        let end = End { status: Status::Sent, ..End::new(now, now, Cause::Released) };
+        let (id, expires_at) = (Id::AcknowledgedFiring(hash, id.clone()), record.expires_at);
+        self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
     }
 
     /// Writes an override. All versions expire together, so no peer brings an ended one back.
@@ -229,8 +250,8 @@ impl OnCallStore {
         self.changes.push_back(Changed { id, is_shared, old });
     }
 
-    /// Applies evidence to the acknowledgements and messages of an alert, except those from a time
-    /// that the evidence `misses`.
+    /// Applies evidence to the acknowledgements of an alert, except those from a time that the
+    /// evidence `misses`.
     pub(crate) fn update_acknowledgements(
         &mut self,
         now: Timestamp,
@@ -250,22 +271,33 @@ impl OnCallStore {
             let expires_at = self.get(&Id::Acknowledgement(it.id.clone()))?.expires_at;
             Some((Id::AcknowledgedFiring(hash, it.id.clone()), expires_at, end))
         });
-        let mut changed: Vec<_> = changed.collect();
-        if !self.messages.is_empty() {
-            let all = self.messages.naming(hash).filter(|it| !misses.contains(&it.1.as_of));
-            changed.extend(all.filter_map(|(message, it)| {
-                let id = Some(message.acknowledgement())
-                    .filter(|id| self.acknowledgements.get(id).is_none())?;
-                let end =
-                    evidence.apply(self.acknowledgements.end_by_id(&id, hash), it.as_of, now)?;
-                Some((
-                    Id::AcknowledgedFiring(hash, id),
-                    self.get(&Id::Message(message))?.expires_at,
-                    end,
-                ))
-            }));
+        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
+            self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
         }
-        for (id, expires_at, end) in changed {
+    }
+
+    /// As [`update_acknowledgements`](Self::update_acknowledgements), for those unanswered messages
+    /// of an alert to which the evidence `applies`.
+    #[inline]
+    pub(crate) fn update_messages(
+        &mut self,
+        now: Timestamp,
+        hash: u64,
+        evidence: Evidence,
+        applies: impl Fn(&Self, MessageId, &Message) -> bool,
+    ) {
+        if self.messages.is_empty() {
+            return;
+        }
+        let all = self.messages.naming(hash).filter(|(id, it)| applies(self, *id, it));
+        let changed = all.filter_map(|(message, it)| {
+            let id = message.acknowledgement();
+            let id = self.acknowledgements.get(&id).is_none().then_some(id)?;
+            let end = evidence.apply(self.acknowledgements.end_by_id(&id, hash), it.as_of, now)?;
+            let expires_at = self.get(&Id::Message(message))?.expires_at;
+            Some((Id::AcknowledgedFiring(hash, id), expires_at, end))
+        });
+        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
             self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
         }
     }
@@ -308,6 +340,14 @@ impl OnCallStore {
                 (Content::Count(merged), corrects)
             }
             (Content::Count(_), _) => return false,
+            // Two members have read the same reply, and somebody has ended its acknowledgement.
+            (Content::Acknowledgement(first), Content::Acknowledgement(second))
+                if first.starts_at != second.starts_at
+                    && own.timestamp > first.starts_at
+                    && first.ends_at < second.ends_at =>
+            {
+                (own.content.clone(), true)
+            }
             (Content::Message(own), Content::Message(other)) => {
                 let merged = own.as_ref().zip(other.as_ref()).map(|(a, b)| Arc::new(a.merge(b)));
                 let corrects = merged != *other;

@@ -123,7 +123,7 @@ impl<'a> Copier<'a> {
                     self.event(event)?;
                 }
                 // The names and addresses of users are not for sharing.
-                Record::Detail(_, Detail::Audit(_)) => {}
+                Record::Detail(_, Detail::Audit(_) | Detail::IgnoredReply(_)) => {}
                 Record::Detail(at, detail) if at >= self.since => self.detail(at, detail),
                 Record::Event(_) | Record::Detail(..) => {}
             }

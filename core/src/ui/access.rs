@@ -7,7 +7,9 @@ use maud::{Markup, html};
 use super::{context::Context, formatting::short};
 use crate::{
     access::{Actor, Permission, Scope},
+    alert::Entry,
     label::{Labels, Matcher, Matchers, Op},
+    on_call::Acknowledgement,
     view::selects,
 };
 
@@ -25,6 +27,11 @@ impl<'a> Context<'a> {
     /// Returns whether the user may use a permission on something with these matcher sets.
     pub(super) fn may_change(self, permission: Permission, sets: &[Matchers]) -> bool {
         self.actor.is_none_or(|actor| actor.check_scope(permission, "", sets).is_ok())
+    }
+
+    /// Returns whether the user may end an acknowledgement for an alert, as one of its team.
+    pub(super) fn may_unacknowledge(self, it: &Acknowledgement, alert: &Entry) -> bool {
+        self.actor.is_some_and(|actor| actor.may_release(it, alert))
     }
 
     /// Narrows a proposed matcher set to the user's silence scopes: one set for each team that has

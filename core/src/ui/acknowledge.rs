@@ -1,6 +1,8 @@
 //! The page that acknowledges alerts. Links in notifications lead to it, so opening it changes
 //! nothing: it shows the alerts and a plain form.
 
+mod sent;
+
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     format,
@@ -29,7 +31,7 @@ use crate::{
     id::AlertId,
     label::{Labels, Matcher, Matchers, Mode, parse},
     on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
-    template::ShortLink,
+    template::{LinkStamp, ShortLink},
     time::duration::format_prometheus,
     wire::json::Json,
 };
@@ -80,57 +82,95 @@ pub(crate) fn parse_matcher_sets<'a>(
 /// Renders the page for the alerts that `link`, `filter`, `receiver` and `alert` select.
 pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let all = |name| query.iter().filter(move |(key, _)| key == name).map(|(_, it)| &**it);
-    let link = match all("link").next_back().map(ShortLink::parse) {
-        Some(None) => return damaged(cx, "it is incomplete"),
-        link => link.flatten(),
-    };
+    let link = all("link").next_back().map(ShortLink::parse);
+    let stamp = all(LinkStamp::PARAMETER).next_back().map(LinkStamp::parse);
+    if matches!(link, Some(None)) || matches!(stamp, Some(None)) {
+        return damaged(cx, "it is incomplete");
+    }
     let filter: Vec<Matcher> = match parse_matcher_sets(cx.about.mode, all("filter")) {
         Ok(sets) => sets.iter().flat_map(Matchers::iter).cloned().collect(),
         Err(why) => return damaged(cx, &why.to_string()),
     };
     let alert = all("alert").next_back();
-    let is_listed = |entry: &Entry| link.as_ref().is_some_and(|it| it.lists(entry.fingerprint.0));
     let is_selected = |(_, entry): &(AlertId, &Entry)| {
         filter.iter().all(|it| it.matches(&entry.alert.labels))
             && alert.is_none_or(|it| it.as_bytes() == entry.fingerprint.digits())
-            && link.as_ref().is_none_or(|it| is_listed(entry) || it.matches(&entry.alert.labels))
     };
     let alerts = cx.view.alerts.iter().map(|(id, entry)| (AlertId(id), entry));
     let mut alerts: Vec<_> = alerts.filter(is_selected).collect();
 
-    let mut names = cx.view.config.receivers.iter().map(|it| &*it.name);
-    let named = link.as_ref().and_then(|link| names.find(|it| link.has_receiver(it)));
     let mut note = None;
-    if let Some(receiver) = all("receiver").next_back().or(named) {
-        let is_reached = |it: &(AlertId, &Entry)| reaches(cx, it.0, it.1, receiver);
+    if let Some(Some(link)) = &link {
+        let later = retain_notified(cx, link, stamp.flatten(), &mut alerts);
+        let unstamped =
+            Vec::from_iter(query.iter().filter(|it| it.0 != LinkStamp::PARAMETER).cloned());
+        note = (later > 0).then(|| {
+            html! {
+                "This link does not cover " (plural(later, "similar alert"))
+                " from a later firing or from another notification. "
+                a href=(acknowledge_link(cx.about, &unstamped, false)) { "Show all" }
+            }
+        });
+    } else if let Some(receiver) = all("receiver").next_back() {
+        let is_reached = |it: &(AlertId, &Entry)| reaches(cx, it.0, it.1, |it| it == receiver);
         // A reload may have given the alerts to another receiver.
-        if alerts.iter().any(is_reached)
-            && alerts.iter().filter(|it| is_listed(it.1)).all(is_reached)
-        {
+        if alerts.iter().any(is_reached) {
             alerts.retain(is_reached);
-        } else {
-            note = Some("The alerts that match this link now go to another receiver.");
+        } else if !alerts.is_empty() {
+            note = Some(html! { "The alerts that match this link now go to another receiver." });
         }
     }
-    let is_incomplete = link.as_ref().is_some_and(|it| alerts.len() < it.count);
-    if is_incomplete && alerts.iter().all(|it| it.1.alert.is_resolved(cx.now)) {
+    page_with_note(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
+}
+
+/// Keeps the alerts of a link's notification. Returns how many more it would have without a stamp.
+fn retain_notified(
+    cx: Context<'_>,
+    link: &ShortLink<'_>,
+    stamp: Option<LinkStamp>,
+    alerts: &mut Vec<(AlertId, &Entry)>,
+) -> usize {
+    alerts.retain(|(_, it)| link.lists(it.fingerprint.0) || link.matches(&it.alert.labels));
+    let [own, similar] = [stamp, None].map(|stamp| {
+        let all = alerts.iter().map(|it| it.1);
+        let mut firing = Vec::from_iter(all.filter(|it| !it.alert.is_resolved(cx.now)));
+        sent::retain(cx.view, link, stamp, &mut firing);
+        BTreeSet::from_iter(firing.iter().map(|it| it.nflog_hash))
+    });
+    let is_exact = stamp.is_some_and(|it| it.is_of(alerts.iter().map(|it| it.1.fingerprint.0)));
+    // The log forgets resolved alerts, which only give the time of the resolution.
+    alerts.retain(|&(id, it)| {
+        own.contains(&it.nflog_hash)
+            || it.alert.is_resolved(cx.now)
+                && (is_exact
+                    || link.lists(it.fingerprint.0)
+                    || reaches(cx, id, it, |name| link.has_receiver(name)))
+    });
+    if own.is_empty() && alerts.len() < link.count {
         // The missing alerts may still fire.
         alerts.clear();
     }
-    page_with_note(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
+    similar.difference(&own).count()
 }
 
 fn damaged(cx: Context<'_>, why: &str) -> Markup {
     frame(cx, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
-/// Returns whether a receiver gets an alert: from a route, a step, or as the fallback of those.
-fn reaches(cx: Context<'_>, id: AlertId, entry: &Entry, receiver: &str) -> bool {
+/// Returns whether a receiver gets an alert: from a route, a step or a schedule, or as the fallback
+/// of those.
+fn reaches(cx: Context<'_>, id: AlertId, entry: &Entry, is_it: impl Fn(&str) -> bool) -> bool {
     let config = &cx.view.config;
     let leads_to_it = |first: &str| {
-        let fallback = |name: &&str| Some(&*config.receiver(name)?.on_failure.as_ref()?.receiver);
-        let chain = core::iter::successors(Some(first), fallback);
-        chain.take(config.receivers.len()).any(|name| name == receiver)
+        let (mut seen, mut pending) = (BTreeSet::new(), Vec::from([first]));
+        while let Some(name) = pending.pop() {
+            if seen.insert(name) {
+                let on_failure = config.receiver(name).and_then(|it| it.on_failure.as_ref());
+                let channels = config.extensions().schedules.reachable(name).into_iter();
+                pending.extend(channels.chain(on_failure.map(|it| &it.receiver)).map(|it| &**it));
+            }
+        }
+        seen.into_iter().any(&is_it)
     };
     cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
         let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
@@ -148,7 +188,7 @@ fn page_with_note(
     query: &Query,
     filter: &[Matcher],
     ids: &[AlertId],
-    note: Option<&str>,
+    note: Option<Markup>,
 ) -> Markup {
     let entries = ids.iter().filter_map(|id| cx.view.alerts.get(id.0));
     let (resolved, mut firing): (Vec<&Entry>, Vec<&Entry>) =
@@ -157,13 +197,14 @@ fn page_with_note(
         let main = html! {
             p #verdict role="status" {
                 b { "Nothing to acknowledge. " }
-                @match resolved.iter().map(|it| it.alert.ends_at.at).max() {
-                    Some(at) => {
-                        (if resolved.len() == 1 { "The alert" } else { "The alerts" })
-                        " resolved at " (cx.time(at)) "."
-                    },
-                    None => "This server cannot find the alerts of this link, so their state is \
-                        unknown. Check the list of all alerts.",
+                @if let Some(note) = note {
+                    (note)
+                } @else if let Some(at) = resolved.iter().map(|it| it.alert.ends_at.at).max() {
+                    (if resolved.len() == 1 { "The alert" } else { "The alerts" })
+                    " resolved at " (cx.time(at)) "."
+                } @else {
+                    "This server cannot find the alerts of this link, so their state is unknown. \
+                    Check the list of all alerts."
                 }
             }
         };
@@ -232,6 +273,9 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
                     @if others > 0 {
                         p { "Unacknowledge also ends it for " (plural(others, "other alert")) "." }
                     }
+                    p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
+                } @else if firing.iter().any(|alert| cx.may_unacknowledge(it, alert)) {
+                    p { "Unacknowledge ends it for the alerts within your scope." }
                     p { button type="submit" name="expire" value=(it.id) { "Unacknowledge" } }
                 }
             }

@@ -558,6 +558,12 @@ fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) ->
         let index = steps.partition_point(|step| step.at <= it.at);
         steps.insert(index, Step::new(it.at, "info", what, format!(" {}", it.reason().1)));
     }
+    let replies = history.ignored_replies(&HistoryFilter::default()).into_iter();
+    for it in replies.filter(|it| it.alerts.iter().copied().any(is_it)) {
+        let what = format!("A reply from {} acknowledged nothing", short(it.author(), 60));
+        let index = steps.partition_point(|step| step.at <= it.at);
+        steps.insert(index, Step::new(it.at, "info", what, format!(": {}", it.reason().1)));
+    }
     let gaps = steps.first().map(|first| history.gaps(first.at, cx.now)).unwrap_or_default();
     for gap in gaps {
         let more = format!(" until {}: {}", cx.clock(gap.until), gap.cause.describe());

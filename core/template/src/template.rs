@@ -52,7 +52,7 @@ pub use self::{
     changes::{Changes, Duty},
     links::unquote_meta,
     markdown::escape_markdown,
-    short_link::ShortLink,
+    short_link::{LinkStamp, ShortLink},
     subject::subject_of,
 };
 pub use self::{

@@ -1,4 +1,4 @@
-//! Checks that the webhook example in `docs/INTEGRATIONS.md` posts the body shown below it.
+//! Checks that the webhook examples in `docs/INTEGRATIONS.md` post the bodies shown below them.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(clippy::unwrap_used)]
 
@@ -13,6 +13,7 @@ use campana_core::{
     notify::{Attempt, Job, Notification, NotificationAlert, Step},
     time::{Stamp, Timestamp},
 };
+use serde_json::Value;
 
 /// Returns the fenced code blocks of a language, in order.
 fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
@@ -79,13 +80,16 @@ fn post(config: &Config) -> Exchange {
 }
 
 #[test]
-fn the_example_posts_the_documented_body() {
+fn the_examples_post_the_documented_bodies() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/INTEGRATIONS.md");
     let text = fs::read_to_string(path).unwrap();
     let section = text.split("\n## ").find(|it| it.starts_with("Webhooks")).unwrap();
     let (configs, bodies) = (blocks(section, "yaml"), blocks(section, "json"));
-    assert_eq!((configs.len(), bodies.len()), (1, 1));
-    let exchange = post(&read(configs[0]));
-    assert_eq!(std::str::from_utf8(&exchange.body).unwrap(), bodies[0]);
-    assert_eq!(exchange.url.expose(), "https://h.example/etc/campana/google-chat-url");
+    assert_eq!((configs.len(), bodies.len()), (2, 2));
+    for ((config, body), file) in configs.into_iter().zip(bodies).zip(["google-chat", "slack"]) {
+        let exchange = post(&read(config));
+        let [sent, shown] = [&exchange.body, body.as_bytes()].map(serde_json::from_slice::<Value>);
+        assert_eq!(sent.unwrap(), shown.unwrap());
+        assert_eq!(exchange.url.expose(), format!("https://h.example/etc/campana/{file}-url"));
+    }
 }

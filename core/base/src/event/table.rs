@@ -268,6 +268,12 @@ events! {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         alerts: Vec<Arc<str>>, num_alerts: u64, reason: Arc<str>,
     } => Error, "dispatcher", "Notification abandoned";
+    /// A reply has created the acknowledgement `id`, for the alerts with these fingerprints.
+    ReplyAccepted { receiver: Arc<str>, id: Arc<str>, alerts: Vec<Arc<str>> }
+        => Debug, "dispatcher", "Reply accepted";
+    /// A reply from a recipient has acknowledged nothing.
+    ReplyIgnored { receiver: Arc<str>, integration: Arc<str>, author: Arc<str>, reason: Arc<str> }
+        => Warn, "dispatcher", "Reply acknowledged nothing";
     /// Spans could not be exported; logged once until an export succeeds.
     TracesNotExported { err: String, dropped: u64 }
         => Warn, "tracing", "Traces could not be exported";

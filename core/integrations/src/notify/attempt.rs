@@ -11,7 +11,7 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use super::{
     Integration, Job, Kind, News,
     email::LoginState,
-    follow::{Findings, Poll, Reference},
+    follow::{Findings, Poll, Reference, Status},
     rejection,
     render::{Diagnostics, Role, TemplateFailure},
     service::{AttemptContext, NO_RESPONSE, NextAction, SavedState},
@@ -173,7 +173,12 @@ impl Attempt {
         let warnings = self.warnings.iter_mut().flat_map(|it| &mut it.texts);
         let failures = self.replaced.iter_mut().flat_map(|it| &mut it.texts);
         let failures = failures.map(|it| &mut it.error);
-        for text in warnings.chain(failures).chain(&mut self.unreached).chain(error) {
+        let receipt = self.poll.as_mut().and_then(|it| match &mut it.findings.status {
+            Status::Failed(error) => Some(error),
+            _ => None,
+        });
+        let errors = error.into_iter().chain(receipt);
+        for text in warnings.chain(failures).chain(&mut self.unreached).chain(errors) {
             *text = self.session.hidden.hide(text);
         }
     }

@@ -4,6 +4,7 @@
 mod matrix;
 mod pushover;
 mod slack;
+mod sms;
 mod twilio;
 
 use alloc::{format, string::String, vec::Vec};
@@ -101,10 +102,26 @@ pub enum Status {
 pub struct Reply {
     /// The phone number, user or device.
     pub from: String,
-    /// The numbers in the text of a reply in the inbox.
+    /// A hash that identifies a reply in the inbox.
+    pub id: u64,
+    /// The numbers in its text that can be reply codes.
     pub codes: Vec<u32>,
+    /// How the person has produced it.
+    pub form: ReplyForm,
     /// When it arrived, if the service says so.
     pub at: Option<Timestamp>,
+}
+
+/// How a person has produced a reply. A phone sends a reaction as a text that quotes the message.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ReplyForm {
+    /// They typed it, pressed a button or set a check mark.
+    #[default]
+    Direct,
+    /// They liked the message. The codes are all those of the quotation.
+    Like,
+    /// It is another reaction, or a copy of the message.
+    Quotation,
 }
 
 /// The queries that an integration supports.
@@ -120,6 +137,9 @@ pub struct Abilities {
     pub cancels: bool,
     /// The polls that one account may make in a minute.
     pub polls_per_minute: usize,
+    /// Whether the service allows an address only two requests at a time, whatever the account, and
+    /// one poll of a message in five seconds.
+    pub is_serial: bool,
 }
 
 /// An integration whose messages can be followed.
@@ -135,6 +155,11 @@ pub trait Follow {
 
     /// Returns the phone numbers that it calls.
     fn called_numbers(&self) -> &[String] {
+        &[]
+    }
+
+    /// Returns the phone numbers whose replies arrive in the inbox.
+    fn texted_numbers(&self) -> &[String] {
         &[]
     }
 
@@ -188,6 +213,16 @@ fn read(context: &AttemptContext<'_>, response: &HttpResponse, key: &str) -> Res
         }
         outcome => Err(outcome),
     }
+}
+
+/// Adds the `advice` that names a missing right, if the last response has status 401 or 403.
+fn name_right(context: &AttemptContext<'_>, mut outcome: Outcome, advice: &str) -> Outcome {
+    if let (Outcome::Fail { error, .. }, Some(401 | 403)) =
+        (&mut outcome, context.answers.last().map(|it| it.status))
+    {
+        *error += &format!("; {advice}");
+    }
+    outcome
 }
 
 fn malformed(key: &str) -> Outcome {

@@ -11,10 +11,11 @@ use core::cell::RefCell;
 
 pub use super::render::{Role, TemplateFailure};
 use super::{
-    Integration, Job, Notification, NotificationAlert,
+    Integration, Job, News, Notification, NotificationAlert,
     data::Data,
     render::{Diagnostics, FailedTemplate, RenderedTemplate, template_data},
     service::AttemptContext,
+    twilio::LACKS_CODE,
 };
 use crate::{
     alert::Alert,
@@ -85,7 +86,7 @@ impl<'a> SampleRenderer<'a> {
             }
             let diagnostics =
                 Diagnostics { rendered: Some(RefCell::default()), ..Diagnostics::default() };
-            build_first_request(&job, &diagnostics);
+            build_first_request(&job, &News::default(), &diagnostics);
             for rendered in diagnostics.rendered.into_iter().flat_map(RefCell::into_inner) {
                 let RenderedTemplate { role, template, is_html } = rendered;
                 let mut known =
@@ -117,6 +118,21 @@ impl<'a> SampleRenderer<'a> {
             }
         }
         defects
+    }
+
+    /// Returns a warning if an integration's replies need a code that its sample message lacks.
+    #[doc(hidden)]
+    pub fn missing_code(
+        &self,
+        receiver: &Arc<str>,
+        integration: &Arc<Integration>,
+    ) -> Option<String> {
+        integration.kind.follower().filter(|it| it.abilities().inbox)?;
+        let job = job(receiver, integration, self.templates, [false, false]);
+        let news = News { reply_code: Some("4821".into()), ..News::default() };
+        let diagnostics = Diagnostics::default();
+        build_first_request(&job, &news, &diagnostics);
+        diagnostics.warnings.into_inner().into_iter().find(|it| it == LACKS_CODE)
     }
 
     /// Returns whether a defect is a call of a template that is not defined.
@@ -174,10 +190,10 @@ fn field_of(out: &Out, path: &str, template: &str) -> Option<String> {
 }
 
 /// Builds the first request only to collect its templates in `diagnostics`, and discards it.
-fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
+fn build_first_request(job: &Job, news: &News, diagnostics: &Diagnostics) {
     let integration = &job.integration;
     let context = AttemptContext {
-        news: &super::News::default(),
+        news,
         job,
         now: Timestamp::from_parts(START + 120, 0),
         nonce: 0,

@@ -435,7 +435,7 @@ const GONE: [&str; 5] = [
 pub(super) const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
 
 /// Slack's error codes for a transient server failure.
-const TRANSIENT: [&str; 4] =
+pub(super) const TRANSIENT: [&str; 4] =
     ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
 
 /// Returns whether Slack refused to update or reply to a message, so that a new one is needed.

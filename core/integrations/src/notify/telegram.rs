@@ -39,6 +39,9 @@ const MESSAGE_CHARS_MAX: usize = 4096;
 /// Why a longer message in HTML is not sent: it cannot be cut without breaking its tags.
 const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
 
+/// The first line of an escalation step, which also precedes the fallback for a long message.
+const STEP: &str = r#"{{ template "__campana_step_text" . }}"#;
+
 schema! {
     /// Sends a message through a Telegram bot. A bot token is required here or in `global`, and
     /// either `chat_id` or `chat_id_file`.
@@ -121,7 +124,10 @@ impl TelegramConfig {
         let visible = match (&*self.parse_mode, is_plain) {
             ("HTML", true) => visible_html_text(&message),
             ("HTML", false) if visible_html_text(&message).chars().count() > MESSAGE_CHARS_MAX => {
-                return Ok(render.replace("message", TOO_LONG, &form));
+                let step = render.optional("step", STEP, "");
+                let form =
+                    FieldFormat { bytes_max: form.bytes_max.saturating_sub(step.len()), ..form };
+                return Ok(step + &render.replace("message", TOO_LONG, &form));
             }
             ("HTML", false) => return Ok(message),
             ("Markdown" | "MarkdownV2", false)

@@ -38,6 +38,10 @@ const SMS_UNITS_MAX: usize = 1600;
 /// Twilio's limit for the TwiML of a call.
 const TWIML_UNITS_MAX: usize = 4000;
 
+/// The warning about an SMS that cannot be answered.
+pub(super) const LACKS_CODE: &str =
+    "message lacks the reply code, so no reply can acknowledge it; add {{ .ReplyCode }}";
+
 schema! {
     /// Sends an SMS or makes a phone call through Twilio. Either `auth_token` or `auth_token_file`
     /// is required.
@@ -140,6 +144,9 @@ impl TwilioConfig {
         let fits = |text: &str| content(text).encode_utf16().count() <= units_max;
         let message = render.message_within("message", &self.message, &form, &fits);
         render.finish()?;
+        if context.news.reply_code.as_ref().is_some_and(|it| !message.contains(&**it)) {
+            render.warn(LACKS_CODE);
+        }
 
         let [to, from, content] = [number, &self.from, &content(&message)].map(escape_query);
         let request = Request {

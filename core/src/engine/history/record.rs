@@ -111,6 +111,9 @@ impl History {
             Observation::Switched => self.record_config(cx),
             Observation::Cluster(event) => self.record_member(cx, event),
             Observation::Audited(it) => self.note_detail(cx.now, Detail::Audit((*it).clone())),
+            Observation::ReplyIgnored(it) => {
+                self.note_detail(cx.now, Detail::IgnoredReply((*it).clone()))
+            }
             Observation::Noted(detail) => self.note_detail(cx.now, (*detail).clone()),
             Observation::Stopping => self.record_shutdown(cx),
             _ => {}
@@ -388,13 +391,18 @@ impl History {
                 return self.note_detail(cx.now, Detail::Override(key.clone(), entry.clone()));
             }
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
-            Id::Count(..) | Id::Heartbeat(..) | Id::Message(_) | Id::Notice(..) => return,
+            Id::Count(..)
+            | Id::Handoff(_)
+            | Id::Heartbeat(..)
+            | Id::Message(_)
+            | Id::Notice(..) => return,
         };
+        let all = cx.records.acknowledgements();
+        let is_released = all.end_by_id(id, hash).is_some_and(|it| it.cause == Cause::Released);
         // A replay finds by itself that an acknowledged alert has resolved here.
-        if !changed.is_shared {
+        if !changed.is_shared || is_released {
             self.note_detail(cx.now, detail());
         }
-        let all = cx.records.acknowledgements();
         let Some(acknowledgement) = all.get(id) else { return };
         let had_ended = matches!(changed.old, Some(Content::AcknowledgedFiring(it)) if it.holds());
         // A member with a new disk also gets the ends of the last few days.

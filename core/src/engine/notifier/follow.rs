@@ -4,11 +4,13 @@
 //!
 //! The records are shared, so every member can poll. The state here is lost at a restart.
 
+mod backoff;
 mod handoffs;
+mod inbox;
 mod notices;
 mod polls;
 pub(super) mod receipts;
-mod replies;
+pub(super) mod replies;
 mod ringing;
 
 use alloc::{collections::BTreeMap, format, sync::Arc, vec::Vec};
@@ -69,6 +71,8 @@ pub(super) struct Following {
     codes: BTreeMap<u32, (u64, Instant)>,
     /// The messages whose receipts a peer has read, in their old and new versions.
     merged: Vec<(MessageId, Arc<Message>, Option<Arc<Message>>)>,
+    /// Since when the reply to a message has waited for alerts that this member lacks.
+    postponed: BTreeMap<MessageId, Instant>,
     /// The alerts that were just acknowledged.
     acknowledged: Vec<u64>,
 }
@@ -92,6 +96,12 @@ impl Notifier {
         cx.records.acknowledgements().iter().for_each(|it| self.schedule_notices(cx, it, false));
     }
 
+    /// Applies a new configuration, which may have a working token or another person on call.
+    pub(in crate::engine) fn configure_following(&mut self, now: Instant, config: &Config) {
+        self.following.polls.backoff.forget_refusals();
+        self.check_handoffs(now, config);
+    }
+
     /// Schedules the work that follows from a changed record.
     pub(in crate::engine) fn on_record(&mut self, cx: &Context<'_>, changed: &Changed) {
         let (now, Some(record)) = (cx.state.now, cx.records.get(&changed.id)) else { return };
@@ -110,6 +120,9 @@ impl Notifier {
             }
             (Id::Override(_), ..) => {
                 self.fallbacks.on_override(now.instant);
+                self.check_handoffs(now.instant, cx.state.config);
+            }
+            (Id::Handoff(_), ..) if !changed.is_shared => {
                 self.check_handoffs(now.instant, cx.state.config);
             }
             (_, None, Content::Acknowledgement(new)) => {
@@ -148,9 +161,9 @@ impl Notifier {
         let (now, plan, key) = (cx.state.now, &sent.plan, &sent.plan.log_key);
         let Some(follower) = plan.integration.kind.follower() else { return };
         let can = follower.abilities();
-        if plan.errand == DeliveryPurpose::Test {
-            if can.receipts && !self.is_stopping {
-                self.tests.await_receipts(now.instant, id, sent);
+        let takes_replies = can.replies && cx.state.config.takes_replies(&key.receiver);
+        if plan.errand == DeliveryPurpose::Test && !self.is_handoff(id) {
+            if !self.is_stopping && self.tests.await_polls(now.instant, id, &sent, takes_replies) {
                 self.schedule_round(now);
             }
             return;
@@ -161,35 +174,40 @@ impl Notifier {
                 && stored.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(now.wall))
         });
         let alerts = sorted(firing.clone().map(|it| (it.hash, it.fingerprint.0)).collect());
-        let takes_replies = can.replies && cx.state.config.takes_replies(&key.receiver);
-        let replies = match takes_replies {
-            _ if alerts.is_empty() => Replies::Closed,
-            true if sent.is_edit => Replies::Unchecked,
-            true => Replies::Awaited,
-            false if can.cancels => Replies::Ignored,
-            false => Replies::Closed,
-        };
-        if replies == Replies::Closed && !can.receipts {
-            return;
+        let covers_until = firing.map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max);
+        // The numbers of an SMS share a code. Other messages are answered one by one, and an edited
+        // one may have a reaction already.
+        let new = sent.references.chunks(if can.receipts { usize::MAX } else { 1 });
+        let edited = sent.edits.chunks(1).map(|it| (it, Replies::Unchecked));
+        for (references, awaited) in new.map(|it| (it, Replies::Awaited)).chain(edited) {
+            let replies = match takes_replies {
+                _ if alerts.is_empty() => Replies::Closed,
+                true => awaited,
+                false if can.cancels => Replies::Ignored,
+                false => Replies::Closed,
+            };
+            if replies == Replies::Closed && !can.receipts {
+                continue;
+            }
+            let hash = xxh64(format!("{key} {:?} {references:?}", plan.as_of).as_bytes());
+            let receipt = || if can.receipts { Receipt::Awaited } else { Receipt::Unknown };
+            let copies = references.iter().cloned();
+            let message = Message {
+                key: key.clone(),
+                origin: hash_of(&follower.origin()),
+                as_of: plan.as_of,
+                pending_since: pending_since(cx, plan),
+                covers_until,
+                alerts: alerts.clone(),
+                is_follow_up: sent.is_follow_up,
+                copies: copies
+                    .map(|it| MessageCopy { id: it.id, to: it.to, receipt: receipt() })
+                    .collect(),
+                replies,
+            };
+            let id = MessageId::new(sent.code.unwrap_or(0), hash);
+            cx.records.write_message(now.wall, id, Some(message));
         }
-        let hash = xxh64(format!("{key} {:?} {:?}", plan.as_of, sent.references).as_bytes());
-        let receipt = || if can.receipts { Receipt::Awaited } else { Receipt::Unknown };
-        let copies = sent.references.into_iter();
-        let message = Message {
-            key: key.clone(),
-            origin: hash_of(&follower.origin()),
-            as_of: plan.as_of,
-            pending_since: pending_since(cx, plan),
-            covers_until: firing.map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max),
-            alerts,
-            is_follow_up: sent.is_follow_up,
-            copies: copies
-                .map(|it| MessageCopy { id: it.id, to: it.to, receipt: receipt() })
-                .collect(),
-            replies,
-        };
-        let id = MessageId::new(sent.code.unwrap_or(0), hash);
-        cx.records.write_message(now.wall, id, Some(message));
     }
 
     /// Ends the messages that need nothing more, and those beyond the limits. Returns the others,
@@ -199,19 +217,21 @@ impl Notifier {
         let mut all: Vec<_> =
             cx.records.messages().iter().map(|(id, it)| (id, it.clone())).collect();
         all.sort_by_key(|(_, it)| Reverse(it.as_of));
-        let (mut open, mut sizes) = (Vec::new(), BTreeMap::<Key, (usize, usize)>::new());
+        let (mut open, mut sizes) = (Vec::new(), BTreeMap::<Key, (usize, usize, Timestamp)>::new());
         for (id, mut message) in all {
             if message.awaits_receipt() && now.since(message.as_of) > RECEIPT_WAIT {
                 self.set_receipt(cx, id, None, &Receipt::Unknown);
                 message = cx.records.messages().get(id).cloned().unwrap_or(message);
             }
-            let (count, alerts) = sizes.entry(message.key.clone()).or_default();
+            let (count, alerts, newest) =
+                sizes.entry(message.key.clone()).or_insert((0, 0, message.as_of));
             // A later summary is about other alerts.
             let fits = *message.key.group_key == *SUMMARY_KEY
                 || *count < FOLLOWED_PER_GROUP_MAX && *alerts < FOLLOWED_ALERTS_PER_GROUP_MAX;
             if (fits || *count < 2) && open.len() < FOLLOWED_MAX && !is_over(cx, id, &message) {
                 (*count, *alerts) = (*count + 1, *alerts + message.alerts.len());
-                open.push((id, message, *count == 1));
+                let is_newest = message.as_of == *newest;
+                open.push((id, message, is_newest));
             } else {
                 cx.records.write_message(now, id, None);
             }
@@ -305,13 +325,15 @@ fn known(cx: &Context<'_>, message: &Message) -> impl Iterator<Item = AlertId> {
 /// Returns the alerts that are still in the firing that a message has reported, and that nobody
 /// has acknowledged.
 fn unanswered(cx: &Context<'_>, id: MessageId, message: &Message) -> impl Iterator<Item = AlertId> {
-    let id = id.acknowledgement();
+    let acknowledgement = id.acknowledgement();
     let spread = if cx.has_peers() { POST_SPREAD } else { Duration::ZERO };
     known(cx, message).filter(move |it| {
         let entry = cx.state.alert(*it);
+        let covers_until = || cx.records.covers_until(id, message, entry.nflog_hash);
         !entry.alert.is_resolved(cx.state.now.wall)
-            && firing::started_by(entry, message.covers_until + spread)
-            && !has_ended(cx, &id, entry.nflog_hash)
+            && (firing::started_by(entry, message.covers_until + spread)
+                || firing::started_by(entry, covers_until() + spread))
+            && !has_ended(cx, &acknowledgement, entry.nflog_hash)
             && !is_acknowledged(cx, entry.nflog_hash)
     })
 }

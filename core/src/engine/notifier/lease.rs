@@ -84,6 +84,13 @@ impl LeaseMessage {
         log.notified(&self.key).and_then(Notified::notified_at) > self.replaces
     }
 
+    /// Returns whether it withdraws a lease after a notification whose log entry is still on its
+    /// way. The entry ends the lease too, so the lease stays until then.
+    pub(super) fn has_overtaken(&self, log: &nflog::Log) -> bool {
+        self.life.is_zero()
+            && log.notified(&self.key).and_then(Notified::notified_at) < self.replaces
+    }
+
     /// Decodes consecutive messages.
     pub(in crate::engine) fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, postcard::Error> {
         let mut leases = Vec::new();

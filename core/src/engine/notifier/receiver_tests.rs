@@ -1,7 +1,13 @@
 //! Receiver tests: synthetic notifications that take the same delivery path as real ones. They do
 //! not affect groups, the notification log or peers.
 
-use alloc::{collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec};
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use crate::{
@@ -14,7 +20,7 @@ use crate::{
     nflog,
     notify::{
         Attempt, Integration, Notification, NotificationAlert,
-        follow::{Reference, Status},
+        follow::{Query, Status},
         render::TemplateFailure,
     },
     request::{IntegrationTestResult, ReceiverTest, ReceiverTestError, TestNotificationResult},
@@ -29,9 +35,9 @@ pub const RECEIVER_TESTS_MAX: usize = 16;
 /// result.
 pub const RECEIVER_TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a test waits for a receipt, and for a phone that rings, which Twilio ends after a
-/// minute. The test then passes with a remark.
-const RECEIPT_WAIT: Duration = Duration::from_secs(15);
+/// How long a test waits for its polls, and for a phone that rings, which Twilio ends after a
+/// minute. A receipt that can be read and is not final by then passes with a remark.
+const POLL_WAIT: Duration = Duration::from_secs(15);
 const RINGING_WAIT: Duration = Duration::from_secs(80);
 
 /// The running receiver tests, by the call that waits for each.
@@ -40,16 +46,19 @@ pub(super) struct ReceiverTests {
     external_url: Arc<str>,
     running: BTreeMap<CallId, RunningTest>,
     deliveries: BTreeMap<DeliveryId, TestDelivery>,
-    receipts: Vec<AwaitedReceipt>,
+    polls: Vec<AwaitedPoll>,
 }
 
+/// The receipt of a test message, or the proof that replies to it can be read.
 #[derive(Debug)]
-struct AwaitedReceipt {
+struct AwaitedPoll {
     delivery: TestDelivery,
     plan: Plan,
-    reference: Reference,
+    query: Query,
     since: Instant,
     has_rung: bool,
+    /// Why it has failed, unless its last attempt has succeeded.
+    error: Option<String>,
 }
 
 /// The role of one delivery in a receiver test.
@@ -69,7 +78,7 @@ struct RunningTest {
     integrations: Vec<Arc<Integration>>,
     /// The outcomes of the firing and the resolved notification, per integration.
     outcomes: Vec<[Option<TestNotificationResult>; 2]>,
-    /// The number of unfinished deliveries and awaited receipts.
+    /// The number of unfinished deliveries and awaited polls.
     left: usize,
 }
 
@@ -79,7 +88,7 @@ impl ReceiverTests {
             external_url,
             running: BTreeMap::new(),
             deliveries: BTreeMap::new(),
-            receipts: Vec::new(),
+            polls: Vec::new(),
         }
     }
 
@@ -130,61 +139,81 @@ impl ReceiverTests {
         Some((delivery.call, sends_resolved.then_some(delivery.index)))
     }
 
-    /// Makes a test wait for the receipts of the messages of one of its deliveries.
-    pub(super) fn await_receipts(&mut self, since: Instant, id: DeliveryId, sent: SentMessage) {
-        let Some(&delivery) = self.deliveries.get(&id) else { return };
-        let Some(test) = self.running.get_mut(&delivery.call) else { return };
-        for reference in sent.references {
-            test.left += 1;
-            let plan = sent.plan.clone();
-            self.receipts.push(AwaitedReceipt {
-                delivery,
-                plan,
-                reference,
-                since,
-                has_rung: false,
-            });
-        }
-    }
-
-    pub(super) fn awaited_receipts(&self) -> impl Iterator<Item = (&Plan, &Reference)> {
-        self.receipts.iter().map(|it| (&it.plan, &it.reference))
-    }
-
-    /// Takes the status of a message. Returns the calls of the tests that may have ended.
-    pub(super) fn on_receipt(&mut self, reference: &Reference, status: &Status) -> Vec<CallId> {
-        self.end_receipts(status, |it| {
-            it.has_rung |= it.reference == *reference && *status == Status::Ringing;
-            it.reference == *reference
-                && matches!(status, Status::Answered | Status::Delivered | Status::Failed(_))
-        })
-    }
-
-    /// Stops waiting for the receipts that are overdue `at` a time, or for all.
-    pub(super) fn expire_receipts(&mut self, at: Option<Instant>) -> Vec<CallId> {
-        self.end_receipts(&Status::Unknown, |it| {
-            at.is_none_or(|at| {
-                at >= it.since + if it.has_rung { RINGING_WAIT } else { RECEIPT_WAIT }
-            })
-        })
-    }
-
-    fn end_receipts(
+    /// Makes a test wait for the receipts of one of its deliveries, and with `takes_replies` for a
+    /// poll of its replies. Returns whether any test waits for a poll.
+    pub(super) fn await_polls(
         &mut self,
+        since: Instant,
+        id: DeliveryId,
+        sent: &SentMessage,
+        takes_replies: bool,
+    ) -> bool {
+        let Some(&delivery) = self.deliveries.get(&id) else { return false };
+        let Some(test) = self.running.get_mut(&delivery.call) else { return false };
+        let can =
+            sent.plan.integration.kind.follower().map(|it| it.abilities()).unwrap_or_default();
+        let references = || sent.references.iter().cloned();
+        let receipts = references().filter(|_| can.receipts).map(Query::Receipt);
+        let first = references().next().filter(|_| takes_replies && !delivery.is_resolved);
+        let replies = first.map(|it| if can.inbox { Query::Inbox } else { Query::Replies(it) });
+        for query in receipts.chain(replies) {
+            test.left += 1;
+            let error = Some("no poll has ended in time; the service may be rate limiting".into());
+            let plan = sent.plan.clone();
+            self.polls.push(AwaitedPoll { delivery, plan, query, since, has_rung: false, error });
+        }
+        !self.polls.is_empty()
+    }
+
+    pub(super) fn awaited_polls(&self) -> impl Iterator<Item = (&Plan, &Query)> {
+        self.polls.iter().map(|it| (&it.plan, &it.query))
+    }
+
+    /// Takes the result of a poll. Returns the calls of the tests that may have ended.
+    pub(super) fn on_polled(
+        &mut self,
+        is_own: impl Fn(&Integration, &Query) -> bool,
         status: &Status,
-        ends: impl FnMut(&mut AwaitedReceipt) -> bool,
+        error: Option<&str>,
+        is_refused: bool,
     ) -> Vec<CallId> {
-        let ended = self.receipts.extract_if(.., ends).filter_map(|it| {
+        self.end_polls(false, |it| {
+            if !is_own(&it.plan.integration, &it.query) {
+                return false;
+            }
+            it.has_rung |= *status == Status::Ringing;
+            let receipt = if let Status::Failed(error) = status { Some(&**error) } else { None };
+            it.error = error.or(receipt).map(String::from);
+            is_refused
+                || matches!(status, Status::Answered | Status::Delivered | Status::Failed(_))
+                || error.is_none() && !matches!(it.query, Query::Receipt(_))
+        })
+    }
+
+    /// Stops waiting for the polls that are overdue `at` a time, or for all.
+    pub(super) fn expire_polls(&mut self, at: Option<Instant>) -> Vec<CallId> {
+        self.end_polls(true, |it| {
+            at.is_none_or(|at| at >= it.since + if it.has_rung { RINGING_WAIT } else { POLL_WAIT })
+        })
+    }
+
+    fn end_polls(
+        &mut self,
+        is_overdue: bool,
+        ends: impl FnMut(&mut AwaitedPoll) -> bool,
+    ) -> Vec<CallId> {
+        let ended = self.polls.extract_if(.., ends).filter_map(|it| {
             let test = self.running.get_mut(&it.delivery.call)?;
             test.left -= 1;
             let outcome = test.outcome_mut(it.delivery).get_or_insert_default();
-            match status {
-                Status::Failed(error) => {
-                    let earlier = outcome.error.take().map(|it| it + "; ");
-                    outcome.error = Some(earlier.unwrap_or_default() + error);
+            match (it.error, &mut outcome.error) {
+                (Some(error), Some(all)) if all.contains(&error) => {}
+                (Some(error), Some(all)) => *all += &format!("; {error}"),
+                (Some(error), none) => *none = Some(error),
+                (None, _) if is_overdue => {
+                    outcome.answer = Some("accepted, but no receipt yet".into());
                 }
-                Status::Unknown => outcome.answer = Some("accepted, but no receipt yet".into()),
-                _ => {}
+                (None, _) => {}
             }
             Some(it.delivery.call)
         });

@@ -7,6 +7,7 @@ use crate::{
     alert,
     config::Config,
     engine::state::State,
+    nflog::hashes::has,
     on_call::{
         Acknowledgement, AcknowledgementDraft, AcknowledgementError, OnCallStore,
         acknowledgement::ACKNOWLEDGEMENTS_MAX,
@@ -44,16 +45,26 @@ pub(in crate::engine) fn store<'a>(
     Ok(new)
 }
 
-/// Ends an acknowledgement. Returns it, unless it had already ended.
+/// Ends an acknowledgement, for all its alerts or `only` for some. Returns it, unless it had
+/// already ended.
 pub(in crate::engine) fn expire(
     now: Timestamp,
     id: &str,
+    only: Option<&[u64]>,
     records: &mut OnCallStore,
 ) -> Result<Option<Acknowledgement>, NotFound> {
     let mut ended =
         Arc::unwrap_or_clone(records.acknowledgements().get(id).ok_or(NotFound)?.clone());
     if ended.ends_at <= now {
         return Ok(None);
+    }
+    let all = records.acknowledgements();
+    let mut open = ended.alerts.to_vec();
+    open.retain(|it| all.end(&ended, *it).is_none_or(|end| !end.holds()));
+    if let Some(own) = only.filter(|own| !open.iter().all(|it| has(own, *it))) {
+        open.retain(|it| has(own, *it));
+        open.iter().for_each(|it| records.release(now, *it, &ended.id));
+        return Ok((!open.is_empty()).then_some(ended));
     }
     ended.ends_at = now;
     records.write_acknowledgement(now, &ended, Duration::ZERO);

@@ -27,7 +27,19 @@ pub(in crate::engine) fn apply(
     evidence: Evidence,
 ) {
     records.update_acknowledgements(now, hash, evidence, &NOTHING);
-    records.update_counts(now, hash, evidence, &NOTHING);
+    update_pages(records, now, hash, evidence, &NOTHING);
+}
+
+/// Applies evidence to the counts and the unanswered messages of an alert.
+fn update_pages(
+    records: &mut OnCallStore,
+    now: Timestamp,
+    hash: u64,
+    evidence: Evidence,
+    misses: &Range<Timestamp>,
+) {
+    records.update_messages(now, hash, evidence, |_, _, it| !misses.contains(&it.as_of));
+    records.update_counts(now, hash, evidence, misses);
 }
 
 /// Handles the post of a firing alert, with the `start` that its sender gave. Returns whether
@@ -58,9 +70,16 @@ pub(in crate::engine) fn on_posted(
         let was_acknowledged = records.acknowledgements().covers(hash, now);
         records.update_acknowledgements(now, hash, evidence, &misses);
         // An unattended alert that flaps between two flushes keeps its count, or it would never
-        // escalate.
+        // escalate. So its messages can still be answered.
         if entry.groups == 0 || was_acknowledged && !records.acknowledgements().covers(hash, now) {
-            records.update_counts(now, hash, evidence, &misses);
+            update_pages(records, now, hash, evidence, &misses);
+        } else {
+            let (before, evidence) = (update.before, Evidence::Flapped(entry.alert.starts_at.at));
+            records.update_messages(now, hash, evidence, |records, id, message| {
+                let until = records.covers_until(id, message, hash);
+                let was_covered = before.starts_at <= until + POST_SPREAD;
+                was_covered && entry.alert.starts_at.at > until
+            });
         }
     }
     if let Some(start) = start {
@@ -89,7 +108,7 @@ pub(super) fn on_resolved(
     // The expiry of a restored alert says nothing about a firing that only the peers have seen.
     let misses = if entry.restored.is_unconfirmed { downtime.period() } else { NOTHING };
     records.update_acknowledgements(now, entry.nflog_hash, evidence, &misses);
-    records.update_counts(now, entry.nflog_hash, evidence, &misses);
+    update_pages(records, now, entry.nflog_hash, evidence, &misses);
 }
 
 /// Handles the resolutions in a peer's log entry. The peer may be one that records no ends.

@@ -218,6 +218,26 @@ fn a_user_acts_within_the_scope_under_the_own_name() {
     assert_eq!(rig.audited(), expected);
 }
 
+#[test]
+fn a_team_ends_a_wider_acknowledgement_only_for_its_own_alerts() {
+    let mut rig = Rig::new(&config());
+    let alerts = ["ops", "web"].map(|team| [("alertname", "A"), ("team", team)]);
+    alerts.iter().for_each(|it| rig.post(it, None));
+    let covered = |rig: &Rig| {
+        let hashes = alerts.map(|it| Labels::from_pairs(it).nflog_hash());
+        hashes.map(|it| rig.engine.records.acknowledgements().covers(it, rig.now.wall))
+    };
+    let all = acknowledge(vec![set(&[("alertname", Op::Equal, "A")])]);
+    let Ok(Response::Acknowledged(id)) = rig.call_as("sam", all) else { panic!("it is refused") };
+    assert!(rig.call_as("eve", Request::ExpireAcknowledgement(id.clone())).is_err());
+    for (user, expected) in [("ann", [false, true]), ("ann", [false, true]), ("bob", [false; 2])] {
+        assert!(rig.call_as(user, Request::ExpireAcknowledgement(id.clone())).is_ok());
+        // A renewal does not bring it back.
+        alerts.iter().for_each(|it| rig.post(it, None));
+        assert_eq!(covered(&rig), expected, "{user}");
+    }
+}
+
 fn body(team: &str) -> Value {
     json!({
         "matchers": [{"name": "team", "value": team, "isRegex": false}],

@@ -74,7 +74,7 @@ const ALIASES: [(&str, &str); 39] = [
     ("discord.default.content", ""),
     ("rocketchat.default.emoji", ""),
     ("rocketchat.default.iconurl", ""),
-    ("rocketchat.default.text", ""),
+    ("rocketchat.default.text", "__campana_step_markdown"),
     ("mattermost.default.fallback", "mattermost.default.title|mattermost.default.titlelink"),
 ];
 
@@ -132,23 +132,21 @@ fn bodies() -> String {
     );
     let body = format!("\n{}\n", both("\n", "\n", plain, "\n"));
     let markdown = format!("\n{}\n", both("\n", "\n# ", "__text_alert_list_markdown", "\n"));
+    let step = |format: &str, body: &str| {
+        format!("{{{{ template \"__campana_step_{format}\" . }}}}{body}")
+    };
     let mut out = String::new();
     for (names, body) in [
         (&["opsgenie.default.description", "victorops.default.state_message"][..], &described),
-        (&["wechat.default.message"], &wechat),
-        (&["telegram.default.message", "discord.default.message"], &body),
+        (&["wechat.default.message"], &step("text", &wechat)),
+        (&["telegram.default.message"], &step("text", &body)),
+        (&["discord.default.message"], &step("markdown", &body)),
+        (&["pushover.default.message", "sns.default.message"], &format!("{VALUES}{body}")),
+        (&["webex.default.message"], &step("markdown", &format!("{VALUES}{body}"))),
+        (&["jira.default.description"], &markdown),
         (
-            &["pushover.default.message", "sns.default.message", "webex.default.message"],
-            &format!("{VALUES}{body}"),
-        ),
-        (
-            &[
-                "msteams.default.text",
-                "msteamsv2.default.text",
-                "jira.default.description",
-                "mattermost.default.text",
-            ],
-            &markdown,
+            &["msteams.default.text", "msteamsv2.default.text", "mattermost.default.text"],
+            &step("markdown", &markdown),
         ),
         (&["slack.default.color", "mattermost.default.color"], &color.into()),
         (&["jira.default.priority"], &priority()),

@@ -11,11 +11,12 @@ use alloc::{
 
 use super::{
     changes::fingerprint,
-    short_link::{self, ShortLink},
-    value::{Data, Pair, Value},
+    short_link::{self, LinkStamp, ShortLink},
+    value::{Alert, Data, Pair, Value},
 };
 use crate::{
     label::{Matcher, Op},
+    time::Timestamp,
     wire::url::{escape, is_unreserved},
 };
 
@@ -24,21 +25,21 @@ pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
 /// Returns the link if `name` asks for it and `value` is a notification or an alert. `root` is the
 /// data of the whole rendering, since an alert does not know the external URL.
-pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
+pub(super) fn field(value: &Value, name: &str, root: &Value, now: Timestamp) -> Option<Value> {
     let path = match (value, name) {
         (Value::Alert(alert), "SilenceURL") => silence(alert.labels.pairs()),
         (Value::Data(data), "SilenceURL") => silence(&firing_labels(data)),
-        (Value::Alert(alert), "AcknowledgeURL") => acknowledge(&[fingerprint(alert)], "", &[]),
+        (Value::Alert(alert), "AcknowledgeURL") => acknowledge(&[&**alert], "", &[], now),
         (Value::Data(data), "AcknowledgeURL") => {
             let alerts = data.alerts.as_deref().unwrap_or_default().iter();
-            let alerts = alerts.filter(|it| it.status == data.status);
-            let fingerprints: Vec<u64> = alerts.map(|it| fingerprint(it)).collect();
+            let alerts =
+                Vec::from_iter(alerts.filter(|it| it.status == data.status).map(|it| &**it));
             let mut labels = firing_labels(data);
             labels.sort_by_key(|it| {
                 let is_selective = matches!(&*it.name, "alertname" | "namespace" | "severity");
                 (data.group_labels.value_of(&it.name).is_none(), !is_selective)
             });
-            acknowledge(&fingerprints, &unquote_meta(&data.receiver), &labels)
+            acknowledge(&alerts, &unquote_meta(&data.receiver), &labels, now)
         }
         _ => return None,
     };
@@ -46,10 +47,19 @@ pub(super) fn field(value: &Value, name: &str, root: &Value) -> Option<Value> {
     Some(Value::text(format!("{external_url}{path}")))
 }
 
-fn acknowledge(fingerprints: &[u64], receiver: &str, labels: &[Pair]) -> String {
+fn acknowledge(alerts: &[&Alert], receiver: &str, labels: &[Pair], now: Timestamp) -> String {
+    let fingerprints = Vec::from_iter(alerts.iter().map(|it| fingerprint(it)));
     let labels = labels.iter().map(|it| (&*it.name, &*it.value));
     let labels = labels.filter(|it| it.0 != FALLBACK_LABEL);
-    format!("{}{}", ShortLink::PATH, short_link::token(fingerprints, receiver, labels))
+    let path = format!("{}{}", ShortLink::PATH, short_link::token(&fingerprints, receiver, labels));
+    // A rendering outside of a notification may have no clock.
+    if now <= Timestamp::EPOCH {
+        return path;
+    }
+    let starts =
+        alerts.iter().map(|it| Timestamp::from_parts(it.starts_at.secs, it.starts_at.nanos));
+    let started_at = starts.fold(now, Ord::max);
+    format!("{path}?{}={}", LinkStamp::PARAMETER, short_link::stamp(&fingerprints, now, started_at))
 }
 
 fn silence(labels: &[Pair]) -> String {

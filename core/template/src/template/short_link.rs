@@ -4,10 +4,15 @@
 //! few alerts, it has eight characters for each. For more, it has the first alert, four characters
 //! for the receiver and for each of some shared labels, a hyphen and the number of alerts. Links
 //! that were sent must keep working, so this format cannot change.
+//!
+//! The [`LinkStamp`] is in the query, which released versions ignore.
 
 use alloc::{format, string::String, vec::Vec};
 
-use campana_base::hash::{xxh64, xxh64_seeded};
+use campana_base::{
+    hash::{xxh64, xxh64_seeded},
+    time::Timestamp,
+};
 
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 /// The maximum number of alerts that a token lists. More are selected by their labels.
@@ -23,6 +28,42 @@ pub struct ShortLink<'a> {
     group: Option<(&'a [u8; 4], &'a [[u8; 4]])>,
     /// The number of alerts in the notification.
     pub count: usize,
+}
+
+/// When a link was sent, and with which alerts. It has seven characters for each time, in
+/// milliseconds, and four for the digest.
+#[derive(Clone, Copy, Debug)]
+pub struct LinkStamp {
+    /// When the notification was rendered.
+    pub sent_at: Timestamp,
+    /// A firing that started later is not in the notification. It is left out if it is `sent_at`.
+    pub covers_until: Timestamp,
+    /// The digest of the fingerprints, unless the token lists them all.
+    digest: Option<[u8; 4]>,
+}
+
+impl LinkStamp {
+    /// The name of the query parameter.
+    pub const PARAMETER: &'static str = "t";
+
+    /// Decodes a stamp; `None` if it is malformed.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (times, digest) = text.as_bytes().as_chunks::<7>();
+        let digest = if digest.is_empty() { None } else { Some(digest.try_into().ok()?) };
+        let time = |text: &[u8; 7]| {
+            let value = |it: &u8| DIGITS.iter().position(|digit| digit == it);
+            let millis =
+                text.iter().rev().try_fold(0, |sum, it| Some(sum * 62 + value(it)? as i64));
+            millis.map(|it| Timestamp::from_micros(it * 1000))
+        };
+        let (sent_at, covers_until) = (time(times.first()?)?, time(times.last()?)?);
+        (times.len() <= 2).then_some(Self { sent_at, covers_until, digest })
+    }
+
+    /// Returns whether these are exactly the alerts of a token that does not list them all.
+    pub fn is_of(&self, fingerprints: impl Iterator<Item = u64>) -> bool {
+        self.digest == Some(digest(fingerprints))
+    }
 }
 
 impl<'a> ShortLink<'a> {
@@ -51,6 +92,11 @@ impl<'a> ShortLink<'a> {
         self.alerts.contains(&digits(fingerprint))
     }
 
+    /// Returns whether the token lists all of its alerts.
+    pub const fn is_complete(&self) -> bool {
+        self.group.is_none()
+    }
+
     /// Returns whether the token selects alerts by labels, and a label set has them all.
     pub fn matches(&self, labels: &crate::label::Labels) -> bool {
         let has = |hash: &[u8; 4]| labels.iter().any(|it| label_digits(it) == *hash);
@@ -76,6 +122,21 @@ pub(super) fn token<'a>(
     hashes.extend(digits::<4>(xxh64(receiver.as_bytes())));
     hashes.extend(labels.take(LABELS_MAX).flat_map(label_digits));
     format!("{}-{}", String::from_utf8_lossy(&hashes), fingerprints.len())
+}
+
+/// Encodes the stamp of some alerts, the latest of which `started_at` a time.
+pub(super) fn stamp(fingerprints: &[u64], now: Timestamp, started_at: Timestamp) -> String {
+    let time = |at: Timestamp| digits::<7>(at.as_nanos().unsigned_abs().div_ceil(1_000_000));
+    let mut text = Vec::from(time(now));
+    text.extend((started_at > now).then(|| time(started_at)).into_iter().flatten());
+    if fingerprints.len() > ALERTS_MAX {
+        text.extend(digest(fingerprints.iter().copied()));
+    }
+    text.into_iter().map(char::from).collect()
+}
+
+fn digest(fingerprints: impl Iterator<Item = u64>) -> [u8; 4] {
+    digits(fingerprints.fold(0, |sum, it| sum ^ xxh64(&it.to_le_bytes())))
 }
 
 fn label_digits((name, value): (&str, &str)) -> [u8; 4] {

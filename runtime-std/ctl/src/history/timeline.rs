@@ -129,6 +129,11 @@ impl Timeline<'_> {
                     ),
                 )
             }
+            AnyEvent::IgnoredReply(event) => {
+                let mut text = format!("ignored, from {}: {}", event.author(), event.reason().1);
+                text.extend(event.alerts.iter().map(|it| format!("; {}", self.alert(*it))));
+                ("reply", text)
+            }
             _ => ("unknown", String::new()),
         }
     }

@@ -189,7 +189,7 @@ fn ntfy_accepts_the_largest_messages() {
         assert!(firing["message"].as_str().is_some_and(|it| it.contains("磁盘")), "{firing}");
         assert_eq!(firing["actions"][0]["action"], "view");
         let link = firing["actions"][0]["url"].as_str().expect("a link");
-        assert!(link.contains("/a/") && link.ends_with("-25"), "{link}");
+        assert!(link.contains("/a/") && link.contains("-25?t="), "{link}");
         assert!(resolved["actions"].is_null(), "{resolved}");
         assert_eq!(messages("long")[0]["message"].as_str().map(str::len), Some(4095));
     }

@@ -10,6 +10,7 @@ use std::{
 };
 
 use campana_tests::{
+    drivers::Launcher,
     host::Host,
     mock::{Received, Server, Tls},
     scenario::alert,
@@ -30,6 +31,7 @@ campana_tests::on_both! {
     a_reply_to_a_summary_covers_its_groups,
     an_old_reply_does_not_cover_a_firing_that_began_during_a_downtime,
     the_keys_are_errors_on_receivers_that_cannot_use_them,
+    a_failed_receipt_does_not_show_a_variable,
 }
 
 const ACCOUNT: &str = "/2010-04-01/Accounts/AC1";
@@ -273,6 +275,10 @@ fn plain_inbox() -> Service {
     })
 }
 
+fn like(message: &Received) -> Value {
+    format!("Liked “{}”", form(&message.body)["Body"]).into()
+}
+
 fn a_reply_to_a_summary_covers_its_groups(executable: &Path) {
     let twilio = plain_inbox();
     let limit = json!({"notifications": 1, "per": "1h"});
@@ -284,7 +290,7 @@ fn a_reply_to_a_summary_covers_its_groups(executable: &Path) {
     wait_until(&host, || twilio.requests("POST").len() == 2);
     host.post(&["A", "B"].map(|it| alert(it).label("zone", "east")));
     wait_until(&host, || twilio.requests("POST").len() == 4);
-    twilio.set(json!(form(&twilio.requests("POST")[3].body)["Body"]));
+    twilio.set(like(&twilio.requests("POST")[3]));
     wait_until(&host, || acknowledgements(&host).len() == 1);
     assert_eq!(acknowledgements(&host)[0]["matchers"][0]["name"], "zone");
 }
@@ -296,7 +302,7 @@ fn an_old_reply_does_not_cover_a_firing_that_began_during_a_downtime(executable:
     wait_until(&host, || !twilio.requests("GET").is_empty());
     host.stop().expect("it stops");
     let stopped = Instant::now();
-    twilio.set(json!(form(&twilio.requests("POST")[0].body)["Body"]));
+    twilio.set(like(&twilio.requests("POST")[0]));
     host.start_again().expect("it starts");
     wait_until(&host, || twilio.requests("POST").len() == 4);
     host.post(&[alert("DiskFull").starts(-stopped.elapsed().as_secs_f64())]);
@@ -310,4 +316,16 @@ fn the_keys_are_errors_on_receivers_that_cannot_use_them(executable: &Path) {
     let Err(error) = Host::start(executable, &config, &[]) else { panic!("it has started") };
     assert!(error.contains("acknowledge_by_reply: this receiver cannot get replies"), "{error}");
     assert!(error.contains("notify_acknowledged: this receiver cannot send a quiet"), "{error}");
+}
+
+fn a_failed_receipt_does_not_show_a_variable(executable: &Path) {
+    let twilio = Service::start(Tls::None, |_, _| json!({"sid": "SM1", "status": "undelivered"}));
+    let config = config(json!({"twilio_configs": twilio.twilio("sms")}), "1h");
+    let config = config.replace(NUMBERS[0], "${env:PHONE}");
+    let directory = campana_tests::tempdir();
+    let launcher = Launcher::new(executable, &directory).config(&config);
+    let server = launcher.flags(["--config.expand-env"]).env("PHONE", NUMBERS[0]).start();
+    let response = server.request("POST", "/api/v2/receivers/test?receiver=team", b"");
+    let text = response.expect("a response").text();
+    assert!(text.contains("the SMS ended") && !text.contains(NUMBERS[0]), "{text}");
 }

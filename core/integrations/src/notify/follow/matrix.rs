@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::{
     Abilities, Findings, Follow, NextRequest, Pages, Poll, Query, Reference, Reply, Status, get,
-    parse, reference, segment,
+    name_right, parse, reference, segment,
 };
 use crate::{
     client::{Outcome, request::RETRY_AFTER_MAX},
@@ -53,7 +53,9 @@ impl Follow for MatrixConfig {
             get(url).header("Authorization", format!("Bearer {token}"))
         };
         let pages = Pages { keys: ["chunk", "next_batch"], reply, request: &request };
-        let mut next = pages.read(context, poll, found);
+        let advice = "let the token's user join the room and read its history";
+        let mut next =
+            pages.read(context, poll, found).map_err(|it| name_right(context, it, advice));
         if let Err(Outcome::Retry { retry_after: wait @ None, .. }) = &mut next {
             let millis = last["retry_after_ms"].as_u64();
             *wait = millis.map(|it| Duration::from_millis(it).min(RETRY_AFTER_MAX));

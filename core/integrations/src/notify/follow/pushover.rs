@@ -18,7 +18,8 @@ impl Follow for PushoverConfig {
     fn abilities(&self) -> Abilities {
         // Only an emergency message has the button.
         let replies = self.priority.trim() == "2" || self.priority.contains("{{");
-        Abilities { replies, cancels: true, polls_per_minute: 50, ..Abilities::default() }
+        let (cancels, is_serial) = (true, true);
+        Abilities { replies, cancels, polls_per_minute: 50, is_serial, ..Abilities::default() }
     }
 
     fn origin(&self) -> Vec<&str> {
@@ -46,10 +47,11 @@ impl Follow for PushoverConfig {
             let url = Url::new(RECEIPTS).extended(&path, &[("token", &token)]);
             return Ok(Some(Request { method, ..get(url) }.secret(token)));
         };
-        // The error names the parameter that is not valid.
-        let is_unknown =
-            matches!(response.status, 400 | 404) && parse(response)["receipt"].is_string();
-        if is_unknown || method == "POST" && read(context, response, "status")?["status"] == 1 {
+        // The error names the parameter that is not valid. It still counts as a refusal.
+        if matches!(response.status, 400 | 404) && parse(response)["receipt"].is_string() {
+            found.status = Status::Gone;
+        }
+        if method == "POST" && read(context, response, "status")?["status"] == 1 {
             found.status = Status::Gone;
             return Ok(None);
         }
@@ -59,6 +61,9 @@ impl Follow for PushoverConfig {
             let device = body["acknowledged_by_device"].as_str().unwrap_or_default();
             let from = format!("Pushover device {device}");
             found.replies.push(Reply { from, ..Reply::default() });
+        } else if body["expired"] == 1 {
+            // The app no longer shows the button.
+            found.status = Status::Gone;
         }
         Ok(None)
     }

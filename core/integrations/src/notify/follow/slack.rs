@@ -10,12 +10,12 @@ use crate::{
     client::{
         SecretSource,
         http::Auth,
-        outcome::fail,
+        outcome::{fail, retry},
         redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
     },
     notify::{
         service::AttemptContext,
-        slack::{RATE_LIMITED, SlackConfig, parse},
+        slack::{RATE_LIMITED, SlackConfig, TRANSIENT, parse},
     },
     schema::Url,
 };
@@ -69,13 +69,17 @@ impl Follow for SlackConfig {
         };
         let body = read(context, response, "ok")?;
         match body["error"].as_str() {
-            Some("message_not_found") => found.status = Status::Gone,
+            Some("message_not_found" | "is_archived") => found.status = Status::Gone,
             Some("missing_scope") => {
                 return Err(fail("missing_scope; give the Slack app the scope reactions:read"));
             }
             Some(code) if RATE_LIMITED.contains(&code) => {
                 return Err(context.rate_limited(response, code.into()));
             }
+            Some(code @ ("not_in_channel" | "channel_not_found")) => {
+                return Err(fail(format!("{code}; invite the Slack app to the channel")));
+            }
+            Some(code) if TRANSIENT.contains(&code) => return Err(retry(code)),
             Some(code) => return Err(fail(shorten(context.hide(code), ERROR_DETAIL_BYTES_MAX))),
             None if !body["message"].is_object() => return Err(malformed("message")),
             None => {}

@@ -6,10 +6,11 @@ use serde_json::Value as Json;
 
 use super::{
     Abilities, Findings, Follow, NextRequest, Pages, Poll, Query, Reference, Reply, Status, get,
-    parse, read, reference, segment,
+    name_right, parse, read, reference, segment, sms,
 };
 use crate::{
     client::secret::MASK,
+    hash::xxh64,
     notify::{service::AttemptContext, twilio::TwilioConfig},
     template::escape_query,
     time::{
@@ -23,7 +24,13 @@ impl Follow for TwilioConfig {
         // A sender ID with letters cannot receive messages.
         let is_number = self.from == MASK || !self.from.contains(char::is_alphabetic);
         let inbox = self.mode == "sms" && is_number;
-        Abilities { receipts: true, replies: inbox, inbox, cancels: false, polls_per_minute: 100 }
+        Abilities {
+            receipts: true,
+            replies: inbox,
+            inbox,
+            polls_per_minute: 100,
+            ..Abilities::default()
+        }
     }
 
     fn origin(&self) -> Vec<&str> {
@@ -36,6 +43,10 @@ impl Follow for TwilioConfig {
 
     fn called_numbers(&self) -> &[String] {
         if self.mode == "call" { &self.to } else { &[] }
+    }
+
+    fn texted_numbers(&self) -> &[String] {
+        if self.mode == "sms" { &self.to } else { &[] }
     }
 
     fn references(&self, context: &AttemptContext<'_>) -> Vec<Reference> {
@@ -52,7 +63,8 @@ impl Follow for TwilioConfig {
                 self.authorize(context, get(format!("{url}{separator}{query}&PageSize={size}")))
             };
             let pages = Pages { keys: ["messages", "next_page_uri"], reply, request: &request };
-            return pages.read(context, poll, found);
+            let advice = "give the API key the right to list messages";
+            return pages.read(context, poll, found).map_err(|it| name_right(context, it, advice));
         };
         let (resource, noun) =
             if self.mode == "call" { ("Calls", "call") } else { ("Messages", "SMS") };
@@ -60,7 +72,9 @@ impl Follow for TwilioConfig {
             let url = self.url(&format!("{resource}/{}", segment(id)));
             return Ok(Some(self.authorize(context, get(url))));
         };
-        let body = read(context, response, "status")?;
+        let advice = format!("give the API key the right to read {}", resource.to_lowercase());
+        let body =
+            read(context, response, "status").map_err(|it| name_right(context, it, &advice))?;
         found.status = match body["status"].as_str().unwrap_or_default() {
             "delivered" | "read" | "completed" => Status::Delivered,
             "in-progress" => Status::Answered,
@@ -89,9 +103,10 @@ fn inbox_query(number: &str, since: Timestamp, next_page_uri: Option<&str>) -> S
 
 fn reply(message: &Json) -> Option<Reply> {
     let text = message["body"].as_str().filter(|_| message["direction"] == "inbound")?;
-    let codes = text.split(|c: char| !c.is_ascii_digit()).filter_map(|it| it.parse().ok());
+    let (from, (form, codes)) = (message["from"].as_str()?, sms::read(text));
+    let id = xxh64(format!("{} {} {from} {text}", message["sid"], message["date_sent"]).as_bytes());
     let at = message["date_sent"].as_str().and_then(date);
-    Some(Reply { from: message["from"].as_str()?.into(), codes: codes.collect(), at })
+    Some(Reply { from: from.into(), id, codes, form, at })
 }
 
 /// Parses a date such as `Thu, 24 Aug 2023 05:01:45 +0000`.

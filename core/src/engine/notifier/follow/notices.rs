@@ -10,7 +10,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{has_ended, hash_of};
+use super::{handoffs, has_ended, hash_of};
 use crate::{
     delivery::{Basis, End, Failure, Finished, Plan},
     engine::{
@@ -155,6 +155,11 @@ impl Notifier {
         self.following.notices.running.contains_key(&id)
     }
 
+    pub(super) fn is_handoff(&self, id: DeliveryId) -> bool {
+        let notice = self.following.notices.running.get(&id);
+        notice.is_some_and(|it| matches!(it.subject, Subject::Handoff { .. }))
+    }
+
     /// Sends a notice, unless it is out of date or a peer has sent it.
     #[cold]
     pub(in crate::engine::notifier) fn decide_notice(&mut self, cx: &Context<'_>, id: DeliveryId) {
@@ -178,7 +183,13 @@ impl Notifier {
                     == Some(person)
             }
         };
-        let is_due = is_current && !self.is_stopping && cx.records.get(&notice.record).is_none();
+        let is_sent = match notice.subject {
+            Subject::Acknowledgement(_) => cx.records.get(&notice.record).is_some(),
+            Subject::Handoff { .. } => {
+                handoffs::is_sent(cx, &notice.record, plan.notification.tick)
+            }
+        };
+        let is_due = is_current && !self.is_stopping && !is_sent;
         let decision = match is_due {
             true => Decision::Notify(Reason::Unknown),
             false => Decision::Skip(SkipReason::NothingFiring),

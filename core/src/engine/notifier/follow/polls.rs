@@ -4,7 +4,7 @@
 //! sees the rate of one server, and a member that is lost or cut off costs only its own rounds.
 
 use alloc::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     format,
     string::String,
     sync::Arc,
@@ -12,9 +12,11 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{hash_of, integration_of, is_repeating, known, replies, ringing, unanswered};
+use super::{
+    backoff::Backoff, hash_of, integration_of, is_repeating, known, replies, ringing, unanswered,
+};
 use crate::{
-    client::{Cause, Outcome},
+    client::Outcome,
     delivery::{Ids, Polled},
     engine::{
         context::Context,
@@ -27,14 +29,14 @@ use crate::{
     nflog::notified::CLOCK_SKEW_MAX,
     notify::{
         Integration,
-        follow::{Findings, Poll, Query, Reference, Status},
+        follow::{Abilities, Findings, Poll, Query, Reference, Status},
     },
     on_call::message::{MessageId, Receipt, Replies},
     time::{Instant, Now},
 };
 
-/// The length of a round. Pushover allows one poll of a receipt in 5 s.
-const ROUND: Duration = Duration::from_secs(6);
+/// The length of a round.
+pub(super) const ROUND: Duration = Duration::from_secs(6);
 
 /// Maximum polls in flight. The others wait for a later round.
 const POLLS_MAX: usize = 64;
@@ -46,7 +48,11 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 const RECEIPT_SLOW_AFTER: Duration = Duration::from_secs(120);
 const SLOW_ROUNDS: u64 = 11;
 
-/// The failures of a poll in a row after which its integration counts as failing.
+/// The requests that a serial service allows at a time. Polls make one of them at most.
+const SERIAL_REQUESTS_MAX: usize = 2;
+
+/// The failures of a poll in a row after which its integration counts as failing. One refusal is
+/// enough.
 const FAILING_POLLS: u32 = 2;
 
 /// The polls in flight, and the results that affect later ones.
@@ -56,19 +62,32 @@ pub(super) struct Polls {
     next_round: Option<(Instant, u64)>,
     running: BTreeMap<DeliveryId, (Subject, Demand)>,
     cursors: BTreeMap<Subject, String>,
-    failures: BTreeMap<Subject, u32>,
+    /// The polls of this round to serial services that have not started.
+    queue: VecDeque<(Subject, Demand)>,
+    pub(super) backoff: Backoff,
     /// The integrations that were reported as failing, with the subjects that fail.
     failing: BTreeMap<IntegrationKey, BTreeSet<Subject>>,
-    /// The end of each account's rate limit.
-    pauses: BTreeMap<u64, Instant>,
 }
 
 /// One poll, which several messages may need.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Subject {
-    account: u64,
-    query: Query,
+pub(super) struct Subject {
+    pub(super) account: u64,
+    pub(super) query: Query,
     origin: u64,
+}
+
+impl Subject {
+    fn new(integration: &Integration, query: Query) -> Option<Self> {
+        let follower = integration.kind.follower()?;
+        let (account, origin) = (hash_of(&follower.account()), hash_of(&follower.origin()));
+        Some(Self { account, query, origin })
+    }
+
+    /// Returns the account, and its sender, channel or room.
+    pub(super) const fn destination(&self) -> (u64, u64) {
+        (self.account, self.origin)
+    }
 }
 
 /// The reason for a poll.
@@ -79,6 +98,14 @@ struct Demand {
     /// Newest first, with their states before the poll. A receiver test has none.
     messages: Vec<(MessageId, Replies)>,
     priority: Priority,
+    /// Whether a user waits for it, so that it does not back off.
+    is_for_test: bool,
+}
+
+impl Demand {
+    fn abilities(&self) -> Abilities {
+        self.integration.kind.follower().map(|it| it.abilities()).unwrap_or_default()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,9 +127,9 @@ impl Demands {
         (query, priority): (Query, Priority),
         message: Option<(MessageId, Replies)>,
     ) {
-        let Some(follower) = integration.kind.follower() else { return };
-        let (account, origin) = (hash_of(&follower.account()), hash_of(&follower.origin()));
-        let demand = self.0.entry(Subject { account, query, origin }).or_insert_with(|| Demand {
+        let Some(subject) = Subject::new(integration, query) else { return };
+        let demand = self.0.entry(subject).or_insert_with(|| Demand {
+            is_for_test: message.is_none(),
             integration: integration.clone(),
             slots: BTreeSet::new(),
             messages: Vec::new(),
@@ -132,32 +159,35 @@ impl Notifier {
             return self.following.wake_at(at);
         }
         polls.next_round = None;
-        self.tests
-            .expire_receipts(Some(now.instant))
-            .into_iter()
-            .for_each(|it| self.report_test(it));
+        self.tests.expire_polls(Some(now.instant)).into_iter().for_each(|it| self.report_test(it));
         let Demands(mut demands) = self.demands(cx, round);
+        let is_needed = !demands.is_empty();
+        self.following.codes.retain(|_, (_, until)| now.instant < *until);
+        self.following.postponed.retain(|it, _| cx.records.messages().get(*it).is_some());
         let polls = &mut self.following.polls;
         polls.cursors.retain(|it, _| demands.contains_key(it));
-        polls.failures.retain(|it, _| demands.contains_key(it));
-        polls.pauses.retain(|_, until| now.instant < *until);
-        self.following.codes.retain(|_, (_, until)| now.instant < *until);
-        for subject in polls.select(&demands, round) {
-            if let Some(demand) = demands.remove(&subject) {
-                self.start_poll(cx, ids, subject, demand);
+        polls.backoff.retain(now.instant, &demands);
+        let left_over = BTreeSet::from_iter(polls.queue.drain(..).map(|it| it.0));
+        let mut selected = polls.select(now.instant, &demands, round);
+        selected.sort_by_key(|it| !left_over.contains(it));
+        for (subject, demand) in selected.iter().filter_map(|it| demands.remove_entry(it)) {
+            match demand.abilities().is_serial {
+                true => self.following.polls.queue.push_back((subject, demand)),
+                false => self.start_poll(cx, ids, subject, demand),
             }
         }
+        self.start_serial_poll(cx, ids);
         self.report_recoveries();
         let is_idle = self.following.polls.running.is_empty() && self.following.codes.is_empty();
-        if !is_idle || !demands.is_empty() || !cx.records.messages().is_empty() {
+        if !is_idle || is_needed || !cx.records.messages().is_empty() {
             self.schedule_round(now);
         }
     }
 
     fn demands(&mut self, cx: &mut Context<'_>, round: u64) -> Demands {
         let (now, config, mut demands) = (cx.state.now.wall, cx.state.config, Demands::default());
-        for (plan, reference) in self.tests.awaited_receipts() {
-            let query = (Query::Receipt(reference.clone()), Priority::First);
+        for (plan, query) in self.tests.awaited_polls() {
+            let query = (query.clone(), Priority::First);
             demands.add((&plan.log_key.receiver, &plan.integration), query, None);
         }
         // A peer may know that a reply was used, or that its firing has ended.
@@ -205,6 +235,26 @@ impl Notifier {
         demands
     }
 
+    /// Starts the next poll of the queue, unless that would be one request too many.
+    fn start_serial_poll(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
+        let (now, polls) = (cx.state.now.instant, &mut self.following.polls);
+        polls
+            .queue
+            .retain(|(subject, demand)| polls.backoff.allows(now, subject, demand.is_for_test));
+        let Some(service) = polls.queue.front().map(|it| it.1.integration.name) else { return };
+        let is_request = |id: &DeliveryId| {
+            self.deliveries.is_in_attempt(*id)
+                && self.deliveries.plan(*id).is_some_and(|it| it.integration.name == service)
+        };
+        if polls.running.values().all(|it| it.1.integration.name != service)
+            && self.deliveries.ids().filter(is_request).count() < SERIAL_REQUESTS_MAX
+            && let Some((subject, demand)) = polls.queue.pop_front()
+        {
+            polls.backoff.on_serial_start(now, &subject);
+            self.start_poll(cx, ids, subject, demand);
+        }
+    }
+
     fn start_poll(
         &mut self,
         cx: &mut Context<'_>,
@@ -235,13 +285,46 @@ impl Notifier {
     pub(in crate::engine::notifier) fn on_polled(
         &mut self,
         cx: &mut Context<'_>,
+        ids: &mut Ids,
         id: DeliveryId,
         Polled { findings, outcome }: Polled,
     ) {
         let Some((subject, demand)) = self.following.polls.running.remove(&id) else { return };
-        if let Query::Receipt(reference) = &subject.query {
-            let calls = self.tests.on_receipt(reference, &findings.status);
-            calls.into_iter().for_each(|it| self.report_test(it));
+        let error = describe_failure(&subject.query, &outcome);
+        let is_refused = matches!(outcome, Outcome::Fail { .. });
+        let is_own = |it: &Integration, query: &Query| {
+            Subject::new(it, query.clone()).is_some_and(|it| it == subject)
+        };
+        let calls = self.tests.on_polled(is_own, &findings.status, error.as_deref(), is_refused);
+        calls.into_iter().for_each(|it| self.report_test(it));
+        self.apply_findings(cx, (&subject, &demand), &findings, error.is_none());
+
+        let polls = &mut self.following.polls;
+        polls.cursors.extend(findings.cursor.map(|it| (subject.clone(), it)));
+        polls.backoff.record(cx.state.now.instant, &subject, &outcome);
+        let has_failed_again = polls.backoff.failures(&subject) >= FAILING_POLLS
+            || error.is_some() && polls.backoff.is_persistently_limited(&subject);
+        let is_failing = (is_refused || has_failed_again)
+            && findings.status != Status::Gone
+            && !demand.messages.is_empty();
+        for slot in demand.slots.into_iter().filter(|_| is_failing) {
+            polls.failing.entry(slot.clone()).or_default().insert(subject.clone());
+            let error = error.as_deref().map(Arc::from);
+            self.reports.push_back(Report::Checked((slot, Check::Polls, error).into()));
+        }
+        self.report_recoveries();
+        self.start_serial_poll(cx, ids);
+    }
+
+    fn apply_findings(
+        &mut self,
+        cx: &mut Context<'_>,
+        (subject, demand): (&Subject, &Demand),
+        findings: &Findings,
+        is_complete: bool,
+    ) {
+        if subject.query == Query::Inbox && !demand.messages.is_empty() {
+            return self.on_inbox(cx, subject.origin, &findings.replies);
         }
         let is_limited =
             demand.slots.iter().any(|it| cx.state.config.limit(&it.receiver).is_some());
@@ -257,50 +340,18 @@ impl Notifier {
                 }
                 (Query::Receipt(_), _) => {}
                 (_, Status::Gone) => replies::advance(cx, id, Replies::Closed),
-                _ if before != Replies::Unchecked => {
-                    self.on_replies(cx, id, &findings.replies, subject.query == Query::Inbox);
+                (Query::Replies(_), _) => {
+                    self.on_reactions(cx, (id, before), &findings.replies, is_complete);
                 }
-                _ if !findings.replies.is_empty() => replies::advance(cx, id, Replies::Closed),
-                _ if outcome == Outcome::Delivered => replies::advance(cx, id, Replies::Awaited),
-                _ => {}
+                (Query::Cancel(_) | Query::Inbox, _) => {}
             }
-        }
-        self.following.polls.cursors.extend(findings.cursor.map(|it| (subject.clone(), it)));
-        self.record_outcome(cx.state.now.instant, subject, demand, outcome);
-    }
-
-    fn record_outcome(&mut self, now: Instant, subject: Subject, demand: Demand, outcome: Outcome) {
-        let polls = &mut self.following.polls;
-        let error = match outcome {
-            Outcome::Delivered => {
-                polls.failures.remove(&subject);
-                return self.report_recoveries();
-            }
-            Outcome::Retry { error, cause, retry_after } => {
-                let pause = retry_after.or((cause == Cause::RateLimited).then_some(ROUND * 2));
-                polls.pauses.extend(pause.map(|it| (subject.account, now + it)));
-                error
-            }
-            Outcome::Fail { error, .. } => error,
-        };
-        let failures = polls.failures.entry(subject.clone()).or_default();
-        *failures = failures.saturating_add(1);
-        let operation = match subject.query {
-            Query::Cancel(_) => "cancel the retries of a message",
-            Query::Receipt(_) => "poll for a receipt",
-            Query::Inbox | Query::Replies(_) => "poll for replies",
-        };
-        for slot in demand.slots.into_iter().filter(|_| *failures >= FAILING_POLLS) {
-            polls.failing.entry(slot.clone()).or_default().insert(subject.clone());
-            let error = Some(format!("cannot {operation}: {error}").into());
-            self.reports.push_back(Report::Checked((slot, Check::Polls, error).into()));
         }
     }
 
     fn report_recoveries(&mut self) {
-        let Polls { failing, failures, .. } = &mut self.following.polls;
+        let Polls { failing, backoff, .. } = &mut self.following.polls;
         let recovered = failing.extract_if(.., |_, subjects| {
-            subjects.retain(|it| failures.contains_key(it));
+            subjects.retain(|it| backoff.failures(it) > 0);
             subjects.is_empty()
         });
         self.reports.extend(recovered.map(|it| Report::Checked((it.0, Check::Polls, None).into())));
@@ -311,22 +362,29 @@ impl Notifier {
         for id in core::mem::take(&mut self.following.polls.running).into_keys() {
             self.deliveries.cancel(now, id);
         }
-        self.tests.expire_receipts(None).into_iter().for_each(|it| self.report_test(it));
+        self.following.polls.queue.clear();
+        self.tests.expire_polls(None).into_iter().for_each(|it| self.report_test(it));
         self.stop_notices();
     }
 }
 
 impl Polls {
     /// Selects the polls of a round within the limits of their accounts.
-    fn select(&self, demands: &BTreeMap<Subject, Demand>, round: u64) -> Vec<Subject> {
+    fn select(
+        &self,
+        now: Instant,
+        demands: &BTreeMap<Subject, Demand>,
+        round: u64,
+    ) -> Vec<Subject> {
         let running: BTreeSet<&Subject> = self.running.values().map(|it| &it.0).collect();
         let mut accounts = BTreeMap::<u64, (usize, [Vec<&Subject>; 3])>::new();
         for (subject, demand) in demands {
-            let is_held = running.contains(subject) || self.pauses.contains_key(&subject.account);
-            let follower = demand.integration.kind.follower();
-            if let Some(it) = follower.filter(|_| !is_held && demand.priority != Priority::NotNow) {
+            if demand.priority != Priority::NotNow
+                && !running.contains(subject)
+                && self.backoff.allows(now, subject, demand.is_for_test)
+            {
                 let (budget, lists) = accounts.entry(subject.account).or_default();
-                *budget = it.abilities().polls_per_minute * ROUND.as_secs() as usize / 60;
+                *budget = demand.abilities().polls_per_minute * ROUND.as_secs() as usize / 60;
                 lists[demand.priority as usize].push(subject);
             }
         }
@@ -340,8 +398,20 @@ impl Polls {
                 budget -= count;
             }
         }
+        let mut probed = BTreeSet::new();
+        selected.retain(|it| !self.backoff.is_refused(it) || probed.insert(it.destination()));
         rotate(&selected, POLLS_MAX.saturating_sub(running.len()), round).cloned().collect()
     }
+}
+
+fn describe_failure(query: &Query, outcome: &Outcome) -> Option<String> {
+    let (Outcome::Retry { error, .. } | Outcome::Fail { error, .. }) = outcome else { return None };
+    let operation = match query {
+        Query::Cancel(_) => "cancel the retries of a message",
+        Query::Receipt(_) => "poll for a receipt",
+        Query::Inbox | Query::Replies(_) => "poll for replies",
+    };
+    Some(format!("cannot {operation}: {error}"))
 }
 
 /// Returns up to `count` items, after those of the round before. The start drifts, so that no item

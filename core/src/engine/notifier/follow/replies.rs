@@ -1,12 +1,10 @@
 //! Replies: the codes in messages, and the acknowledgements that replies create.
+//!
+//! A reply covers the alerts of its message that still fire, unless a flush has found them resolved
+//! since. It counts once.
 
 use alloc::{
-    boxed::Box,
-    collections::BTreeMap,
-    format,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
+    boxed::Box, collections::BTreeMap, format, string::ToString as _, sync::Arc, vec::Vec,
 };
 use core::time::Duration;
 
@@ -19,17 +17,21 @@ use crate::{
         access::{ACKNOWLEDGE, describe},
         context::Context,
         naming::integration_id_of,
+        notification_log::is_outside,
         notifier::{Notifier, Report},
         on_call::acknowledge,
     },
-    hash::{xxh64, xxh64_seeded},
-    history::audit::{AuditRecord, Outcome},
+    hash::{Fingerprint, xxh64, xxh64_seeded},
+    history::{
+        audit::{AuditRecord, Outcome},
+        detail::IgnoredReply,
+    },
     label::{Matcher, Matchers, Op},
-    nflog::notified::CLOCK_SKEW_MAX,
+    nflog::Key,
     notify::follow::Reply,
     on_call::{
         AcknowledgementDraft,
-        message::{Message, MessageId, Replies},
+        message::{IgnoreReason, Message, MessageId, Replies},
     },
 };
 
@@ -43,6 +45,27 @@ const CODE_TRIES_MAX: u64 = 16;
 /// describe it, so the others are left out.
 const MATCHERS_MAX: usize = 16;
 const MATCHER_BYTES_MAX: usize = 200;
+
+/// How long a reply waits for alerts that this member lacks: a peer may have them, and Prometheus
+/// sends them again within a minute.
+const MISSING_ALERTS_WAIT: Duration = Duration::from_secs(90);
+
+/// A reply that has created an acknowledgement.
+#[derive(Debug)]
+pub(in crate::engine) struct AcceptedReply {
+    pub(in crate::engine) receiver: Arc<str>,
+    pub(in crate::engine) id: Arc<str>,
+    pub(in crate::engine) alerts: Vec<Fingerprint>,
+}
+
+/// The result of a reply to one message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    Accepted,
+    /// Its alerts are not established yet, so a later poll reads it again.
+    Postponed,
+    Ignored(IgnoreReason),
+}
 
 impl Notifier {
     /// Returns a code that no other recent message has, if a reply to this one needs it.
@@ -64,66 +87,183 @@ impl Notifier {
         let reserved = &mut self.following.codes;
         let code = codes.find(|code| match reserved.get(code) {
             Some((owner, _)) => *owner == seed,
-            None => !cx.records.has_reply_code(*code),
+            None => cx.records.with_reply_code(*code).next().is_none(),
         })?;
         reserved.insert(code, (seed, cx.state.now.instant + CODE_RESERVED_FOR));
         self.schedule_round(cx.state.now);
         Some(code.to_string().into())
     }
 
-    /// Acknowledges the firings of a message if one of the replies, newest first, is meant for it.
-    pub(super) fn on_replies(
+    /// Handles the reactions to a message, newest first. `before` is its state before the poll, and
+    /// `is_complete` says that the poll has read them all.
+    pub(super) fn on_reactions(
+        &mut self,
+        cx: &mut Context<'_>,
+        (id, before): (MessageId, Replies),
+        replies: &[Reply],
+        is_complete: bool,
+    ) {
+        let message = cx.records.messages().get(id).filter(|it| it.replies <= Replies::Awaited);
+        let Some(message) = message.cloned() else { return };
+        let answer = match (replies.last(), before) {
+            (None, Replies::Unchecked) if is_complete => return on_edit_checked(cx, id, &message),
+            (None, _) => return,
+            (Some(_), Replies::Unchecked) => Answer::Ignored(IgnoreReason::BeforeEdit),
+            (Some(reply), _) => self.answer(cx, id, reply),
+        };
+        if let (Answer::Ignored(reason), Some(reply)) = (answer, replies.last()) {
+            let alerts = message.alerts.iter().map(|it| it.0);
+            let open = alerts.filter(|it| !is_acknowledged(cx, *it)).collect::<Vec<_>>();
+            // An edit keeps the mark that has acknowledged the alerts.
+            if !open.is_empty() {
+                self.report_ignored(cx, &message.key, reply, reason, open);
+            }
+            advance(cx, id, Replies::Closed);
+        }
+    }
+
+    /// Acknowledges the firings of the message that a reply is meant for.
+    pub(super) fn answer(&mut self, cx: &mut Context<'_>, id: MessageId, reply: &Reply) -> Answer {
+        let (now, config) = (cx.state.now.instant, cx.state.config);
+        let message = cx.records.messages().get(id).filter(|it| {
+            it.replies == Replies::Awaited
+                && config.takes_replies(&it.key.receiver)
+                && cx.records.acknowledgements().get(&id.acknowledgement()).is_none()
+        });
+        let Some(message) = message.cloned() else { return Answer::Ignored(why_closed(cx, id)) };
+        let (is_missing, may_flap) = doubts(cx, id, &message);
+        if is_missing
+            && now < *self.following.postponed.entry(id).or_insert(now) + MISSING_ALERTS_WAIT
+        {
+            return Answer::Postponed;
+        }
+        let is_open = unanswered(cx, id, &message).next().is_some();
+        let answer = match is_open {
+            true => self.acknowledge_message(cx, id, &message, reply),
+            false if may_flap => return Answer::Postponed,
+            false if is_missing => return Answer::Ignored(IgnoreReason::UnknownAlerts),
+            false if is_answered(cx, id, &message) => Answer::Ignored(IgnoreReason::Acknowledged),
+            false => Answer::Ignored(IgnoreReason::Resolved),
+        };
+        advance(cx, id, Replies::Closed);
+        answer
+    }
+
+    fn acknowledge_message(
         &mut self,
         cx: &mut Context<'_>,
         id: MessageId,
-        replies: &[Reply],
-        needs_code: bool,
-    ) {
-        let (now, config, new_id) = (cx.state.now.wall, cx.state.config, id.acknowledgement());
-        let Some(message) = cx.records.messages().get(id).cloned() else { return };
-        let is_meant = |reply: &&Reply| {
-            !needs_code
-                || id.code() != 0
-                    && reply.codes.contains(&id.code())
-                    && message.copies.iter().any(|it| it.to == reply.from)
-                    && reply.at.is_none_or(|at| at + CLOCK_SKEW_MAX >= message.as_of)
-        };
-        let Some(reply) = replies.iter().rfind(is_meant) else { return };
-        if message.replies != Replies::Awaited || !config.takes_replies(&message.key.receiver) {
-            return;
-        }
-        let alerts = Vec::from_iter(unanswered(cx, id, &message));
+        message: &Message,
+        reply: &Reply,
+    ) -> Answer {
+        let (now, config, key) = (cx.state.now.wall, cx.state.config, &message.key);
+        let alerts = Vec::from_iter(unanswered(cx, id, message));
         let alerts: Vec<_> = alerts.into_iter().map(|it| cx.state.alert(it)).collect();
-        if !alerts.is_empty() && cx.records.acknowledgements().get(&new_id).is_none() {
-            let via = format!("{}/{}", message.key.receiver, integration_id_of(&message.key));
-            let owner = config.extensions().schedules.owner(&message.key.receiver);
-            let (author, comment) = (
-                owner.map_or_else(|| author(config, reply), |it| it.to_string()),
-                format!("Reply to {via}"),
-            );
-            let sets = [matchers(&alerts)].into();
-            let draft = AcknowledgementDraft::new(sets, (*author).into(), comment.into(), None);
-            let object = describe(&new_id, &draft.matcher_sets);
-            let mut audit = AuditRecord::new(Some(&author), via, ACKNOWLEDGE, &object);
-            match acknowledge::store(now, (new_id, &draft), alerts.into_iter(), config, cx.records)
-            {
-                Ok(new) => audit.facts.ends_at = Some(new.ends_at),
-                Err(error) => audit = audit.ended(Outcome::Failed, &error.to_string()),
+        let (id, via) =
+            (id.acknowledgement(), format!("{}/{}", key.receiver, integration_id_of(key)));
+        let (author, comment) = (author(config, key, reply), format!("Reply to {via}"));
+        let sets = [matchers(&alerts)].into();
+        let draft = AcknowledgementDraft::new(sets, author.clone(), comment.into(), None);
+        let mut audit =
+            AuditRecord::new(Some(&author), via, ACKNOWLEDGE, &describe(&id, &draft.matcher_sets));
+        let stored = acknowledge::store(
+            now,
+            (id.clone(), &draft),
+            alerts.iter().copied(),
+            config,
+            cx.records,
+        );
+        let answer = match stored {
+            Ok(new) => {
+                audit.facts.ends_at = Some(new.ends_at);
+                let alerts = alerts.iter().map(|it| it.fingerprint).collect();
+                let accepted = AcceptedReply { receiver: key.receiver.clone(), id, alerts };
+                self.reports.push_back(Report::ReplyAccepted(Box::new(accepted)));
+                Answer::Accepted
             }
-            self.reports.push_back(Report::Replied(Box::new(audit)));
-        }
+            Err(error) => {
+                audit = audit.ended(Outcome::Failed, &error.to_string());
+                Answer::Ignored(IgnoreReason::Failed)
+            }
+        };
+        self.reports.push_back(Report::Audited(Box::new(audit)));
+        answer
+    }
+
+    /// Says in the log, and in the timelines of some alerts, that a reply has acknowledged nothing.
+    pub(super) fn report_ignored(
+        &mut self,
+        cx: &Context<'_>,
+        key: &Key,
+        reply: &Reply,
+        reason: IgnoreReason,
+        alerts: Vec<u64>,
+    ) {
+        self.reports.push_back(Report::ReplyIgnored(Box::new(IgnoredReply {
+            author: author(cx.state.config, key, reply),
+            receiver: key.receiver.clone(),
+            integration: integration_id_of(key).to_string().into(),
+            alerts,
+            reason,
+        })));
+    }
+}
+
+/// Takes an edited message that has no check mark. A later mark is for this text only.
+fn on_edit_checked(cx: &mut Context<'_>, id: MessageId, edit: &Message) {
+    advance(cx, id, Replies::Awaited);
+    let is_replaced = |it: &Message| {
+        it.as_of < edit.as_of && it.origin == edit.origin && it.copies == edit.copies
+    };
+    let replaced = cx.records.messages().iter().filter(|it| is_replaced(it.1));
+    for id in Vec::from_iter(replaced.map(|it| it.0)) {
         advance(cx, id, Replies::Closed);
     }
 }
 
-/// Returns the name under which a reply is recorded. Every reader sees it, so access rules mask
-/// most of a phone number.
-fn author(config: &Config, reply: &Reply) -> String {
+/// Returns whether this member lacks an open alert of a message, and whether one has resolved since
+/// the last flush, and so may fire again without a new message.
+fn doubts(cx: &Context<'_>, id: MessageId, message: &Message) -> (bool, bool) {
+    let (now, id) = (cx.state.now.wall, id.acknowledgement());
+    let open =
+        message.alerts.iter().filter(|it| !has_ended(cx, &id, it.0) && !is_acknowledged(cx, it.0));
+    let stored = open.map(|it| cx.state.alerts.find_hashed(Fingerprint(it.1), it.0));
+    let may_flap = |it: &alert::Entry| it.alert.is_resolved(now) && !is_outside(now, it);
+    (stored.clone().any(|it| it.is_none()), stored.flatten().any(|it| may_flap(cx.state.alert(it))))
+}
+
+/// Returns why a message takes no more replies.
+fn why_closed(cx: &Context<'_>, id: MessageId) -> IgnoreReason {
+    let (alerts, id) = (alerts_of(cx, id), id.acknowledgement());
+    match alerts.iter().find(|it| !is_acknowledged(cx, **it)) {
+        _ if alerts.is_empty() => IgnoreReason::Closed,
+        None => IgnoreReason::Acknowledged,
+        Some(_) if alerts.iter().all(|it| has_ended(cx, &id, *it)) => IgnoreReason::Resolved,
+        Some(_) => IgnoreReason::Closed,
+    }
+}
+
+/// Returns the alerts of a message, as far as its records still have them.
+pub(super) fn alerts_of(cx: &Context<'_>, id: MessageId) -> Vec<u64> {
+    match cx.records.messages().get(id) {
+        Some(message) => message.alerts.iter().map(|it| it.0).collect(),
+        None => cx.records.acknowledgements().alerts_of(&id.acknowledgement()).collect(),
+    }
+}
+
+/// Returns the name under which a reply is recorded. Every reader sees it, so most of a phone
+/// number is masked under access rules, and if it comes from an environment variable.
+pub(super) fn author(config: &Config, key: &Key, reply: &Reply) -> Arc<str> {
+    if let Some(owner) = config.extensions().schedules.owner(&key.receiver) {
+        return owner.clone();
+    }
     let name = printable(&reply.from);
-    match name.strip_prefix('+').filter(|it| it.is_ascii() && config.access_rules().is_some()) {
+    let is_masked = config.access_rules().is_some() || config.expanded.hide(&name) != name;
+    match name.strip_prefix('+').filter(|it| it.is_ascii() && is_masked) {
         Some(digits) => format!("phone ending in {}", &digits[digits.len().saturating_sub(4)..]),
         None => name,
     }
+    .into()
 }
 
 /// Returns matchers for the labels that some alerts share.

@@ -120,7 +120,16 @@ fn is_handed_over(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> 
             .filter(|it| **it != message.key.receiver)
             .any(|it| keys.iter().any(|key| is_paged(it, key.clone())))
     };
+    // A member that has missed some posts counts from later, and finds no step due either.
+    let is_same_shift = || {
+        let duties = due::routes(cx, alert).flat_map(|it| schedule.on_call_receivers(&it.receiver));
+        let selects =
+            |duty, at| schedule.roster().selected(duty, at).any(|it| *it == message.key.receiver);
+        let own = Vec::from_iter(duties.filter(|it| selects(it, message.as_of)));
+        !own.is_empty() && own.iter().all(|it| selects(it, now))
+    };
     !schedule.schedules.is_empty()
+        && !is_same_shift()
         && due::last_page(cx, alert, &message.key.receiver, &(now..now)).is_none()
         && due::routes(cx, alert).any(has_successor)
 }
