@@ -2,6 +2,7 @@
 //!
 //! Rule numbers are those of docs/DELIVERY.md. The checker uses nothing from `campana-core`.
 
+mod answers;
 mod comparison;
 mod deadline;
 mod delivery;
@@ -17,14 +18,15 @@ mod limit;
 mod memory;
 mod muting;
 mod operation;
-mod phone;
+mod receipts;
 mod resolution;
 mod withdrawal;
 
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 15] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 16] = [
+    answers::check,
     comparison::check,
     delivery::check,
     duplicates::check,
@@ -37,7 +39,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 15] = [
     limit::check,
     memory::check,
     muting::check,
-    phone::check,
+    receipts::check,
     resolution::check,
     withdrawal::check,
 ];

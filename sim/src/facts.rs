@@ -16,7 +16,9 @@ pub(crate) use self::{cluster::Cluster, duty::Duty, firing::Firing};
 use crate::{
     rules,
     run::Run,
-    schedule::{Alert, Attempt, Layout, Medium, Response, Role, Schedule, Settings, Span, Times},
+    schedule::{
+        Alert, Attempt, Form, Layout, Medium, Response, Role, Schedule, Settings, Span, Times,
+    },
 };
 
 /// The time that a node may need between a decision and its request, including a journal write.
@@ -206,7 +208,9 @@ impl<'a> Facts<'a> {
                 self.flush_timeout() + attempt.member as f64 * self.settings.peer_timeout
             }
         };
-        let at = attempt.at + wait + self.schedule.latency;
+        // A chat message is followed by its copy in the thread.
+        let trips = if attempt.thread.is_some() { 3.0 } else { 1.0 };
+        let at = attempt.at + wait + trips * self.schedule.latency;
         self.cluster.paused[attempt.member].around(at).map_or(at, |it| it.until)
     }
 
@@ -240,6 +244,38 @@ impl<'a> Facts<'a> {
     pub(crate) fn regrouping(&self, webhook: usize) -> Times {
         let is_affected = !self.role(webhook).is_in_rota();
         if is_affected { self.cluster.regrouping.clone() } else { Times::default() }
+    }
+
+    /// Returns whether all members, their links and the polls work throughout a period.
+    pub(crate) fn is_calm(&self, span: Span) -> bool {
+        let (schedule, cluster) = (self.schedule, &self.cluster);
+        let (members, around) = (0..schedule.members, span.widened(3.0 * rules::POLL_ROUND, 0.0));
+        let works = |member: usize| {
+            cluster.ready[member].covers(span)
+                && members.clone().all(|peer| cluster.is_connected(member, peer, around))
+        };
+        let gossip_max = rules::POLL_ROUND.min(self.settings.peer_timeout);
+        // The wait after refused polls doubles, so it is about as long as they have lasted.
+        let mut faults = schedule.poll_faults.iter().map(|it| it.widened(0.0, it.length()));
+        members.clone().all(works)
+            && (schedule.members == 1 || cluster.gossip_time(span.from) < gossip_max)
+            && !faults.any(|it| it.overlaps(around))
+            && !schedule.clock_steps.iter().any(|it| around.contains(it.0))
+    }
+
+    /// Returns the messages in which a person saw an alert and that they have answered by a time,
+    /// to acknowledge it.
+    pub(crate) fn answered(&self, role: Role, alert: usize, by: f64) -> Vec<&'a Attempt> {
+        let own = self.run.attempts.iter().filter(|it| self.role(it.webhook) == role);
+        let is_answered = |it: &&Attempt| {
+            own.clone().any(|other| {
+                other.answers.iter().filter(|it| it.0 <= by).any(|(at, form)| match form {
+                    Form::OnFirst => it.thread == other.thread && it.at <= *at,
+                    form => form.is_deliberate() && std::ptr::eq(*it, other),
+                })
+            })
+        };
+        own.clone().filter(|it| it.fires(alert)).filter(is_answered).collect()
     }
 
     pub(crate) fn flush_timeout(&self) -> f64 {

@@ -4,7 +4,6 @@ mod alerts;
 mod faults;
 mod flushes;
 mod grid;
-mod phone;
 mod random;
 mod side_paths;
 pub mod workload;

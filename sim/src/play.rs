@@ -1,6 +1,6 @@
 //! The player: runs a [`Schedule`] against simulated campana members.
 
-mod phone;
+mod replies;
 mod requests;
 
 use std::time::Duration;
@@ -54,7 +54,8 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         attempts: fleet.world.receivers().attempts(schedule, &urls),
         silences: requests.silences,
         acknowledgements: requests.acknowledgements,
-        pages: (0..schedule.pages.len()).map(|it| phone::log(&fleet, it)).collect(),
+        replies: replies::logged(&fleet, schedule),
+        notices: fleet.world.receivers().notices(),
         substitute: requests.substitute,
         errors: errors(&fleet),
         flushes: flushes(&fleet),
@@ -127,7 +128,7 @@ fn start(schedule: &Schedule, traces: bool) -> Result<Fleet, String> {
         world.keep_trace_lines();
     }
     world.host_ids().for_each(|id| world.disk_mut(id).delay = seconds(schedule.disk_delay));
-    world.receivers_mut().carrier.faults.clone_from(&schedule.poll_faults);
+    world.receivers_mut().script_phones(schedule);
     world.receivers_mut().set_behaviour("nobody", Behaviour::Refuses);
     for (index, webhook) in schedule.webhooks.iter().enumerate() {
         world.receivers_mut().script(url(schedule, index), Responder::new(webhook.clone()));
@@ -211,9 +212,6 @@ fn errors(fleet: &Fleet) -> Vec<(f64, usize, LoggedError)> {
     let mut errors = Vec::new();
     for (at, member, event) in log(fleet).filter(|it| it.2.level() == Level::Error) {
         let error = match event {
-            LogEvent::NotifyFailed { err, .. } if err.ends_with("status undelivered") => {
-                LoggedError::Undelivered
-            }
             LogEvent::NotifyFailed { .. } => LoggedError::Notification,
             LogEvent::NotifyAbandoned { .. } => LoggedError::Abandoned,
             LogEvent::MaintenanceFailed { .. } | LogEvent::AppendFailed { .. } => LoggedError::Disk,

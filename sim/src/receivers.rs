@@ -42,6 +42,8 @@ pub struct Receivers {
     host_overrides: BTreeMap<(HostId, String), Behaviour>,
     /// Behaviours for requests whose body contains a string: receiver, string and behaviour.
     body_overrides: Vec<(String, String, Behaviour)>,
+    /// The behaviour of the phones' services for polls.
+    poll_override: Option<Behaviour>,
     received: BTreeMap<String, Vec<Received>>,
     attempt_log: AttemptLog,
     phones: Phones,
@@ -75,6 +77,11 @@ impl Receivers {
         self.body_overrides.push((name.to_owned(), text.to_owned(), behaviour));
     }
 
+    /// Overrides the behaviour of the phones' services for polls.
+    pub fn set_behaviour_for_polls(&mut self, behaviour: Behaviour) {
+        self.poll_override = Some(behaviour);
+    }
+
     /// Returns the requests that a receiver got, in order.
     pub fn received(&self, name: &str) -> &[Received] {
         self.received.get(name).map_or(&[], Vec::as_slice)
@@ -94,6 +101,22 @@ impl Receivers {
     /// Lets a webhook of a schedule respond to the requests for a URL.
     pub(crate) fn script(&mut self, url: String, responder: Responder) {
         self.attempt_log.script(url, responder);
+    }
+
+    /// Lets the phones lose messages, answer them and fail polls as a schedule says.
+    pub(crate) fn script_phones(&mut self, schedule: &Schedule) {
+        self.phones.webhooks.clone_from(&schedule.webhooks);
+        self.phones.poll_faults.clone_from(&schedule.poll_faults);
+    }
+
+    /// Returns the time and the webhook of each SMS that is the notice of an acknowledgement.
+    pub(crate) fn notices(&self) -> Vec<(f64, usize)> {
+        let all = self.received("phones").iter().filter_map(|it| {
+            let form = str::from_utf8(&it.body).ok().filter(|it| it.contains("+acknowledged+"))?;
+            let webhook = form.strip_prefix("To=%2B1555")?.get(..7)?.parse().ok()?;
+            Some((it.at.since(START).as_secs_f64(), webhook))
+        });
+        all.collect()
     }
 
     /// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
@@ -116,7 +139,14 @@ impl Receivers {
 
     pub(crate) fn take(&mut self, at: Instant, from: HostId, sent: &Exchange) -> Reaction {
         let second = at.since(START).as_secs_f64();
-        if let Some(body) = self.phones.follow(second, sent) {
+        let (member, index) = (from.0 as usize, self.last_request().map_or(0, |it| it + 1));
+        let is_poll = Phones::is_poll(sent);
+        if !is_poll
+            && let Some(body) = self
+                .phones
+                .follow(second, sent)
+                .or_else(|| self.phones.accept_copy(index, member, sent))
+        {
             self.attempt_log.record(at, from, sent, &Behaviour::responds(200));
             let response = HttpResponse { status: 200, headers: Vec::new(), body: body.into() };
             return Reaction::After(Duration::ZERO, Ok(response));
@@ -126,19 +156,26 @@ impl Receivers {
         let mut body = if to_chat.is_some() { "ok" } else { confirmation(exchange) }.to_owned();
         let name = host_name(exchange.url.expose());
         let scripted = self.attempt_log.scripted(at, from, exchange);
-        let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
+        let fault = is_poll.then(|| self.phones.poll_fault(second)).flatten();
+        let behaviour = scripted
+            .or_else(|| Some(fault.as_ref()?.0.clone()))
+            .or_else(|| self.poll_override.clone().filter(|_| is_poll));
+        let behaviour =
+            behaviour.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
         self.attempt_log.record(at, from, exchange, &behaviour);
-        if let Some(index) = self.last_request()
-            && to_phone.is_some()
-            && behaviour.response().is_success()
-        {
-            body = self.phones.accept(second, index, exchange.url.expose(), sent);
+        match (fault, behaviour.response().is_success()) {
+            (Some((_, text)), _) => body = text.into(),
+            (_, true) if is_poll => body = self.phones.follow(second, sent).unwrap_or_default(),
+            (_, true) if to_phone.is_some() => {
+                body = self.phones.accept(second, index, member, sent)
+            }
+            _ => {}
         }
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
             Behaviour::Responds { status: 200, .. } if name == "carrier" => {
-                return self.carrier.take(second, from.0 as usize, exchange);
+                return self.carrier.take(second, member, exchange);
             }
             Behaviour::Responds { status, headers, after } => (
                 status,
@@ -218,6 +255,7 @@ fn confirmation(exchange: &Exchange) -> &'static str {
         "matrix" => r#"{"event_id":"$1"}"#,
         "ntfy" => r#"{"event":"message"}"#,
         "slack" => "ok",
+        "slack.com" => r#"{"ok":true}"#,
         _ if exchange.url.expose().contains("/Accounts/") => r#"{"status":"queued"}"#,
         _ => "",
     }

@@ -72,6 +72,14 @@ pub const CALL_TIME_MAX: f64 = 90.0;
 /// How long a simulated call lasts.
 pub const CALL_LENGTH: f64 = 20.0;
 
+/// How long the acknowledgement of a reply lasts.
+pub const ACKNOWLEDGEMENT_DURATION: f64 = 8.0 * 3600.0;
+
+/// The time within which a reply acknowledges, and the further wait for alerts that a member lacks.
+pub const REPLY_TIME: f64 = 15.0;
+/// See [`REPLY_TIME`].
+pub const MISSING_ALERTS_WAIT: f64 = 90.0;
+
 /// The length of a round of polls.
 pub const POLL_ROUND: f64 = 6.0;
 

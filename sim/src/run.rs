@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::schedule::{Attempt, Event, PageLog, Response, Schedule};
+use crate::schedule::{Attempt, Event, Response, Role, Schedule};
 
 /// A schedule and everything that the webhooks, the clients and the logs saw of it.
 #[derive(Clone, Debug)]
@@ -18,8 +18,10 @@ pub struct Run<'a> {
     pub silences: Vec<Receipt>,
     /// The result of each acknowledgement of the schedule.
     pub acknowledgements: Vec<Receipt>,
-    /// What happened to each page of the schedule.
-    pub pages: Vec<PageLog>,
+    /// The replies that the members have logged.
+    pub replies: Vec<Reply>,
+    /// The time and the webhook of each SMS that is the notice of an acknowledgement.
+    pub notices: Vec<(f64, usize)>,
     /// The result of the rota's override.
     pub substitute: Receipt,
     /// The log events of level error, each with its time by the member's clock, and the member.
@@ -56,6 +58,21 @@ pub struct Flush {
     pub key: Arc<str>,
 }
 
+/// A reply that a member has read.
+#[derive(Clone, Debug)]
+pub struct Reply {
+    /// Its time by the member's clock.
+    pub at: f64,
+    /// The member.
+    pub member: usize,
+    /// The receiver whose message it answers.
+    pub role: Role,
+    /// The ID of its acknowledgement; empty if it was ignored.
+    pub id: Arc<str>,
+    /// The alerts that it has acknowledged.
+    pub alerts: Vec<usize>,
+}
+
 /// A log event of level error.
 #[derive(Clone, Debug)]
 pub enum LoggedError {
@@ -63,8 +80,6 @@ pub enum LoggedError {
     Notification,
     /// A pending alert was abandoned.
     Abandoned,
-    /// An SMS did not arrive.
-    Undelivered,
     /// A write failed.
     Disk,
     /// Any other event.
@@ -111,13 +126,14 @@ impl Run<'_> {
                     let active = schedule.partitions.iter().filter(|it| it.span.contains(at));
                     format!("partitions: {:?}", Vec::from_iter(active))
                 }
-                Event::Page(_, _, times) if times.from < at && at < times.until => {
-                    continue;
-                }
                 Event::Beat(it) => format!("beat to m{}", it.member),
                 other => format!("{other:?}"),
             };
             lines.push((at, text));
+        }
+        for Reply { at, member, role, alerts, .. } in &self.replies {
+            let labels = Vec::from_iter(alerts.iter().map(|it| schedule.alerts[*it].label()));
+            lines.push((*at, format!("m{member} reads a reply to {role:?} for {labels:?}")));
         }
         let mut last = BTreeMap::new();
         for it in &self.attempts {
@@ -142,6 +158,10 @@ impl Run<'_> {
         }
         text.extend(attempt.is_summary.then_some(" in a summary"));
         text.extend(attempt.rings_until.map(|at| format!(", rings until {at:.3}")));
+        text.extend(attempt.is_lost.then_some(", lost"));
+        text.extend(
+            attempt.answers.iter().map(|(at, it)| format!(", answered at {at:.3} ({it:?})")),
+        );
         match attempt.response {
             Response::Status { code, after, .. } => {
                 format!("{text} ({reason}) {code} in {after:.1} s")

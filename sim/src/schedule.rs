@@ -7,7 +7,6 @@
 mod actions;
 mod config;
 mod faults;
-mod phone;
 mod posts;
 mod rota;
 mod span;
@@ -17,13 +16,14 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
-    config::{Config, Layout, Settings},
+    config::{BEGINS_AT, Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
-    phone::{PHONE_RECEIVERS, PHONE_ROUTE, Page, PageLog},
     posts::{Ending, Sender},
     rota::Rota,
     span::{Span, Times},
-    webhook::{Attempt, Fault, Medium, RateLimit, Responder, Response, Role, Webhook},
+    webhook::{
+        Answer, Attempt, Fault, Form, Medium, RateLimit, Responder, Response, Role, Webhook,
+    },
 };
 
 /// Everything that happens to a cluster from outside. A member that does not run gets no request.
@@ -56,9 +56,7 @@ pub struct Schedule {
     pub acknowledgements: Vec<Acknowledgement>,
     /// The times at which the latest accepted acknowledgement is expired.
     pub withdrawals: Vec<f64>,
-    /// The alerts that are sent by SMS.
-    pub pages: Vec<Page>,
-    /// The periods in which the polls for their receipts and replies fail.
+    /// The periods in which the polls for receipts and replies fail.
     pub poll_faults: Vec<Span>,
     /// An on-call schedule.
     pub rota: Option<Rota>,
@@ -87,8 +85,6 @@ pub struct Schedule {
 pub enum Event<'a> {
     /// Alerts are posted.
     Post(&'a Post),
-    /// A page is posted: the member, its index, and its `startsAt` and `endsAt`.
-    Page(usize, usize, Span),
     /// The rota's override is requested: the member, the person and the period.
     Override(usize, usize, Span),
     /// An outage begins.
@@ -138,11 +134,6 @@ impl Schedule {
         };
         self.posts.iter().for_each(|it| request(it.member, it.at, Event::Post(it)));
         self.beats.iter().for_each(|it| request(it.member, it.at, Event::Beat(it)));
-        for (index, page) in self.pages.iter().enumerate() {
-            for (at, times) in page.firings.into_iter().flat_map(Page::posts) {
-                (0..self.members).for_each(|it| request(it, at, Event::Page(it, index, times)));
-            }
-        }
         if let Some((member, person, span)) = self.rota.as_ref().and_then(|it| it.substitute) {
             request(member, span.from, Event::Override(member, person, span));
         }

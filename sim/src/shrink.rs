@@ -5,7 +5,7 @@ use crate::schedule::{Role, Schedule, Webhook};
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 14] = [
+const REMOVALS: [Removal; 15] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -28,7 +28,8 @@ const REMOVALS: [Removal; 14] = [
         Some(())
     },
     |it, index| remove(&mut it.outages, index),
-    |it, index| remove(&mut it.pages, index),
+    |it, index| remove_nested(it, index, |it| &mut it.answers),
+    |it, index| remove_nested(it, index, |it| &mut it.losses),
     |it, index| remove(&mut it.poll_faults, index),
     |it, index| remove(&mut it.partitions, index),
     |it, index| remove(&mut it.silences, index),
@@ -37,12 +38,7 @@ const REMOVALS: [Removal; 14] = [
     |it, index| remove(&mut it.clock_steps, index),
     |it, index| remove(&mut it.full_disks, index),
     |it, index| remove(&mut it.flags, index),
-    |it, index| {
-        let all = it.webhooks.iter().enumerate();
-        let mut all = all.flat_map(|(at, it)| (0..it.faults.len()).map(move |fault| (at, fault)));
-        let (webhook, fault) = all.nth(index)?;
-        remove(&mut it.webhooks[webhook].faults, fault)
-    },
+    |it, index| remove_nested(it, index, |it| &mut it.faults),
 ];
 
 const SIMPLIFICATIONS: [fn(&mut Schedule); 12] = [
@@ -92,4 +88,19 @@ fn size(schedule: &Schedule) -> usize {
 
 fn remove<T>(items: &mut Vec<T>, index: usize) -> Option<()> {
     (index < items.len()).then(|| drop(items.remove(index)))
+}
+
+/// Removes an item from the lists of all webhooks, taken as one.
+fn remove_nested<T>(
+    schedule: &mut Schedule,
+    mut index: usize,
+    list: fn(&mut Webhook) -> &mut Vec<T>,
+) -> Option<()> {
+    for items in schedule.webhooks.iter_mut().map(list) {
+        match index.checked_sub(items.len()) {
+            Some(rest) => index = rest,
+            None => return remove(items, index),
+        }
+    }
+    None
 }

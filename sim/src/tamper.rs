@@ -151,6 +151,7 @@ fn add(run: &mut Run<'_>, earlier: &Attempt, alert: usize, at: f64) -> Attempt {
         is_answered: true,
         is_summary: false,
         rings_until: None,
+        answers: Vec::new(),
         ..earlier.clone()
     };
     run.attempts.insert(run.attempts.partition_point(|it| it.at < at), added.clone());

@@ -1,7 +1,7 @@
 //! Limits: a process exceeds no limit, and sends a summary at most once a minute. A healthy cluster
 //! sends as few summaries, and its calls to one phone do not overlap (rule 11).
 
-use super::{Findings, phone::is_calm};
+use super::Findings;
 use crate::{
     facts::{Facts, NEVER, State},
     rules,
@@ -53,7 +53,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
 
 /// Returns whether an attempt is for only one of several numbers. One that has missed a message
 /// gets its own retries and summaries.
-fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
+pub(super) fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
     let alert = attempt.alerts().next().expect("a notification has alerts");
     let mut others = facts.other_numbers(attempt.webhook).flat_map(|it| facts.attempts(it, alert));
     let is_shared = |it: &Attempt| {
@@ -66,7 +66,8 @@ fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
 fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
     let role = facts.role(webhook);
     let all = facts.run.attempts.iter().filter(|it| facts.role(it.webhook) == role);
-    let failure = all.clone().find(|it| !it.response.is_success()).map_or(NEVER, |it| it.at);
+    let failure =
+        all.clone().find(|it| !it.response.is_success() || it.is_lost).map_or(NEVER, |it| it.at);
     let own = all.filter(|it| it.webhook == webhook && it.at < failure);
     let is_quick = facts.schedule.webhooks[webhook].response_time
         + facts.cluster.gossip_time(0.0)
@@ -80,7 +81,7 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
                 |it: &State| it.firing.last_post(last.at - facts.lateness()).map(|it| it.fires());
             facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
         };
-        is_calm(facts, span.widened(rules::CALL_WAIT_MAX.min(span.from - 70.0), 0.0))
+        facts.is_calm(span.widened(rules::CALL_WAIT_MAX.min(span.from - 70.0), 0.0))
             && !facts.cluster.reloading[last.member]
                 .overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
             && (first.member == last.member

@@ -23,7 +23,6 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             LoggedError::Disk => {
                 schedule.full_disks.iter().any(|it| it.0 == *member && it.1.overlaps(past))
             }
-            LoggedError::Undelivered => schedule.pages.iter().any(|it| it.status == "undelivered"),
             LoggedError::Other(_) => false,
         };
         found.case("operation: an error has a cause", *at, is_explained, || {

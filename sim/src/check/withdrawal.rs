@@ -1,7 +1,7 @@
 //! Withdrawal: an acknowledgement and the end of a shift end a page in every carrier. They, a mute
 //! and the resolution also stop a message that rings, and nothing else does.
 
-use super::{Findings, deadline::Path, phone::is_calm};
+use super::{Findings, deadline::Path};
 use crate::{
     facts::{Facts, NEVER},
     rules,
@@ -148,13 +148,13 @@ fn rings(facts: &Facts<'_>, (it, first): (&Attempt, usize), until: f64, found: &
     if firing.iter().all(fired)
         && facts.is_confirmed(it)
         && deadline < facts.schedule.end
-        && is_calm(facts, Span::new(since.from, deadline))
+        && facts.is_calm(Span::new(since.from, deadline))
     {
         found.require(
             facts,
             "withdrawal: an ended page stops ringing",
             (it, first),
-            until <= deadline,
+            it.answers.iter().fold(until, |until, pressed| until.min(pressed.0)) <= deadline,
         );
     }
 }

@@ -1,9 +1,10 @@
 //! When an alert is acknowledged at a member: until the acknowledgement or the firing ends.
 
-use super::{Bounds, Cluster, Facts, Firing, NEVER, firing::Update, muted};
+use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING, firing::Update, muted};
 use crate::{
     rules,
-    schedule::{Acknowledgement, Outage, OutageKind, Span, Times},
+    run::Receipt,
+    schedule::{Outage, OutageKind, Span, Times},
 };
 
 /// Returns the facts of an alert by member.
@@ -14,7 +15,7 @@ pub(super) fn of(facts: &Facts<'_>, alert: usize, firing: &[Firing]) -> Vec<Boun
         if !it.selector.matches(&facts.schedule.alerts[alert]) || !own.kept.may.contains(at) {
             continue;
         }
-        let doubts = doubts(facts, alert, firing, it);
+        let doubts = doubts(facts, alert, firing, at);
         let active = muted::active(&facts.cluster, it.member, it.span, receipt);
         for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
             if own.valid.must.contains(at) {
@@ -24,19 +25,46 @@ pub(super) fn of(facts: &Facts<'_>, alert: usize, firing: &[Firing]) -> Vec<Boun
             sum.may = sum.may.or(&active.may.minus(&ended(facts, firing, member, &active.must)));
         }
     }
+    add_replies(facts, alert, firing, &mut all);
     all
 }
 
-/// Returns when some member may have evidence that the acknowledged firing has ended.
-fn doubts(facts: &Facts<'_>, alert: usize, firing: &[Firing], it: &Acknowledgement) -> Times {
+/// Adds the acknowledgements that the members have logged for replies.
+fn add_replies(facts: &Facts<'_>, alert: usize, firing: &[Firing], all: &mut [Bounds]) {
+    let (cluster, replies) = (&facts.cluster, &facts.run.replies);
+    for reply in replies.iter().filter(|it| it.alerts.contains(&alert)) {
+        let read =
+            Span::new(reply.at, reply.at).widened(cluster.skew + 0.01, cluster.skew + PROCESSING);
+        // Of two members that read the same reply, either one's set of alerts may win.
+        let is_confirmed = cluster.running[reply.member].covers(read)
+            && replies.iter().all(|it| it.id != reply.id || it.alerts.contains(&alert));
+        let receipt = Receipt { may_exist: true, is_confirmed, ..Receipt::default() };
+        let span = Span::new(read.until, read.from + rules::ACKNOWLEDGEMENT_DURATION);
+        // It is about the firing of its message.
+        let shown = facts.answered(reply.role, alert, read.until);
+        let since = shown.first().map_or(read.from, |it| facts.decided(it).from);
+        let doubts = doubts(facts, alert, firing, since);
+        let active = muted::active(cluster, reply.member, span, &receipt);
+        for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
+            sum.must = sum.must.or(&active.must.and(&cluster.alive[member]).minus(&doubts));
+            let may = active.may.or(&Times::from_iter([read]));
+            sum.may = sum.may.or(&may.minus(&ended(facts, firing, member, &active.must)));
+        }
+    }
+}
+
+/// Returns when some member may have evidence that the firing `at` a time has ended.
+fn doubts(facts: &Facts<'_>, alert: usize, firing: &[Firing], at: f64) -> Times {
     let (cluster, skew) = (&facts.cluster, 2.0 * facts.cluster.skew);
-    let from = it.span.from - skew - 0.3;
+    let from = at - skew - 0.3;
     let mut resolutions = facts.run.attempts.iter().filter(|it| it.resolved.contains(&alert));
     let notified = resolutions.find(|it| it.at > from).map_or(NEVER, |it| facts.decided(it).from);
     let mut doubts = Vec::new();
     for (member, own) in firing.iter().enumerate() {
         let new_starts = cluster.new_starts(member, own).filter(|it| it.at > from);
         doubts.extend(new_starts.map(|it| Span::new(it.at, NEVER)));
+        let expiries = cluster.late_starts(member, own).filter(|it| it.at > from);
+        doubts.extend(expiries.map(|it| Span::new(it.at, NEVER)));
         for end in own.ends().and(&cluster.alive[member]).iter().filter(|it| it.until > from) {
             let ended_at =
                 own.last_post(end.from).map_or(end.from, |it| it.times.until.min(end.from));
@@ -81,6 +109,30 @@ fn ended(facts: &Facts<'_>, firing: &[Firing], member: usize, active: &Times) ->
 }
 
 impl Cluster<'_> {
+    /// Returns the posts of an alert that a member may not know, which start after it has run for
+    /// their whole validity period. Unless a peer ran throughout, an earlier firing has expired.
+    fn late_starts<'a>(
+        &'a self,
+        member: usize,
+        firing: &'a Firing,
+    ) -> impl Iterator<Item = &'a Update> {
+        firing.posts.iter().filter(move |it| {
+            let Some(run) = self.running[member].around(it.at) else { return false };
+            let start = if it.has_start { it.times.from.min(it.at) } else { it.at };
+            let since = Span::new(run.from, it.at);
+            let has_stayed = |peer: usize| {
+                peer != member
+                    && self.running[peer].covers(since)
+                    && self.is_connected(member, peer, since)
+            };
+            it.fires()
+                && !firing.kept.must.contains(it.at - 0.001)
+                && start - (it.times.until - it.at) + 2.0 * self.skew >= run.from
+                && self.schedule.members > 1
+                && !(0..self.schedule.members).any(has_stayed)
+        })
+    }
+
     /// Returns the posts that may begin a new firing by their `startsAt` alone: the first after an
     /// outage, if its start is later than the last known post and no peer was there throughout.
     pub(crate) fn new_starts<'a>(

@@ -1,14 +1,14 @@
 //! The features and faults that any profile can draw on top of its own: an on-call schedule with
-//! its phones and fallbacks, flaps, crash loops and long outages.
+//! its phones, answers and fallbacks, flaps, crash loops and long outages.
 //!
 //! Each draws from a stream of its own, so that the rest of a schedule does not depend on it.
 
-use super::{Bounds, FaultKind, phone};
+use super::{Bounds, FaultKind};
 use crate::{
     SimRng, rules,
     schedule::{
-        Acknowledgement, Alert, Fault, Medium, Outage, OutageKind, Response, Role, Rota, Schedule,
-        Selector, Sender, Span, Webhook,
+        Acknowledgement, Alert, Answer, Fault, Form, Medium, Outage, OutageKind, Response, Role,
+        Rota, Schedule, Selector, Sender, Span, Webhook,
     },
 };
 
@@ -31,7 +31,7 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedul
         (0.7 * may_fail(FaultKind::Receivers), |it| it.channel_outages()),
         (0.04 * may_fail(FaultKind::Receivers), |it| it.long_outage()),
         (0.1 * may_fail(FaultKind::Crashes), |it| it.crash_loop()),
-        (rota.min(1.0 / 3.0), |it| phone::add(it.schedule, &mut it.rng, it.active)),
+        (0.6, |it| it.answers()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
@@ -103,6 +103,40 @@ impl Drawing<'_> {
             let span = self.period(&[60.0, 200.0]).widened(-100.0, 100.0);
             let selector = Selector::Group(group);
             self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
+        }
+    }
+
+    /// Lets the people answer, loses some SMS, and lets polls fail.
+    fn answers(&mut self) {
+        for index in 0..self.schedule.webhooks.len() {
+            let mut it = self.schedule.webhooks[index].clone();
+            let forms: &[Form] = match it.medium {
+                _ if !matches!(it.role, Role::Person(_)) => continue,
+                Medium::Call => continue,
+                Medium::Push => &[Form::Plain],
+                Medium::Sms => {
+                    &[Form::Plain, Form::Plain, Form::Like, Form::Dislike, Form::Stranger]
+                }
+                Medium::Webhook if self.rng.happens(0.5) => continue,
+                Medium::Webhook | Medium::Chat => {
+                    it.medium = Medium::Chat;
+                    &[Form::Plain, Form::OnFirst, Form::OnFirst]
+                }
+            };
+            for _ in 0..self.below(6) {
+                let (message, form) =
+                    (*self.rng.pick(&[0, 0, 1, 1, 2, 3, 5, 8]), *self.rng.pick(forms));
+                let after = *self.rng.pick(&[2.0, 8.0, 30.0, 100.0, 260.0]);
+                it.answers.push(Answer { message, after, form });
+            }
+            if it.medium == Medium::Sms && self.rng.happens(0.4) {
+                it.losses.push(self.period(&[40.0, 150.0, 600.0]));
+            }
+            self.schedule.webhooks[index] = it;
+        }
+        for _ in 0..self.below(3) * usize::from(self.schedule.rota.is_some()) {
+            let span = self.period(&[7.0, 30.0, 120.0]);
+            self.schedule.poll_faults.push(span);
         }
     }
 

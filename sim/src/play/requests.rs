@@ -105,17 +105,10 @@ impl<'a> Requests<'a> {
             id.into_iter().for_each(|id| body["id"] = id.into());
             post(it.member, "silences", body)
         };
-        let alert = |member, labels: Value, times: Span| {
-            let [start, end] = [times.from, times.until].map(|at| fleet.stamp(START, at));
-            post(member, "alerts", json!([{"labels": labels, "startsAt": start, "endsAt": end}]))
-        };
         let lasting =
             |span: Span| json!({"createdBy": "sim", "duration": format!("{:.0}s", span.length())});
         match event {
             Event::Post(it) => post(it.member, "alerts", alerts(fleet, schedule, it)),
-            Event::Page(member, index, times) => {
-                alert(member, Value::from_iter(schedule.pages[index].labels(index)), times)
-            }
             Event::Override(member, person, span) => {
                 self.substitute.may_exist = true;
                 let mut body = lasting(span);
@@ -178,7 +171,7 @@ impl<'a> Requests<'a> {
             }
             (Event::Override(..), 200) => self.substitute.is_confirmed = true,
             (_, 200) => {}
-            (Event::Post(_) | Event::Page(..), _) if !has_taken_alerts(response) => {
+            (Event::Post(_), _) if !has_taken_alerts(response) => {
                 return false;
             }
             (_, 503) => return schedule.disk_delay > 0.5 || !schedule.full_disks.is_empty(),

@@ -9,7 +9,10 @@ use std::{
 
 use campana_core::{client::Exchange, time::Instant};
 
-use super::{behaviour::Behaviour, phones::Phones};
+use super::{
+    behaviour::Behaviour,
+    phones::{Fate, Phones},
+};
 use crate::{
     clock::START,
     host::HostId,
@@ -115,12 +118,19 @@ impl AttemptLog {
                 let [firing, resolved] = notification::labels(&body).map(indices);
                 let first =
                     firing.iter().chain(&resolved).next().expect("a notification has alerts");
-                let rings_until = phones.fates.get(&index).and_then(|it| it.rings_until);
-                // A call that gets the busy tone is repeated like a request without a response.
+                let fate = phones.fates.get(&index).cloned().unwrap_or_default();
+                let Fate { rings_until, is_lost, thread, copy, .. } = fate;
+                let is_copied =
+                    thread.is_none() || copy.is_some_and(|it| self.requests[it].is_answered);
+                // A lost SMS, or a call that gets the busy tone, is repeated like a request without
+                // a response.
                 let is_busy =
                     schedule.webhooks[webhook].medium == Medium::Call && rings_until.is_none();
                 Some(Attempt {
                     rings_until,
+                    is_lost,
+                    thread,
+                    answers: fate.answers().collect(),
                     at: at.since(START).as_secs_f64(),
                     member: from.0 as usize,
                     webhook,
@@ -128,7 +138,7 @@ impl AttemptLog {
                     firing,
                     resolved,
                     response: *response,
-                    is_answered: *is_answered && !is_busy,
+                    is_answered: *is_answered && is_copied && !is_busy && !is_lost,
                     reason: notification::text(&body["notification_reason"]),
                     status: notification::text(&body["status"]),
                     is_regrouped: body["groupLabels"]["instance"].is_string(),

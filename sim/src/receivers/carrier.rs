@@ -1,4 +1,5 @@
-//! A simulated SMS service with Twilio's API, and the people who answer its messages.
+//! An SMS service with Twilio's API for the soak and for single tests. The text of a message says
+//! how it is treated: `NAME STATUS SECONDS CODE` gets that receipt, and a name with `p` a reply.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -6,7 +7,6 @@ use campana_core::client::{Exchange, HttpResponse};
 use serde_json::{Value, json};
 
 use super::Reaction;
-use crate::schedule::Span;
 
 /// Fewer messages than a client asks for, so that the inbox has several pages.
 const PAGE_SIZE: usize = 4;
@@ -14,8 +14,6 @@ const PAGE_SIZE: usize = 4;
 /// The messages in both directions.
 #[derive(Clone, Debug, Default)]
 pub struct Carrier {
-    /// The periods in which polls hang, are refused, or get malformed responses.
-    pub faults: Vec<Span>,
     /// The time, the sender and the words of each SMS.
     pub sent: Vec<(f64, usize, Vec<String>)>,
     /// The times of polls.
@@ -37,13 +35,15 @@ impl Carrier {
             return respond(201, self.send(at, member, text).to_string());
         }
         self.polls.push(at);
-        match self.faults.iter().any(|it| it.contains(at)).then_some(self.polls.len() % 4) {
-            None => respond(200, self.read(at, exchange.url.expose()).to_string()),
-            Some(0) => Reaction::Nothing,
-            Some(1) => respond(429, String::new()),
-            Some(2) => respond(200, r#"{"status": "undelivered", "messages": [{"#.into()),
-            Some(_) => respond(500, r#"{"status": "failed"}"#.into()),
-        }
+        respond(200, self.read(at, exchange.url.expose()).to_string())
+    }
+
+    /// Lets an SMS without a date arrive at a time.
+    pub fn receive(&mut self, at: f64, from: &str, text: &str) {
+        let sid = self.inbox.len();
+        self.inbox
+            .push((at, json!({"sid": sid, "direction": "inbound", "from": from, "body": text})));
+        self.inbox.sort_by(|a, b| a.0.total_cmp(&b.0));
     }
 
     fn send(&mut self, at: f64, member: usize, text: &str) -> Value {
@@ -52,10 +52,11 @@ impl Carrier {
             && page.starts_with('p')
             && self.answered.insert(page.clone())
         {
-            let reply = |from| json!({"direction": "inbound", "from": from, "body": code});
-            self.inbox.push((at, reply("+15555550199")));
-            self.inbox.extend(delay.parse().ok().map(|it: f64| (at + it, reply("+15555550101"))));
-            self.inbox.sort_by(|a, b| a.0.total_cmp(&b.0));
+            self.receive(at, "+15555550199", code);
+            delay
+                .parse()
+                .into_iter()
+                .for_each(|it: f64| self.receive(at + it, "+15555550101", code));
         }
         let sid = format!("SM{at:.6}-{}", words[1]);
         self.sent.push((at, member, words));

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Medium, PHONE_RECEIVERS, PHONE_ROUTE, Role, Rota, Schedule, Selector, Span};
+use super::{Medium, Role, Rota, Schedule, Selector, Span};
 
 /// The time of day at which a run begins, in seconds: 09:16:40.
-pub(super) const BEGINS_AT: f64 = 33_400.0;
+pub const BEGINS_AT: f64 = 33_400.0;
 
 /// The settings that no reload changes. Durations are in seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -111,9 +111,6 @@ impl Schedule {
             if layout == Layout::Moved { "!~" } else { "!=" },
             config.quiet.map_or("", |_| "quiet"),
         );
-        if !self.pages.is_empty() {
-            text = text.replace("  routes:\n", &format!("  routes:\n{PHONE_ROUTE}"));
-        }
         if let Some(rota) = &self.rota {
             let routes = rota.routes(config.quiet.map_or("", |_| "quiet"));
             text = text.replace("  routes:\n", &format!("  routes:\n{routes}"));
@@ -126,7 +123,6 @@ impl Schedule {
         text.extend(config.quiet.map(|span| time_interval("quiet", span)));
         text.extend(config.window.map(|(_, span)| time_interval("work", span)));
         text += "receivers:\n- name: nobody\n";
-        text.extend(self.pages.first().map(|_| PHONE_RECEIVERS));
         text.extend(self.rota.as_ref().map(|_| "- name: duty\n- name: backup\n"));
         let mut roles = Vec::from_iter(self.webhooks.iter().map(|it| it.role));
         roles.sort_unstable();
@@ -208,6 +204,9 @@ impl Schedule {
         if self.medium(role) != Medium::Webhook {
             let own = Vec::from_iter(self.webhooks_of(role));
             let send_resolved = self.webhooks[own[0]].send_resolved;
+            if own.iter().any(|it| !self.webhooks[*it].answers.is_empty()) {
+                text += "  acknowledge_by_reply: true\n  notify_acknowledged: true\n";
+            }
             return text + &crate::phone_settings(self.medium(role), &own, send_resolved);
         }
         text += if limit.is_some() { "  slack_configs:\n" } else { "  webhook_configs:\n" };

@@ -23,6 +23,43 @@ pub struct Webhook {
     pub faults: Vec<Fault>,
     /// The rate limit, which applies to requests that no fault matches.
     pub rate_limit: Option<RateLimit>,
+    /// The periods in which an SMS is accepted, and then gets a failed receipt.
+    pub losses: Vec<Span>,
+    /// How the person answers. With any, the receiver takes replies and sends notices.
+    pub answers: Vec<Answer>,
+}
+
+/// A person's answer to a message.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Answer {
+    /// The number of the message among those with a firing alert that have arrived, from 0.
+    pub message: usize,
+    /// The seconds after its arrival.
+    pub after: f64,
+    /// What the person does.
+    pub form: Form,
+}
+
+/// A way to answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Form {
+    /// The code of an SMS, Pushover's button, or a check mark on the message in its thread.
+    Plain,
+    /// A like of an SMS.
+    Like,
+    /// A thumbs-down on an SMS.
+    Dislike,
+    /// The code of an SMS, from somebody else's phone.
+    Stranger,
+    /// A check mark on the first message of the thread, which every notification edits.
+    OnFirst,
+}
+
+impl Form {
+    /// Returns whether the person means to acknowledge.
+    pub const fn is_deliberate(self) -> bool {
+        matches!(self, Self::Plain | Self::Like | Self::OnFirst)
+    }
 }
 
 /// The service that a notification goes through.
@@ -37,6 +74,8 @@ pub enum Medium {
     Sms,
     /// A call under a limit, to a phone that takes one at a time.
     Call,
+    /// A Slack bot, which edits the first message of a group and replies in its thread.
+    Chat,
 }
 
 /// A receiver.
@@ -92,6 +131,12 @@ pub struct Attempt {
     pub is_summary: bool,
     /// Until when the message rang or the call lasted, if it did.
     pub rings_until: Option<f64>,
+    /// Whether it was accepted, and then got a failed receipt.
+    pub is_lost: bool,
+    /// A number for the chat message that it posted or edited.
+    pub thread: Option<usize>,
+    /// The person's answers, with their times, in order.
+    pub answers: Vec<(f64, Form)>,
 }
 
 /// A period in which a webhook responds differently.

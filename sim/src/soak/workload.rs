@@ -3,10 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::{label::Labels, time::Timestamp};
-use campana_sim::{
-    Behaviour, HostId, Installation, Notification, chat_settings,
-    schedule::{PHONE_RECEIVERS, Page, Span},
-};
+use campana_sim::{Behaviour, HostId, Installation, Notification, chat_settings};
 
 /// The time between two posts of an alert.
 const ROUND: Duration = Duration::from_mins(10);
@@ -25,6 +22,19 @@ const ALERTS: [(&str, Option<&str>); 7] = [
     ("Silenced", None),
     ("Lost", None),
 ];
+
+/// The receivers of the alerts that are sent by SMS.
+const PHONE_RECEIVERS: &str = "\
+- {name: sms-fallback, webhook_configs: [{url: 'http://sms-fallback/'}]}
+- name: sms
+  acknowledge_by_reply: true
+  notify_acknowledged: true
+  on_failure: {receiver: sms-fallback, after: 40s}
+  twilio_configs:
+  - {api_url: 'http://carrier/', account_sid: AC1, auth_token: s3cret, from: '+15555550100',
+     to: ['+15555550101'], send_resolved: false,
+     message: '{{ .CommonLabels.page }} {{ .CommonLabels.fate }} {{ .ReplyCode }}'}
+";
 
 /// Slow timers, because their constant work would take most of the CPU time and hide other traffic.
 const FLAGS: [&str; 5] = [
@@ -135,10 +145,11 @@ impl Workload {
 
 /// Returns the alert of a wave that is sent by SMS. Every fourth wave has one.
 fn page(wave: u64) -> Option<Labels> {
-    let fates = [("delivered", Some(60)), ("undelivered", None), ("sent", Some(600))];
-    let (status, reply_after) = fates[(wave / (4 * WAVE_EVERY)) as usize % fates.len()];
-    let page = Page { firings: [Span::ALWAYS; 2], status: status.into(), reply_after };
-    wave.is_multiple_of(4 * WAVE_EVERY).then(|| Labels::from_pairs(page.labels(wave as usize)))
+    let fates = ["delivered 60", "undelivered never", "sent 600"];
+    let (fate, name) =
+        (fates[(wave / (4 * WAVE_EVERY)) as usize % fates.len()], format!("p{wave:06}"));
+    let labels = [("alertname", "Phone"), ("fate", fate), ("instance", &name), ("page", &name)];
+    wave.is_multiple_of(4 * WAVE_EVERY).then(|| Labels::from_pairs(labels))
 }
 
 /// Returns the configuration files of a day. Two receivers get a new name every day.

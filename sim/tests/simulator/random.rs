@@ -228,6 +228,7 @@ fn a_falsified_run_violates_its_invariant() {
 #[test]
 fn every_invariant_notices_a_falsified_run() {
     let mut missing = vec![
+        "answers",
         "comparison",
         "delivery",
         "duplicates",
@@ -242,7 +243,6 @@ fn every_invariant_notices_a_falsified_run() {
         "muting",
         "operation",
         "receipts",
-        "replies",
         "resolution",
         "schedules",
         "withdrawal",
@@ -251,8 +251,8 @@ fn every_invariant_notices_a_falsified_run() {
         |it| it.attempts.retain(|it| !it.response.is_success()),
         |it| it.attempts.iter_mut().for_each(|it| it.at += 100.0),
         |it| it.attempts.iter_mut().for_each(|it| it.at *= 0.5),
-        |it| it.pages.iter_mut().for_each(|it| (it.messages, it.notices) = Default::default()),
-        |it| it.pages.iter_mut().for_each(|it| it.acknowledgements.clear()),
+        |it| it.attempts.iter_mut().for_each(|it| it.is_lost = it.response.is_success()),
+        |it| it.attempts.iter_mut().for_each(|it| it.answers.clear()),
         |it| it.errors.push((1.0, 0, LoggedError::Other("a forged error".into()))),
     ];
     let bounds = Bounds { members: Some(1), duration: 900.0, ..Bounds::default() };
@@ -314,25 +314,4 @@ fn the_model_and_the_checker_use_nothing_from_core() {
             assert_eq!(forbidden.iter().find(is_used), None, "{path}: {line}");
         }
     }
-}
-
-#[test]
-fn a_reply_is_read_after_its_sender_is_lost() {
-    use campana_sim::schedule::{Outage, OutageKind, Page};
-
-    let schedules = (1..=3).map(|seed| {
-        let mut it = Schedule { end: 900.0, ..incident(seed, 3) };
-        let firings = [Span::new(100.0, 600.0), Span::new(650.0, 800.0)];
-        // The second reply arrives during the next firing.
-        for after in [60, 600] {
-            it.pages.push(Page { firings, status: "sent".into(), reply_after: Some(after) });
-        }
-        it.add_outage(Outage::new(0, Span::new(120.0, 640.0), OutageKind::NewDisk));
-        let pages = play(&it).expect("it can be played").pages;
-        assert_eq!(pages[0].messages[0].1, 0);
-        assert!(matches!(pages[0].acknowledgements[..], [(161.0..176.0, ..)]), "{pages:?}");
-        assert_eq!((pages[0].notices.len(), pages[1].acknowledgements.len()), (1, 0));
-        it
-    });
-    assert!(passing_cases("replies: references survive", schedules) > 0);
 }

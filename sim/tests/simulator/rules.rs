@@ -1,5 +1,6 @@
 //! The delivery rules of docs/DELIVERY.md on virtual time, one module per rule.
 
+mod answers;
 mod cluster;
 mod escalation;
 mod fallback;
@@ -9,9 +10,11 @@ mod heartbeats;
 mod incident;
 mod isolation;
 mod limit;
+mod links;
 mod maintenance;
 mod messages;
 mod owed;
+mod polls;
 mod recipients;
 mod restart;
 mod restored;

@@ -140,7 +140,7 @@ fn the_summaries_of_a_storm_match_the_golden_file() {
             let sms = test.texts("sms", since).remove(0);
             assert!(
                 test.get(&sms[sms.rfind("/a/").expect("a link")..])
-                    .contains("Acknowledge 200 alerts")
+                    .contains("Acknowledge 195 alerts")
             );
         }
     }

@@ -392,3 +392,52 @@ fn the_fallback_hears_of_an_alert_that_flaps_in_step_with_its_checks() {
     let firing = test.delivered("dee").into_iter().filter(|it| it.1 == "+A/a").map(|it| it.0);
     assert_eq!(Vec::from_iter(firing), [16, 76, 136, 196]);
 }
+
+const HANDOFFS: (&str, &str) = ("fallback: all", "fallback: all, handoff_via: push");
+
+impl Test {
+    fn handoffs(&self, host: &str) -> Vec<String> {
+        let all = self.bodies(host).into_iter();
+        all.filter_map(|it| Some(it["commonAnnotations"]["summary"].as_str()?.into())).collect()
+    }
+}
+
+#[test]
+fn a_reload_that_changes_the_person_sends_one_handoff_message() {
+    for members in [1, 3] {
+        let mut test = team(members, &[HANDOFFS]);
+        for (second, people) in
+            [(100.0, "[dee, bob]"), (150.0, "[dee, bob]"), (200.0, "[ann, bob]")]
+        {
+            test.until(second);
+            test.edit(&[HANDOFFS, ("[ann, bob, cem]", people)]);
+        }
+        test.until(290.0);
+        assert_eq!(test.handoffs("dee"), ["dee is now on call for db. No open alerts."]);
+        assert_eq!(test.handoffs("ann").len(), 1);
+    }
+}
+
+#[test]
+fn a_handoff_during_a_downtime_is_announced_without_a_claim_about_alerts() {
+    let mut test = team(1, &[HANDOFFS]);
+    test.stop_at(100.0, 0);
+    test.start_at(HOUR, 0);
+    test.until(2.0 * HOUR);
+    let text = "bob is now on call for db. The server has just started, and does not know the open \
+        alerts yet.";
+    assert_eq!(test.handoffs("bob"), [text]);
+}
+
+#[test]
+fn a_handoff_message_that_does_not_arrive_makes_its_channel_failing() {
+    let sms = "twilio_configs: [{api_url: 'http://carrier', account_sid: a, auth_token: t, \
+        from: f, to: ['+11']}]";
+    // The carrier takes the second word of a message as its receipt.
+    let name = ("name: bob, via", "name: 'bob undelivered', via");
+    let people = ("[ann, bob, cem]", "[ann, 'bob undelivered']");
+    let mut test =
+        team(1, &[HANDOFFS, name, people, ("webhook_configs: [{url: 'http://bob/'}]", sms)]);
+    test.until(320.0);
+    assert!(test.get("/api/v2/receivers/health").contains("status undelivered"));
+}

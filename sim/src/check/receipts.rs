@@ -1,0 +1,61 @@
+//! Receipts: the page in an SMS that did not arrive is sent again, once per flush. `duplicates`
+//! checks that no other is.
+
+use super::{Findings, limit::is_follow_up};
+use crate::{
+    facts::Facts,
+    rules,
+    schedule::{Attempt, Span},
+};
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
+    for it in facts.run.attempts.iter().filter(|it| it.is_lost && !it.is_good_news()) {
+        once_per_flush(facts, it, found);
+        let role = facts.role(it.webhook);
+        let summaries = facts.schedule.limit(role).map_or(0.0, |_| 2.0 * rules::SUMMARY_INTERVAL);
+        let takes = rules::REPLY_TIME + 2.0 * facts.tick() + facts.lateness() + summaries;
+        let span = Span::new(facts.decided(it).from, it.at + takes + 2.0 * facts.cluster.skew);
+        let mut own = facts.run.attempts.iter().filter(|it| facts.role(it.webhook) == role);
+        if span.until > facts.schedule.end
+            || !facts.is_calm(span)
+            || own.any(|it| {
+                facts.finished(it) > span.from && it.at < span.until && !it.response.is_success()
+            })
+        {
+            continue;
+        }
+        for &alert in &it.firing {
+            let is_wanted = facts.states[alert].iter().enumerate().all(|(member, state)| {
+                state.notifiable.must.minus(&state.acknowledged.may).covers(span)
+                    && !state.warming.may.overlaps(span)
+                    && facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span))
+            });
+            if is_wanted {
+                let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until;
+                found.require(facts, "receipts: a lost page is sent again", (it, alert), holds);
+            }
+        }
+    }
+}
+
+/// Checks the retries by the sender of a lost SMS, while the alerts of its group do not change.
+fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
+    let Some(&alert) = lost.firing.first() else { return };
+    let span = Span::new(lost.at, lost.at + 0.9 * facts.settings.group_interval);
+    let around = span.widened(facts.lateness(), 0.0);
+    let is_steady = |it: usize| {
+        let state = &facts.states[it][lost.member];
+        state.notifiable.must.minus(&state.acknowledged.may).covers(around)
+            || !state.firing.kept.may.overlaps(around.widened(facts.tick(), 0.0))
+    };
+    if facts.is_calm(around)
+        && !facts.cluster.reloading[lost.member].overlaps(around)
+        && facts.siblings(alert).all(is_steady)
+    {
+        let own = facts.deliveries(lost.webhook, alert).filter(|it| it.member == lost.member);
+        let retries = own.filter(|it| it.at > lost.at && span.contains(it.at));
+        // Steps and rounds go to all numbers, and are not counted.
+        let count = retries.filter(|it| is_follow_up(facts, it)).count();
+        found.require(facts, "receipts: one retry per flush", (lost, alert), count <= 1);
+    }
+}

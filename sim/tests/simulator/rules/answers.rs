@@ -1,0 +1,192 @@
+//! What an SMS reply acknowledges, and why it does not (docs/REPLIES.md).
+
+use campana_core::event::Event;
+use serde_json::Value;
+
+use super::{DAY, Test, config};
+
+const PHONE: &str = "+15555550101";
+
+/// Returns a configuration whose receiver `team` takes replies to messages that get this receipt.
+fn texting(receipt: &str, rest: &str) -> String {
+    let sms = format!(
+        "acknowledge_by_reply: true\n  twilio_configs: [{{api_url: 'http://carrier/', account_sid: a, \
+         auth_token: t, from: '+15555550100', to: ['{PHONE}'], send_resolved: false, \
+         message: '{{{{ .GroupLabels.alertname }}}} {receipt} {{{{ .ReplyCode }}}}'}}]"
+    );
+    config("group_interval: 60s", rest).replace("webhook_configs: [{url: 'http://pager/'}]", &sms)
+}
+
+impl Test {
+    /// Returns the words of each SMS.
+    pub(super) fn sms(&self) -> Vec<Vec<String>> {
+        self.fleet.world.receivers().carrier.sent.iter().map(|it| it.2.clone()).collect()
+    }
+
+    /// Waits until a second, and sends an SMS in which `CODE` stands for the code of a message.
+    fn reply_at(&mut self, second: f64, message: usize, from: &str, text: &str) {
+        self.until(second);
+        let text = text.replace("CODE", &self.sms()[message][2]);
+        let now = self.fleet.world.age().as_secs_f64();
+        self.fleet.world.receivers_mut().carrier.receive(now, from, &text);
+    }
+
+    /// Waits until a second, and returns how many alerts each active acknowledgement covers.
+    fn acknowledged_at(&mut self, second: f64, member: usize) -> Vec<usize> {
+        self.until(second);
+        let (_, all) = self.send(member, "GET", "/api/v2/acknowledgements?expired=false", "");
+        let count = |it: &Value| it["alerts"].as_array().expect("alerts").len();
+        all.as_array().expect("a list").iter().map(count).collect()
+    }
+
+    /// Returns the reasons for ignored replies in the logs of all members.
+    fn ignored(&self) -> Vec<String> {
+        let all = self.fleet.hosts().iter().flat_map(|it| self.fleet.world.log(*it));
+        let reasons = all.filter_map(|(_, event)| match event {
+            Event::ReplyIgnored { reason, .. } => Some(reason.to_string()),
+            _ => None,
+        });
+        reasons.collect()
+    }
+}
+
+fn paged(members: u32, rest: &str) -> Test {
+    let mut test = Test::new(members, &texting("delivered", rest), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test
+}
+
+#[test]
+fn a_reply_covers_an_alert_that_has_flapped_between_flushes() {
+    // In the last case it is read while the alert is resolved, because `B` is polled for.
+    for (members, replied) in [(1, 40.0), (3, 40.0), (1, 11.0)] {
+        let mut test = paged(members, "");
+        test.post_at(0.0, "B/a", 0.0, DAY);
+        test.post_at(10.0, "A/a", 0.0, 10.0);
+        if replied < 25.0 {
+            test.reply_at(replied, 0, PHONE, "CODE");
+        }
+        test.post_at(25.0, "A/a", 25.0, DAY);
+        if replied > 25.0 {
+            test.post_at(30.0, "A/a", 25.0, 30.0);
+            test.post_at(35.0, "A/a", 35.0, DAY);
+            test.reply_at(replied, 0, PHONE, "CODE");
+        }
+        assert_eq!(test.acknowledged_at(55.0, 0), [1], "{members} {replied}");
+        assert_eq!((test.sms().len(), test.ignored().len()), (2, 0));
+    }
+}
+
+#[test]
+fn a_reply_that_acknowledges_nothing_is_reported_once_with_its_reason() {
+    for members in [1, 3] {
+        let mut test = paged(members, "");
+        test.post_at(50.0, "A/a", 0.0, 50.0);
+        test.post_at(70.0, "A/a", 70.0, DAY);
+        for (second, message, from, text) in [
+            (100.0, 0, PHONE, "CODE"),
+            (120.0, 1, PHONE, "on it"),
+            (140.0, 1, PHONE, "999999"),
+            (160.0, 1, PHONE, "Disliked “A delivered CODE”"),
+            (180.0, 1, "+15555550199", "CODE"),
+        ] {
+            test.reply_at(second, message, from, text);
+        }
+        test.stop_at(200.0, 0);
+        test.start(0);
+        assert_eq!(test.acknowledged_at(300.0, 0), [0; 0]);
+        let mut reasons = test.ignored();
+        reasons.sort();
+        let expected = [
+            "it has no reply code",
+            "it only quotes the message; send the code",
+            "no message to this number has its code",
+            "the firing that its message showed has ended",
+        ];
+        assert_eq!(reasons, expected);
+        if members == 1 {
+            let fingerprint = test.fingerprint("A");
+            let page = test.get(&format!("/alerts/{fingerprint}"));
+            assert!(expected.iter().all(|it| page.contains(it)), "{page}");
+            let (_, events) = test.send(0, "GET", "/api/v2/history?kind=ignored-reply", "");
+            assert!(events.to_string().contains(r#""reason":"quotation""#), "{events}");
+        }
+        test.reply_at(300.0, 1, PHONE, "Liked “A delivered CODE”");
+        assert_eq!(test.acknowledged_at(315.0, 0), [1]);
+    }
+}
+
+#[test]
+fn a_reply_counts_once() {
+    let mut test = paged(1, "");
+    test.post_at(0.0, "B/a", 0.0, DAY);
+    test.reply_at(10.0, 0, PHONE, "CODE");
+    assert_eq!(test.acknowledged_at(25.0, 0), [1]);
+    let (_, all) = test.send(0, "GET", "/api/v2/acknowledgements", "");
+    let path = format!("/api/v2/acknowledgements/{}", all[0]["id"].as_str().expect("an ID"));
+    assert_eq!(test.send(0, "DELETE", &path, "").0, 200);
+    assert_eq!((test.acknowledged_at(60.0, 0), test.ignored()), (vec![], vec![]));
+    test.reply_at(60.0, 0, PHONE, "CODE");
+    assert_eq!(test.acknowledged_at(75.0, 0), [0; 0]);
+    assert_eq!(test.ignored(), ["its message can no longer be answered; answer a later one"]);
+}
+
+#[test]
+fn a_member_that_lacks_an_alert_leaves_the_reply_to_its_peer_for_a_while() {
+    for (shift, is_alone) in [(0.0, false), (6.0, false), (0.0, true)] {
+        let mut test = paged(2, "");
+        test.post(0, "A/b", 0.0, DAY);
+        test.reply_at(10.0 + shift, 0, PHONE, "CODE");
+        if is_alone {
+            test.kill(0);
+            assert_eq!(test.acknowledged_at(90.0, 1), [0; 0]);
+            assert_eq!(test.acknowledged_at(130.0, 1), [1]);
+        } else {
+            assert_eq!(test.acknowledged_at(30.0, 0), [2]);
+        }
+    }
+}
+
+#[test]
+fn a_reply_is_read_after_its_sender_is_lost() {
+    let mut test = paged(3, "  notify_acknowledged: true");
+    test.until(20.0);
+    assert_eq!(test.fleet.world.receivers().carrier.sent[0].1, 0);
+    test.kill(0);
+    test.reply_at(60.0, 0, PHONE, "CODE");
+    assert_eq!(test.acknowledged_at(75.0, 2), [1]);
+    test.until(300.0);
+    assert_eq!(Vec::from_iter(test.sms().iter().map(|it| &*it[1])), ["delivered", "acknowledged"]);
+}
+
+#[test]
+fn only_a_lost_sms_is_repeated_at_each_flush_and_falls_back_until_its_alert_ends() {
+    let rest = "  on_failure: {receiver: spare, after: 100s}\n\
+                - {name: spare, webhook_configs: [{url: 'http://spare/'}]}";
+    for (receipt, count, fallbacks) in [("undelivered", 6, 2), ("sent", 1, 0), ("delivered", 1, 0)]
+    {
+        let mut test = Test::new(1, &texting(receipt, rest), &[]);
+        test.post_at(0.0, "A/a", 0.0, 290.0);
+        test.until(2000.0);
+        assert_eq!(
+            (test.sms().len(), test.delivered("spare").len()),
+            (count, fallbacks),
+            "{receipt}"
+        );
+    }
+}
+
+#[test]
+fn a_message_without_the_code_causes_warnings() {
+    let text = texting("delivered", "").replace(" {{ .ReplyCode }}", "");
+    let mut test = Test::new(1, &text, &[]);
+    let warnings = |test: &Test| {
+        let all = test.fleet.world.log(test.fleet.host(0)).iter();
+        all.filter(|it| format!("{:?}", it.1).contains("lacks the reply code")).count()
+    };
+    assert_eq!(warnings(&test), 1);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(5.0);
+    assert_eq!(warnings(&test), 2);
+    assert_eq!(warnings(&paged(1, "")), 0);
+}
