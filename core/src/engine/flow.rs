@@ -1016,7 +1016,7 @@ impl Engine {
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
             self.report(now, &Observation::EntryMerged(&key, replaced_at));
-            self.notifier.on_peer_entry(now.instant, &key);
+            self.notifier.on_peer_entry(now.instant, &key, &self.nflog);
             if is_limited {
                 let Parts { cx, notifier, .. } = self.parts(now);
                 notifier.count_peer_entry(&cx, &key, old.as_ref());

@@ -519,8 +519,8 @@ impl Notifier {
     }
 
     /// Records that a peer wrote the log entry of a key.
-    pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key) {
-        self.leases.on_peer_entry(now, key);
+    pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key, log: &NotificationLog) {
+        self.leases.on_peer_entry(now, key, log.get(key).and_then(nflog::Notified::notified_at));
         self.pacing.on_peer_entry(now, key);
     }
 
@@ -661,7 +661,7 @@ impl Notifier {
             let has_others = self.audiences.get(&open.id).is_some_and(|it| {
                 matches!(it, Audience::AllBut(_))
                     || open.failures > 0
-                    || !cx.log.deferred(&plan.log_key).is_empty()
+                    || cx.log.get(&plan.log_key).is_some_and(|it| recipients::are_behind(plan, it))
             });
             if open.resolution_follows || has_others {
                 flush_again = flush_again.or(open.group);

@@ -227,7 +227,15 @@ impl OnCallStore {
     /// Writes a record that replaces the stored one, even if a faster clock wrote that.
     pub(crate) fn write(&mut self, at: Timestamp, id: Id, expires_at: Timestamp, content: Content) {
         let timestamp = self.get(&id).map_or(at, |old| at.max(next(old.timestamp)));
-        self.put(id, Record::new(timestamp, expires_at, content), true);
+        // Members derive the time of a final end from the same entry or record, and their state
+        // exchange compares only times. So different ends need different times.
+        let shift = match content {
+            Content::AcknowledgedFiring(End { status: Status::Sent, seen_at, .. }) => {
+                Duration::from_nanos(seen_at.as_nanos().unsigned_abs() % 999_983)
+            }
+            _ => Duration::ZERO,
+        };
+        self.put(id, Record::new(timestamp + shift, expires_at, content), true);
     }
 
     /// Stores a record if it wins over the stored one, and returns whether it did.
@@ -271,9 +279,7 @@ impl OnCallStore {
             let expires_at = self.get(&Id::Acknowledgement(it.id.clone()))?.expires_at;
             Some((Id::AcknowledgedFiring(hash, it.id.clone()), expires_at, end))
         });
-        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
-            self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
-        }
+        self.write_ends(now, changed.collect());
     }
 
     /// As [`update_acknowledgements`](Self::update_acknowledgements), for those unanswered messages
@@ -297,7 +303,11 @@ impl OnCallStore {
             let expires_at = self.get(&Id::Message(message))?.expires_at;
             Some((Id::AcknowledgedFiring(hash, id), expires_at, end))
         });
-        for (id, expires_at, end) in changed.collect::<Vec<_>>() {
+        self.write_ends(now, changed.collect());
+    }
+
+    fn write_ends(&mut self, now: Timestamp, ends: Vec<(Id, Timestamp, End)>) {
+        for (id, expires_at, end) in ends {
             self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
         }
     }

@@ -224,8 +224,16 @@ pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
             2.0 * facts.cluster.skew - after,
             after + facts.tick() + 2.0 * facts.cluster.skew,
         );
-        let has_earlier = facts.anywhere(alert, |it| &it.notifiable.must).contains(it.until - 1.0)
-            && state.muted.may.overlaps(it);
+        // A peer's count goes on if it lacks the mute, or if that falls between two of its flushes.
+        let has_missed = |peer: usize| {
+            peer != member
+                && facts.cluster.running[peer].covers(it)
+                && !facts.flushes(webhook, alert, peer).iter().any(|flush| flush.overlaps(it))
+        };
+        let has_earlier =
+            (facts.anywhere(alert, |it| &it.notifiable.must).contains(it.until - 1.0)
+                || (0..facts.schedule.members).any(has_missed))
+                && state.muted.may.overlaps(it);
         let own = if has_earlier { due.until } else { it.until + after };
         due.overlaps(period) && facts.shown(webhook, alert, period.until.min(own)).is_some()
     })

@@ -53,9 +53,20 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
         && facts.siblings(alert).all(is_steady)
     {
         let own = facts.deliveries(lost.webhook, alert).filter(|it| it.member == lost.member);
-        let retries = own.filter(|it| it.at > lost.at && span.contains(it.at));
+        let retries = own.clone().filter(|it| it.at > lost.at && span.contains(it.at));
         // Steps and rounds go to all numbers, and are not counted.
         let count = retries.filter(|it| is_follow_up(facts, it)).count();
-        found.require(facts, "receipts: one retry per flush", (lost, alert), count <= 1);
+        // A retry must not cause the flush for the next one. The timer of a step may add one.
+        let mut flushes = facts.flushes(lost.webhook, alert, lost.member);
+        flushes.retain(|flush| {
+            flush.overlaps(span)
+                && !own.clone().any(|it| flush.contains(facts.finished(it) - 0.001))
+        });
+        found.require(
+            facts,
+            "receipts: one retry per flush",
+            (lost, alert),
+            count <= flushes.len() + 1,
+        );
     }
 }

@@ -111,6 +111,8 @@ struct Received {
     /// When its first message was received.
     since: Instant,
     until: Instant,
+    /// The time of the last notification that its holder knew.
+    replaces: Option<Timestamp>,
 }
 
 /// This node's leases for one key.
@@ -315,9 +317,17 @@ impl Leases {
     }
 
     /// Records that a peer delivered the notification of a key.
-    pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key) {
+    pub(super) fn on_peer_entry(
+        &mut self,
+        now: Instant,
+        key: &Key,
+        notified_at: Option<Timestamp>,
+    ) {
         self.own.remove(key);
-        if self.received.remove(key).is_some() {
+        // An entry that was only renewed ends no lease.
+        let is_over = |all: &Vec<Received>| all.iter().any(|it| it.replaces < notified_at);
+        if self.received.get(key).is_some_and(is_over) {
+            self.received.remove(key);
             self.successes.entry(integration_of(key)).or_default().peer = Some(now);
         }
     }
@@ -336,7 +346,7 @@ impl Leases {
         if self.received.len() >= LEASES_MAX && !self.received.contains_key(&lease.key) {
             return None;
         }
-        let LeaseMessage { key, peer, failures, life, .. } = lease;
+        let LeaseMessage { key, peer, failures, life, replaces } = lease;
         let all = self.received.entry(key).or_default();
         // A lease that ends soon must not hide the one that comes after it.
         all.retain(|old| old.until > now);
@@ -347,6 +357,7 @@ impl Leases {
                 failures,
                 peer: peer.into(),
                 since,
+                replaces,
                 until: now + life.min(LEASE_DURATION_MAX),
             });
         }

@@ -243,6 +243,10 @@ impl State {
         let ended = self.alerts.iter().filter(|(_, it)| is_outside(now.wall, it));
         let ended: Vec<AlertId> = ended.map(|(id, _)| id).collect();
         self.adopt_entries(now, &ended, log, !has_peers, fx);
+        // An entry from two configurations ago has brought an alert back, and may be out of date.
+        if ended.iter().filter_map(|id| self.alerts.get(*id)).any(|it| it.groups > 0) {
+            log.carry_over_groups(&self.lend(now), old);
+        }
     }
 
     /// Lets groups adopt the log entries of earlier configurations, and brings those of the `ended`
