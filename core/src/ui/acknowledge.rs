@@ -107,7 +107,7 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
         note = (later > 0).then(|| {
             html! {
                 "This link does not cover " (plural(later, "similar alert"))
-                " from a later firing or from another notification. "
+                " from a later firing, or not known to be in its message. "
                 a href=(acknowledge_link(cx.about, &unstamped, false)) { "Show all" }
             }
         });
@@ -131,13 +131,10 @@ fn retain_notified(
     alerts: &mut Vec<(AlertId, &Entry)>,
 ) -> usize {
     alerts.retain(|(_, it)| link.lists(it.fingerprint.0) || link.matches(&it.alert.labels));
-    let [own, similar] = [stamp, None].map(|stamp| {
-        let all = alerts.iter().map(|it| it.1);
-        let mut firing = Vec::from_iter(all.filter(|it| !it.alert.is_resolved(cx.now)));
-        sent::retain(cx.view, link, stamp, &mut firing);
-        BTreeSet::from_iter(firing.iter().map(|it| it.nflog_hash))
-    });
-    let is_exact = stamp.is_some_and(|it| it.is_of(alerts.iter().map(|it| it.1.fingerprint.0)));
+    let all = Vec::from_iter(alerts.iter().map(|it| it.1));
+    let [own, similar] = [stamp, None].map(|it| sent::find(cx.view, cx.now, (link, it), &all));
+    let digest = all.iter().fold(0, |sum, it| sum ^ LinkStamp::part(it.fingerprint.0));
+    let is_exact = stamp.is_some_and(|it| it.has_digest(digest));
     // The log forgets resolved alerts, which only give the time of the resolution.
     alerts.retain(|&(id, it)| {
         own.contains(&it.nflog_hash)

@@ -294,8 +294,8 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let failed = tests.filter(|one| !one.firing.delivered || one.resolved_failed()).count();
     match failed {
         0 => Ok(()),
-        1 => Err("1 integration failed to deliver".to_owned()),
-        n => Err(format!("{n} integrations failed to deliver")),
+        1 => Err("1 integration failed the test".to_owned()),
+        n => Err(format!("{n} integrations failed the test")),
     }
 }
 

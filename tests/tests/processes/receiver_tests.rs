@@ -77,7 +77,7 @@ fn receivers_are_tested(executable: &Path) {
     assert!(lines[0].ends_with(" ms: 200") && lines[1].contains("resolved  delivered"), "{out}");
     let failed = "team  webhook[1]  firing    FAILED: unexpected status code 404";
     assert!(lines[2].starts_with(failed), "{out}");
-    assert_eq!(err, "campanactl: error: 1 integration failed to deliver\n");
+    assert_eq!(err, "campanactl: error: 1 integration failed the test\n");
     let bodies: Vec<Value> = good
         .received()
         .iter()
@@ -117,7 +117,7 @@ fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
     let program = Launcher::new(executable, &directory).config(&text).start();
     let server = format!("--alertmanager.url={}", program.url());
     for (timeout, cause, error) in [
-        ("--timeout=18s", "503", "3 integrations failed to deliver"),
+        ("--timeout=18s", "503", "3 integrations failed the test"),
         ("--timeout=5s", "no result", "3 receivers could not be tested"),
     ] {
         let Output { code, out, err } =

@@ -291,6 +291,8 @@ fn is_over(cx: &Context<'_>, id: MessageId, message: &Message) -> bool {
     let is_needed = repeats
         || message.replies <= Replies::Awaited
         || message.failed().next().is_some()
+        // A late reply is reported with the alerts of its message.
+        || id.code() != 0 && now.since(message.as_of) < inbox::REPORTED_FOR
         || cx.records.acknowledgements().get(&acknowledgement).is_some_and(|it| now < it.ends_at);
     !(message.awaits_receipt()
         || repeats && !ringing::is_canceled_with_group(cx, message)

@@ -1,9 +1,13 @@
 //! Finds the firing alerts of the notification that a link comes from.
 //!
-//! No notification is stored. The link has hashes and a time, and the notification log says when
-//! its receiver last got each alert. If these leave a doubt, the result has fewer alerts.
+//! No notification is stored. A link lists a few alerts exactly. Of more, it has some labels, a
+//! digest and a time. They are found by the digest, or else by the time in the notification log. If
+//! neither works, only the first alert is certain.
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
 use core::time::Duration;
 
 use crate::{
@@ -16,54 +20,91 @@ use crate::{
     view::View,
 };
 
-/// How long before its rendering the content of a notification can have been decided.
-const RENDER_DELAY_MAX: Duration = Duration::from_secs(60);
+/// How long before its rendering a notification is taken to have been decided, at most. A summary
+/// can follow other notifications after a second.
+const RENDER_DELAY_MAX: Duration = Duration::from_millis(500);
 
-/// The last notifications that had each alert, by its hash: their group keys and times.
-struct Deliveries<'a>(BTreeMap<u64, Vec<(&'a Arc<str>, Timestamp)>>);
+/// Up to this many alerts, the search for a digest also tries every pair of them.
+const PAIRS_UP_TO: usize = 100;
 
-/// Keeps those of the `firing` alerts that match a link which were in its notification. Without a
-/// stamp, it keeps all that the link's receiver was sent.
-pub(super) fn retain(
+/// The times of the last notifications that had each alert, by its hash.
+struct Deliveries(BTreeMap<u64, Vec<Timestamp>>);
+
+/// Returns the hashes of those `alerts` that match a link which fire and were in its notification.
+/// Without a stamp, these are all that the link's receiver was sent.
+pub(super) fn find(
     view: &View,
-    link: &ShortLink<'_>,
-    stamp: Option<LinkStamp>,
-    firing: &mut Vec<&Entry>,
-) {
-    let sent = Deliveries::find(view, link, firing);
+    now: Timestamp,
+    (link, stamp): (&ShortLink<'_>, Option<LinkStamp>),
+    alerts: &[&Entry],
+) -> BTreeSet<u64> {
+    let sent = Deliveries::find(view, link, alerts);
+    let (mut firing, gone): (Vec<&Entry>, Vec<&Entry>) = alerts.iter().partition(|it| {
+        !it.alert.is_resolved(now)
+            && stamp.is_none_or(|stamp| is_same_firing(view, stamp, it, &sent))
+    });
     let is_listed = |it: &Entry| link.lists(it.fingerprint.0);
     let is_sent = |it: &Entry| is_listed(it) || sent.times(it).next().is_some();
-    let Some(stamp) = stamp else { return firing.retain(|it| is_sent(it)) };
-    firing.retain(|it| is_same_firing(view, stamp, it, &sent));
-
-    // Until the next notification, the log has this one's time with the first alert.
-    let window = stamp.sent_at - RENDER_DELAY_MAX..=stamp.sent_at + POST_SPREAD;
-    let first = firing.iter().find(|it| is_listed(it)).map_or(&[][..], |it| sent.of(it));
-    let times = first.iter().map(|it| it.1).filter(|at| window.contains(at));
-    let time = times.min_by_key(|at| at.as_nanos().abs_diff(stamp.sent_at.as_nanos()));
-    let period = time.map_or(window, |at| at - POST_SPREAD..=at + POST_SPREAD);
-    let is_in_group = |it: &Entry| sent.of(it).iter().any(|a| first.iter().any(|b| a.0 == b.0));
-    // The first two always apply, and the others while there are too many alerts.
-    let tests: [&dyn Fn(&Entry) -> bool; 6] = [
-        &is_sent,
-        &|it| sent.times(it).any(|at| at >= *period.start()),
-        &|it| time.is_none() || sent.times(it).any(|at| period.contains(&at)),
-        &|it| time.is_none() || sent.times(it).any(|at| Some(at) == time),
-        &is_in_group,
-        &|_| false,
-    ];
-    for (index, test) in tests.into_iter().enumerate() {
-        let is_exact = stamp.is_of(firing.iter().map(|it| it.fingerprint.0));
-        if is_exact || index >= 2 && firing.len() <= link.count {
-            return;
+    match stamp.filter(|_| !link.is_complete()) {
+        None => firing.retain(|it| is_sent(it)),
+        Some(stamp) => {
+            let own = Vec::from_iter(firing.iter().copied().filter(|it| is_sent(it)));
+            let earlier =
+                gone.iter().copied().filter(|it| firing::started_by(it, stamp.covers_until));
+            let earlier = Vec::from_iter(earlier);
+            let guesses = [&own, &firing]
+                .into_iter()
+                .flat_map(|it| [&earlier[..], &[]].map(|gone| [it, gone].concat()));
+            let candidates = [&firing[..], &gone].concat();
+            let set = guesses.into_iter().find_map(|it| by_digest(link, stamp, &it, &candidates));
+            let set = set.unwrap_or_else(|| by_time(link, stamp, &firing, &sent));
+            firing.retain(|it| is_listed(it) || set.contains(&it.nflog_hash));
         }
-        firing.retain(|it| is_listed(it) || test(it));
     }
+    firing.iter().map(|it| it.nflog_hash).collect()
+}
+
+/// Returns the alerts of a link, if a `guess` differs from them in at most two of `all`.
+fn by_digest(
+    link: &ShortLink<'_>,
+    stamp: LinkStamp,
+    guess: &[&Entry],
+    all: &[&Entry],
+) -> Option<BTreeSet<u64>> {
+    if guess.len().abs_diff(link.count) > 2 {
+        return None;
+    }
+    let part = |it: &Entry| LinkStamp::part(it.fingerprint.0);
+    let digest = guess.iter().fold(0, |sum, it| sum ^ part(it));
+    let changes = all.iter().map(|it| (part(it), Some(it.nflog_hash)));
+    let changes = Vec::from_iter([(0, None)].into_iter().chain(changes));
+    let firsts = if all.len() <= PAIRS_UP_TO { &changes[..] } else { &changes[..1] };
+    let mut pairs =
+        firsts.iter().flat_map(|first| changes.iter().map(move |second| (first, second)));
+    let (first, second) = pairs.find(|it| stamp.has_digest(digest ^ it.0.0 ^ it.1.0))?;
+    let guess = BTreeSet::from_iter(guess.iter().map(|it| it.nflog_hash));
+    let changed = BTreeSet::from_iter(first.1.into_iter().chain(second.1));
+    Some(&guess ^ &changed).filter(|it| it.len() == link.count)
+}
+
+/// Returns the alerts that were last sent just before a link was rendered, unless they are too many
+/// for its notification.
+fn by_time(
+    link: &ShortLink<'_>,
+    stamp: LinkStamp,
+    firing: &[&Entry],
+    sent: &Deliveries,
+) -> BTreeSet<u64> {
+    let period = stamp.sent_at - RENDER_DELAY_MAX..=stamp.sent_at;
+    let time = firing.iter().flat_map(|it| sent.times(it)).filter(|at| period.contains(at)).max();
+    let own = firing.iter().filter(|it| sent.times(it).any(|at| Some(at) == time));
+    let own = BTreeSet::from_iter(own.map(|it| it.nflog_hash));
+    if own.len() <= link.count { own } else { BTreeSet::new() }
 }
 
 /// Returns whether an alert has fired at every flush since the notification. After a flap it has a
 /// later start, but its escalation has kept counting, or no notification has had that start.
-fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries<'_>) -> bool {
+fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries) -> bool {
     let is_earlier = |at: Timestamp| at <= stamp.sent_at;
     let mut counts = view.trail.outlook.records.counts(entry.nflog_hash);
     let has_peers = view.cluster.as_ref().is_some_and(|it| it.peers.len() > 1);
@@ -74,27 +115,22 @@ fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliverie
             && sent.times(entry).all(|at| at < firing::start(&entry.alert))
 }
 
-impl<'a> Deliveries<'a> {
+impl Deliveries {
     /// Reads the log entries of a link's receiver, or of all receivers if it names none.
-    fn find(view: &'a View, link: &ShortLink<'_>, alerts: &[&Entry]) -> Self {
+    fn find(view: &View, link: &ShortLink<'_>, alerts: &[&Entry]) -> Self {
         let mut found = BTreeMap::from_iter(alerts.iter().map(|it| (it.nflog_hash, Vec::new())));
         let all = view.nflog.all();
-        for (key, entry) in all.filter(|it| link.is_complete() || link.has_receiver(&it.0.receiver))
-        {
+        for (_, entry) in all.filter(|it| link.is_complete() || link.has_receiver(&it.0.receiver)) {
             for hash in entry.open() {
                 if let Some(own) = found.get_mut(&hash) {
-                    own.push((&key.group_key, entry.sent_at(hash)));
+                    own.push(entry.sent_at(hash));
                 }
             }
         }
         Self(found)
     }
 
-    fn of(&self, alert: &Entry) -> &[(&'a Arc<str>, Timestamp)] {
-        self.0.get(&alert.nflog_hash).map_or(&[], Vec::as_slice)
-    }
-
     fn times(&self, alert: &Entry) -> impl Iterator<Item = Timestamp> {
-        self.of(alert).iter().map(|it| it.1)
+        self.0.get(&alert.nflog_hash).into_iter().flatten().copied()
     }
 }

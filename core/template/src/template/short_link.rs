@@ -31,7 +31,7 @@ pub struct ShortLink<'a> {
 }
 
 /// When a link was sent, and with which alerts. It has seven characters for each time, in
-/// milliseconds, and four for the digest.
+/// milliseconds, and six for the digest.
 #[derive(Clone, Copy, Debug)]
 pub struct LinkStamp {
     /// When the notification was rendered.
@@ -39,7 +39,7 @@ pub struct LinkStamp {
     /// A firing that started later is not in the notification. It is left out if it is `sent_at`.
     pub covers_until: Timestamp,
     /// The digest of the fingerprints, unless the token lists them all.
-    digest: Option<[u8; 4]>,
+    digest: Option<[u8; 6]>,
 }
 
 impl LinkStamp {
@@ -60,9 +60,14 @@ impl LinkStamp {
         (times.len() <= 2).then_some(Self { sent_at, covers_until, digest })
     }
 
-    /// Returns whether these are exactly the alerts of a token that does not list them all.
-    pub fn is_of(&self, fingerprints: impl Iterator<Item = u64>) -> bool {
-        self.digest == Some(digest(fingerprints))
+    /// Returns an alert's part of a digest, which is the exclusive or of the parts.
+    pub fn part(fingerprint: u64) -> u64 {
+        xxh64(&fingerprint.to_le_bytes())
+    }
+
+    /// Returns whether a digest is that of the alerts of a token which does not list them all.
+    pub fn has_digest(&self, digest: u64) -> bool {
+        self.digest == Some(digits(digest))
     }
 }
 
@@ -130,13 +135,9 @@ pub(super) fn stamp(fingerprints: &[u64], now: Timestamp, started_at: Timestamp)
     let mut text = Vec::from(time(now));
     text.extend((started_at > now).then(|| time(started_at)).into_iter().flatten());
     if fingerprints.len() > ALERTS_MAX {
-        text.extend(digest(fingerprints.iter().copied()));
+        text.extend(digits::<6>(fingerprints.iter().fold(0, |sum, it| sum ^ LinkStamp::part(*it))));
     }
     text.into_iter().map(char::from).collect()
-}
-
-fn digest(fingerprints: impl Iterator<Item = u64>) -> [u8; 4] {
-    digits(fingerprints.fold(0, |sum, it| sum ^ xxh64(&it.to_le_bytes())))
 }
 
 fn label_digits((name, value): (&str, &str)) -> [u8; 4] {

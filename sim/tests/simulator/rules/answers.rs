@@ -132,6 +132,19 @@ fn a_reply_counts_once() {
 }
 
 #[test]
+fn a_late_reply_is_reported_for_the_alerts_of_its_own_message() {
+    let mut test = paged(1, "");
+    test.until(10.0);
+    test.acknowledge(0, "8h");
+    test.reply_at(30.0, 0, PHONE, "CODE");
+    test.post_at(40.0, "B/a", 40.0, DAY);
+    test.until(60.0);
+    let events = test.get("/api/v2/history?kind=ignored-reply");
+    assert!(events.contains(r#""alertname":"A""#) && !events.contains(r#""B""#), "{events}");
+    assert_eq!(test.ignored(), ["its alerts are already acknowledged"]);
+}
+
+#[test]
 fn a_member_that_lacks_an_alert_leaves_the_reply_to_its_peer_for_a_while() {
     for (shift, is_alone) in [(0.0, false), (6.0, false), (0.0, true)] {
         let mut test = paged(2, "");

@@ -76,6 +76,39 @@ fn a_link_offers_only_the_alerts_of_its_message() {
 }
 
 #[test]
+fn an_older_alert_does_not_take_the_place_of_one_that_has_resolved() {
+    let mut test = Test::new(1, FILES, &[]);
+    test.post_instances(0..6, false, [0.0, DAY]);
+    test.until(30.0);
+    test.post_instances(6..7, false, [-100.0, DAY]);
+    test.until(100.0);
+    let link = test.link("ann", 0);
+    assert_eq!(test.offered(&link), 6);
+    test.post_instances(0..1, false, [0.0, 100.0]);
+    test.until(200.0);
+    assert_eq!(test.offered(&link), 5);
+}
+
+#[test]
+fn the_link_of_a_summary_offers_none_of_the_alerts_that_were_sent_alone() {
+    let chat = "limit: {notifications: 5, per: 15m}\n  \
+        slack_configs: [{api_url: 'http://slack/', pretext: '', text: '{{ .AcknowledgeURL }} '}]";
+    let text = super::config("", "").replace("webhook_configs: [{url: 'http://pager/'}]", chat);
+    let mut test = Test::new(1, &text.replace("[alertname]", "[alertname, instance]"), &[]);
+    test.post_instances(0..20, false, [0.0, DAY]);
+    test.until(30.0);
+    let link = test.link("slack", 5).split(' ').next().expect("a link").to_owned();
+    assert_eq!(test.offered(&link), 15);
+    let mut offered = Vec::new();
+    for resolved in 0..20 {
+        test.post_instances(resolved..resolved + 1, false, [0.0, 30.0]);
+        offered.push(test.offered(&link));
+    }
+    assert!(offered[0] >= 14 && offered.windows(2).all(|it| it[0] - it[1] <= 1), "{offered:?}");
+    assert_eq!(offered[19], 0);
+}
+
+#[test]
 fn a_link_covers_a_flap_between_flushes_but_no_later_firing() {
     let plain = FILES.replace("receiver: duty\n", "receiver: ann\n");
     for (count, text) in [(1, FILES), (6, FILES), (1, &plain), (6, &plain)] {

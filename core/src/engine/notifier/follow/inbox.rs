@@ -12,6 +12,7 @@ use super::{
     unanswered,
 };
 use crate::{
+    alert::firing::POST_SPREAD,
     config::Config,
     engine::{context::Context, notifier::Notifier},
     nflog::{Key, hashes::sorted, notified::CLOCK_SKEW_MAX},
@@ -23,7 +24,7 @@ use crate::{
 };
 
 /// The age up to which an ignored reply is reported. The records of replies last twice as long.
-const REPORTED_FOR: Duration = Duration::from_secs(3600);
+pub(super) const REPORTED_FOR: Duration = Duration::from_secs(3600);
 
 /// The names of the records of a reply.
 const USED: &str = "campana/used-reply";
@@ -130,7 +131,9 @@ fn has_created(cx: &Context<'_>, id: MessageId, key: &Key, reply: &Reply) -> boo
 fn subject(cx: &Context<'_>, origin: u64, reply: &Reply, named: &[MessageId]) -> Vec<u64> {
     let mut alerts = Vec::from_iter(named.iter().flat_map(|it| alerts_of(cx, *it)));
     if alerts.is_empty() {
-        let sent = cx.records.messages().iter().filter(|it| was_sent(it.1, origin, reply));
+        let sent = cx.records.messages().iter().filter(|(_, it)| {
+            was_sent(it, origin, reply) && reply.at.is_none_or(|at| at + POST_SPREAD >= it.as_of)
+        });
         let open = sent.flat_map(|(id, it)| unanswered(cx, id, it));
         alerts.extend(open.map(|it| cx.state.alert(it).nflog_hash));
     }
