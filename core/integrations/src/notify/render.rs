@@ -131,6 +131,8 @@ pub struct Render<'a> {
     value: OnceCell<Value>,
     set: &'a Set,
     news: Option<&'a News>,
+    /// The time of the notification, for its links.
+    tick: Option<Timestamp>,
     /// `set` with the news, if there is any. Built lazily too.
     set_with_news: OnceCell<Option<Set>>,
     env: Env<'a>,
@@ -154,6 +156,7 @@ impl<'a> Render<'a> {
             value,
             set,
             news: None,
+            tick: None,
             set_with_news: OnceCell::new(),
             env,
             error,
@@ -174,8 +177,8 @@ impl<'a> Render<'a> {
 
     /// Gives templates the changes that the notification reports.
     #[must_use]
-    pub(super) const fn with_news(mut self, news: &'a News) -> Self {
-        self.news = Some(news);
+    pub(super) const fn with_news(mut self, news: &'a News, tick: Timestamp) -> Self {
+        (self.news, self.tick) = (Some(news), Some(tick));
         self
     }
 
@@ -354,11 +357,17 @@ impl<'a> Render<'a> {
     }
 
     fn set(&self) -> &Set {
-        let own = self.set_with_news.get_or_init(|| {
-            let news = self.news.filter(|it| **it != News::default())?;
-            Some(self.set.with_changes(news.for_templates(&self.data)))
-        });
+        let own = self
+            .set_with_news
+            .get_or_init(|| self.news.map(|_| self.set.with_changes(self.changes(&self.data))));
         own.as_ref().unwrap_or(self.set)
+    }
+
+    fn changes(&self, data: &Data<'_>) -> template::Changes {
+        let news = self.news.filter(|it| **it != News::default());
+        let mut changes = news.map(|it| it.for_templates(data)).unwrap_or_default();
+        changes.tick = self.tick;
+        changes
     }
 
     fn value(&self) -> &Value {

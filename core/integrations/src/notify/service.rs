@@ -214,7 +214,7 @@ impl<'a> AttemptContext<'a> {
         let data = Data::with_news(self.job, max_alerts, self.news);
         let render = Render::new(data, &self.job.templates, self.now);
         render
-            .with_news(self.news)
+            .with_news(self.news, self.job.notification.tick)
             .with_diagnostics(self.diagnostics)
             .constrained(self.job.integration.kind.constraints())
     }

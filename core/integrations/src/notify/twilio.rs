@@ -144,7 +144,9 @@ impl TwilioConfig {
         let fits = |text: &str| content(text).encode_utf16().count() <= units_max;
         let message = render.message_within("message", &self.message, &form, &fits);
         render.finish()?;
-        if context.news.reply_code.as_ref().is_some_and(|it| !message.contains(&**it)) {
+        // A partial recovery asks for no reply.
+        let code = context.news.reply_code.as_ref().filter(|_| context.needs_attention());
+        if code.is_some_and(|it| !message.contains(&**it)) {
             render.warn(LACKS_CODE);
         }
 

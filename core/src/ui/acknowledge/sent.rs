@@ -20,9 +20,12 @@ use crate::{
     view::View,
 };
 
-/// How long before its rendering a notification is taken to have been decided, at most. A summary
-/// can follow other notifications after a second.
-const RENDER_DELAY_MAX: Duration = Duration::from_millis(500);
+/// How long after its time a notification is logged at most, unless it has waited or was retried. A
+/// summary can follow other notifications after a second.
+const PROMPT_DELAY_MAX: Duration = Duration::from_millis(500);
+
+/// How long after its time a log entry can still be that of a notification which has waited.
+const DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// Up to this many alerts, the search for a digest also tries every pair of them.
 const PAIRS_UP_TO: usize = 100;
@@ -87,7 +90,7 @@ fn by_digest(
     Some(&guess ^ &changed).filter(|it| it.len() == link.count)
 }
 
-/// Returns the alerts that were last sent just before a link was rendered, unless they are too many
+/// Returns the alerts that were last sent at the time of a link, unless they are too many
 /// for its notification.
 fn by_time(
     link: &ShortLink<'_>,
@@ -95,8 +98,9 @@ fn by_time(
     firing: &[&Entry],
     sent: &Deliveries,
 ) -> BTreeSet<u64> {
-    let period = stamp.sent_at - RENDER_DELAY_MAX..=stamp.sent_at;
-    let time = firing.iter().flat_map(|it| sent.times(it)).filter(|at| period.contains(at)).max();
+    // The stamp is rounded up to a millisecond.
+    let period = stamp.sent_at - Duration::from_millis(1)..=stamp.sent_at + PROMPT_DELAY_MAX;
+    let time = firing.iter().flat_map(|it| sent.times(it)).filter(|at| period.contains(at)).min();
     let own = firing.iter().filter(|it| sent.times(it).any(|at| Some(at) == time));
     let own = BTreeSet::from_iter(own.map(|it| it.nflog_hash));
     if own.len() <= link.count { own } else { BTreeSet::new() }
@@ -105,13 +109,12 @@ fn by_time(
 /// Returns whether an alert has fired at every flush since the notification. After a flap it has a
 /// later start, but its escalation has kept counting, or no notification has had that start.
 fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries) -> bool {
-    let is_earlier = |at: Timestamp| at <= stamp.sent_at;
     let mut counts = view.trail.outlook.records.counts(entry.nflog_hash);
     let has_peers = view.cluster.as_ref().is_some_and(|it| it.peers.len() > 1);
     let spread = if has_peers { POST_SPREAD } else { Duration::ZERO };
     firing::started_by(entry, stamp.covers_until + spread)
-        || counts.any(|it| it.1.since.is_some_and(is_earlier))
-        || sent.times(entry).any(is_earlier)
+        || counts.any(|it| it.1.since.is_some_and(|at| at <= stamp.sent_at))
+        || sent.times(entry).any(|at| at <= stamp.sent_at + DELAY_MAX)
             && sent.times(entry).all(|at| at < firing::start(&entry.alert))
 }
 

@@ -6,7 +6,10 @@ use alloc::{string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::value::{Alert, Data, Text, Value};
-use crate::{label::Severity, time::duration::format_prometheus};
+use crate::{
+    label::Severity,
+    time::{Timestamp, duration::format_prometheus},
+};
 
 /// The facts about one message that are not in its [`Data`]. By default, every alert is new.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +29,8 @@ pub struct Changes {
     pub unacknowledged_for: Duration,
     /// The code with which a reply acknowledges.
     pub reply_code: Option<Text>,
+    /// The time of the notification, which its retries keep while they have the same alerts.
+    pub tick: Option<Timestamp>,
     /// Who is on call, if the group notifies a schedule.
     pub duty: Option<Arc<Duty>>,
     /// The fingerprints of the alerts that are omitted to shorten the message, ascending. A `range`

@@ -95,12 +95,10 @@ pub(super) fn computed_field(
     name: &str,
     root: &Value,
     changes: Option<&Changes>,
-    now: crate::time::Timestamp,
 ) -> Option<Value> {
     let found = changes.unwrap_or(&Changes::default()).field(value, name);
-    found
-        .or_else(|| links::field(value, name, root, now))
-        .or_else(|| subject::field(value, name, root))
+    let link = || links::field(value, name, root, changes.and_then(|it| it.tick));
+    found.or_else(link).or_else(|| subject::field(value, name, root))
 }
 
 /// Returns an execution error with its location.

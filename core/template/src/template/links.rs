@@ -25,11 +25,16 @@ pub(super) const FALLBACK_LABEL: &str = "undelivered";
 
 /// Returns the link if `name` asks for it and `value` is a notification or an alert. `root` is the
 /// data of the whole rendering, since an alert does not know the external URL.
-pub(super) fn field(value: &Value, name: &str, root: &Value, now: Timestamp) -> Option<Value> {
+pub(super) fn field(
+    value: &Value,
+    name: &str,
+    root: &Value,
+    tick: Option<Timestamp>,
+) -> Option<Value> {
     let path = match (value, name) {
         (Value::Alert(alert), "SilenceURL") => silence(alert.labels.pairs()),
         (Value::Data(data), "SilenceURL") => silence(&firing_labels(data)),
-        (Value::Alert(alert), "AcknowledgeURL") => acknowledge(&[&**alert], "", &[], now),
+        (Value::Alert(alert), "AcknowledgeURL") => acknowledge(&[&**alert], "", &[], tick),
         (Value::Data(data), "AcknowledgeURL") => {
             let alerts = data.alerts.as_deref().unwrap_or_default().iter();
             let alerts =
@@ -39,7 +44,7 @@ pub(super) fn field(value: &Value, name: &str, root: &Value, now: Timestamp) -> 
                 let is_selective = matches!(&*it.name, "alertname" | "namespace" | "severity");
                 (data.group_labels.value_of(&it.name).is_none(), !is_selective)
             });
-            acknowledge(&alerts, &unquote_meta(&data.receiver), &labels, now)
+            acknowledge(&alerts, &unquote_meta(&data.receiver), &labels, tick)
         }
         _ => return None,
     };
@@ -47,19 +52,25 @@ pub(super) fn field(value: &Value, name: &str, root: &Value, now: Timestamp) -> 
     Some(Value::text(format!("{external_url}{path}")))
 }
 
-fn acknowledge(alerts: &[&Alert], receiver: &str, labels: &[Pair], now: Timestamp) -> String {
+fn acknowledge(
+    alerts: &[&Alert],
+    receiver: &str,
+    labels: &[Pair],
+    tick: Option<Timestamp>,
+) -> String {
     let fingerprints = Vec::from_iter(alerts.iter().map(|it| fingerprint(it)));
     let labels = labels.iter().map(|it| (&*it.name, &*it.value));
     let labels = labels.filter(|it| it.0 != FALLBACK_LABEL);
     let path = format!("{}{}", ShortLink::PATH, short_link::token(&fingerprints, receiver, labels));
-    // A rendering outside of a notification may have no clock.
-    if now <= Timestamp::EPOCH {
-        return path;
-    }
+    let Some(tick) = tick else { return path };
     let starts =
         alerts.iter().map(|it| Timestamp::from_parts(it.starts_at.secs, it.starts_at.nanos));
-    let started_at = starts.fold(now, Ord::max);
-    format!("{path}?{}={}", LinkStamp::PARAMETER, short_link::stamp(&fingerprints, now, started_at))
+    let started_at = starts.fold(tick, Ord::max);
+    format!(
+        "{path}?{}={}",
+        LinkStamp::PARAMETER,
+        short_link::stamp(&fingerprints, tick, started_at)
+    )
 }
 
 fn silence(labels: &[Pair]) -> String {

@@ -34,7 +34,7 @@ pub struct ShortLink<'a> {
 /// milliseconds, and six for the digest.
 #[derive(Clone, Copy, Debug)]
 pub struct LinkStamp {
-    /// When the notification was rendered.
+    /// The time of the notification. A retry can deliver it later.
     pub sent_at: Timestamp,
     /// A firing that started later is not in the notification. It is left out if it is `sent_at`.
     pub covers_until: Timestamp,
@@ -130,10 +130,10 @@ pub(super) fn token<'a>(
 }
 
 /// Encodes the stamp of some alerts, the latest of which `started_at` a time.
-pub(super) fn stamp(fingerprints: &[u64], now: Timestamp, started_at: Timestamp) -> String {
+pub(super) fn stamp(fingerprints: &[u64], tick: Timestamp, started_at: Timestamp) -> String {
     let time = |at: Timestamp| digits::<7>(at.as_nanos().unsigned_abs().div_ceil(1_000_000));
-    let mut text = Vec::from(time(now));
-    text.extend((started_at > now).then(|| time(started_at)).into_iter().flatten());
+    let mut text = Vec::from(time(tick));
+    text.extend((started_at > tick).then(|| time(started_at)).into_iter().flatten());
     if fingerprints.len() > ALERTS_MAX {
         text.extend(digits::<6>(fingerprints.iter().fold(0, |sum, it| sum ^ LinkStamp::part(*it))));
     }

@@ -241,7 +241,7 @@ impl<'a> Walk<'a> {
         if let Some((_, field)) = fields.into_iter().find(|(known, _)| *known == name) {
             return Some(field);
         }
-        if let Some(field) = exec::computed_field(value, name, value, None, Default::default()) {
+        if let Some(field) = exec::computed_field(value, name, value, None) {
             return Some(field);
         }
         match value {

@@ -201,5 +201,12 @@ fn a_message_without_the_code_causes_warnings() {
     test.post_at(0.0, "A/a", 0.0, DAY);
     test.until(5.0);
     assert_eq!(warnings(&test), 2);
-    assert_eq!(warnings(&paged(1, "")), 0);
+
+    let default = text
+        .replace(", send_resolved: false, message: '{{ .GroupLabels.alertname }} delivered'", "");
+    let mut test = Test::new(1, &default, &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.post_at(0.0, "A/b", 0.0, 30.0);
+    test.until(100.0);
+    assert_eq!((test.sms().len(), warnings(&test)), (2, 0));
 }

@@ -61,6 +61,7 @@ fn a_link_offers_only_the_alerts_of_its_message() {
         test.post_instances(10..13, true, [0.0, DAY]);
         test.until(30.0);
         let link = test.link(receiver, 0);
+        assert!(receiver == "ann" || test.link("ann", 0) == test.link("ann", 3), "retries differ");
         let unstamped = link.split('?').next().expect("a path").to_owned();
         // One has not been sent, although it began earlier.
         test.post_instances(6..7, false, [-100.0, DAY]);

@@ -75,7 +75,7 @@ impl<'a> Render<'a> {
         fits: &dyn Fn(&str) -> bool,
     ) -> Option<String> {
         let data = self.ranked();
-        let changes = self.news.unwrap_or(&News::default()).for_templates(&data);
+        let changes = self.changes(&data);
         let (value, total) = (Value::Data(Arc::new(template_data(&data))), data.alerts.len());
         let render = |count: usize| {
             let mut changes = changes.clone();

@@ -179,7 +179,7 @@ impl<'a> Exec<'a> {
         let found = match value {
             Value::Map(map, _) => Val::dynamic(map.get(name).cloned().unwrap_or_default()),
             Value::Kv(kv) => Value::Str(kv.value_of(name).cloned().unwrap_or_default()).into(),
-            _ => match super::computed_field(value, name, self.data, self.changes, self.env.now) {
+            _ => match super::computed_field(value, name, self.data, self.changes) {
                 Some(field) => field.into(),
                 None => {
                     let type_name = receiver.type_name();
