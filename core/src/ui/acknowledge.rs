@@ -132,16 +132,17 @@ fn retain_notified(
 ) -> usize {
     alerts.retain(|(_, it)| link.lists(it.fingerprint.0) || link.matches(&it.alert.labels));
     let all = Vec::from_iter(alerts.iter().map(|it| it.1));
-    let [own, similar] = [stamp, None].map(|it| sent::find(cx.view, cx.now, (link, it), &all));
+    let routed = alerts.iter().filter(|it| reaches(cx, it.0, it.1, |name| link.has_receiver(name)));
+    let routed = BTreeSet::from_iter(routed.map(|it| it.1.nflog_hash));
+    let [own, similar] =
+        [stamp, None].map(|it| sent::find(cx.view, cx.now, (link, it), (&all, &routed)));
     let digest = all.iter().fold(0, |sum, it| sum ^ LinkStamp::part(it.fingerprint.0));
     let is_exact = stamp.is_some_and(|it| it.has_digest(digest));
     // The log forgets resolved alerts, which only give the time of the resolution.
-    alerts.retain(|&(id, it)| {
+    alerts.retain(|(_, it)| {
         own.contains(&it.nflog_hash)
             || it.alert.is_resolved(cx.now)
-                && (is_exact
-                    || link.lists(it.fingerprint.0)
-                    || reaches(cx, id, it, |name| link.has_receiver(name)))
+                && (is_exact || link.lists(it.fingerprint.0) || routed.contains(&it.nflog_hash))
     });
     if own.is_empty() && alerts.len() < link.count {
         // The missing alerts may still fire.

@@ -34,12 +34,13 @@ const PAIRS_UP_TO: usize = 100;
 struct Deliveries(BTreeMap<u64, Vec<Timestamp>>);
 
 /// Returns the hashes of those `alerts` that match a link which fire and were in its notification.
-/// Without a stamp, these are all that the link's receiver was sent.
+/// Without a stamp, these are all that the link's receiver was sent. `routed` are those that the
+/// configuration leads there, which is a guess while the notification is not logged yet.
 pub(super) fn find(
     view: &View,
     now: Timestamp,
     (link, stamp): (&ShortLink<'_>, Option<LinkStamp>),
-    alerts: &[&Entry],
+    (alerts, routed): (&[&Entry], &BTreeSet<u64>),
 ) -> BTreeSet<u64> {
     let sent = Deliveries::find(view, link, alerts);
     let (mut firing, gone): (Vec<&Entry>, Vec<&Entry>) = alerts.iter().partition(|it| {
@@ -55,7 +56,9 @@ pub(super) fn find(
             let earlier =
                 gone.iter().copied().filter(|it| firing::started_by(it, stamp.covers_until));
             let earlier = Vec::from_iter(earlier);
-            let guesses = [&own, &firing]
+            let routed = firing.iter().copied().filter(|it| routed.contains(&it.nflog_hash));
+            let routed = Vec::from_iter(routed);
+            let guesses = [&own, &routed, &firing]
                 .into_iter()
                 .flat_map(|it| [&earlier[..], &[]].map(|gone| [it, gone].concat()));
             let candidates = [&firing[..], &gone].concat();

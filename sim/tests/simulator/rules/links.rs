@@ -77,6 +77,16 @@ fn a_link_offers_only_the_alerts_of_its_message() {
 }
 
 #[test]
+fn a_link_works_before_the_service_has_responded() {
+    let mut test = Test::new(1, FILES, &[]);
+    test.set("ann", super::responds(200, None, 8.0));
+    test.post_instances(0..6, false, [0.0, DAY]);
+    test.post_instances(10..13, true, [0.0, DAY]);
+    test.until(5.0);
+    assert_eq!(test.offered(&test.link("ann", 0)), 6);
+}
+
+#[test]
 fn an_older_alert_does_not_take_the_place_of_one_that_has_resolved() {
     let mut test = Test::new(1, FILES, &[]);
     test.post_instances(0..6, false, [0.0, DAY]);
