@@ -47,14 +47,15 @@ fn extensions(handoff_after: Duration) -> String {
     file.to_string()
 }
 
-/// Starts a mock of Twilio at which the recipient of the first message replies by quoting it.
+/// Starts a mock of Twilio at which the recipient of the first message replies by liking it.
 fn carrier() -> Server {
     let inbox = Mutex::new(Vec::new());
     Server::start(Tls::None, move |request: &Received| {
         let mut inbox = inbox.lock().expect("valid requests");
         if request.line.starts_with("POST") && inbox.is_empty() {
             let sent = form(&request.body);
-            inbox.push(json!({"direction": "inbound", "from": sent["To"], "body": sent["Body"]}));
+            let like = format!("Liked “{}”", sent["Body"]);
+            inbox.push(json!({"direction": "inbound", "from": sent["To"], "body": like}));
         }
         respond(200, json!({"sid": "SM1", "status": "delivered", "messages": *inbox}))
     })
