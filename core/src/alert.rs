@@ -3,6 +3,7 @@
 mod batch;
 pub(crate) mod firing;
 mod limit;
+pub(crate) mod silence_memo;
 mod store;
 
 pub use campana_labels::alert::Alert;

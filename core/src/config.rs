@@ -69,6 +69,7 @@ use crate::{
     inhibit,
     interval::Intervals,
     label::{Labels, Mode},
+    map::Map,
     nflog,
     notify::Integration,
     on_call::{MaintenanceWindow, OnCallStore, Overrides, Roster, escalation::Schedule},
@@ -120,8 +121,8 @@ pub struct Config {
     path_locations: Arc<secret_files::PathLocations>,
     /// The values that were taken from the environment.
     pub(crate) expanded: Redactor,
-    /// The index of each receiver, if there are schedules: their people have many.
-    receiver_indexes: BTreeMap<Arc<str>, usize>,
+    /// The index of each receiver.
+    receiver_indexes: Map<Arc<str>, usize>,
     /// The `limit` of the receivers that have one.
     pub(crate) limits: BTreeMap<String, Limit>,
 }
@@ -148,12 +149,11 @@ impl Config {
         String::from_utf8_lossy(&join_extensions(main, name, extensions)).into()
     }
 
-    /// Returns the receivers that a route's groups notify: its own, then those of escalation steps.
-    pub(crate) fn receivers_of<'a>(
-        &'a self,
-        route: &'a route::Route,
-    ) -> impl Iterator<Item = &'a Arc<str>> {
-        core::iter::once(&route.receiver).chain(self.extensions.step_receivers(&route.receiver))
+    /// Returns whether a route's groups can notify a receiver: as their own, by a step, or as the
+    /// channel of a person.
+    #[inline]
+    pub(crate) fn can_notify(&self, route: &route::Route, receiver: &str) -> bool {
+        self.extensions.steps.can_notify(&route.receiver, receiver)
     }
 
     /// Returns the function that says when steps are due.
@@ -163,7 +163,7 @@ impl Config {
         records: &'a OnCallStore,
         now: Timestamp,
     ) -> Schedule<'a> {
-        let Extensions { escalations, schedules, .. } = &self.extensions;
+        let Extensions { steps: escalations, schedules, .. } = &self.extensions;
         Schedule { escalations, schedules, intervals: &self.intervals, records, now }
     }
 
@@ -232,18 +232,13 @@ impl Config {
 
     /// Returns the receiver with this name.
     pub fn receiver(&self, name: &str) -> Option<&Receiver> {
-        if !self.receiver_indexes.is_empty()
-            && let Some(found) = self.indexed_receiver(name)
-        {
-            return Some(found);
+        let indexed = self.receiver_indexes.get(name).map(|at| self.receivers.get(*at));
+        match indexed {
+            Some(Some(found)) if *found.name == *name => Some(found),
+            None if self.receiver_indexes.len() == self.receivers.len() => None,
+            // The list is public, so a program may have changed it.
+            _ => self.receivers.iter().find(|receiver| *receiver.name == *name),
         }
-        self.receivers.iter().find(|receiver| *receiver.name == *name)
-    }
-
-    /// The list is public, so the index may be out of date.
-    #[cold]
-    fn indexed_receiver(&self, name: &str) -> Option<&Receiver> {
-        self.receivers.get(*self.receiver_indexes.get(name)?).filter(|it| *it.name == *name)
     }
 
     /// Returns whether a receiver has neither integrations nor an `on_call` key.

@@ -1046,11 +1046,8 @@ impl Engine {
                 self.sweep_records(now, after.as_ref(), removed)
             }
             Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
-            Task::Unmute { ended, next } => {
-                let (indexes, budget) =
-                    (batch.next(next, self.state.alerts().end()), batch.comparisons());
-                let next =
-                    Dispatcher::flush_unmuted(&mut self.state.lend(now), &ended, indexes, budget);
+            Task::Unmute { mut ended, next } => {
+                let next = self.unmute_some(now, &mut ended, next);
                 (next < self.state.alerts().end()).then_some(Task::Unmute { ended, next })
             }
         }

@@ -9,19 +9,20 @@ pub(crate) mod heartbeat;
 mod maintenance;
 pub(crate) mod message;
 mod overrides;
+mod reach;
 pub(crate) mod record;
 mod roster;
 pub(crate) mod rotation;
 mod schedule;
 pub(crate) mod settings;
 mod shift_changes;
+mod steps;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;
 pub(crate) mod typed_time;
 
-pub(crate) use self::store::{OnCallSnapshot, OnCallStore};
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,
@@ -33,4 +34,9 @@ pub use self::{
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
     typed_time::parse_shift_time,
+};
+pub(crate) use self::{
+    reach::Reach,
+    steps::StepTable,
+    store::{OnCallSnapshot, OnCallStore},
 };

@@ -151,6 +151,8 @@ pub struct Tree {
     /// The children of each route that has many. Ids ascend among siblings, so the sorted
     /// candidates of an index are in the order the children are tried.
     many: Map<RouteId, Index<RouteId>>,
+    /// All routes, sorted by key.
+    by_key: Vec<RouteId>,
 }
 
 impl Tree {
@@ -181,12 +183,27 @@ impl Tree {
             }
             many.insert(route.id, index);
         }
-        Self { nodes, many }
+        let mut by_key = Vec::from_iter(nodes.iter().map(|it| it.id));
+        by_key.sort_by_key(|id| &nodes[id.0 as usize].key);
+        Self { nodes, many, by_key }
     }
 
     /// Returns a route. The id must come from this tree.
     pub fn route(&self, id: RouteId) -> &Route {
         &self.nodes[id.0 as usize]
+    }
+
+    /// Returns the routes whose groups could have a key.
+    pub(crate) fn routes_of<'a>(&'a self, group_key: &'a str) -> impl Iterator<Item = &'a Route> {
+        // Matchers and labels can contain the separator too.
+        group_key.match_indices(":{").flat_map(move |(end, _)| {
+            let key = &group_key[..end];
+            let first = self.by_key.partition_point(|id| *self.route(*id).key < *key);
+            self.by_key[first..]
+                .iter()
+                .map(|id| self.route(*id))
+                .take_while(move |it| *it.key == *key)
+        })
     }
 
     /// Returns the route every alert starts from.

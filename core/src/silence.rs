@@ -4,6 +4,7 @@
 //! [`Table`] is the read side, which readers share. The cost of a lookup depends on the number of
 //! silences that match the alert, not on their total.
 
+mod ended;
 mod set;
 mod size;
 mod table;
@@ -18,13 +19,13 @@ use core::{borrow::Borrow, cmp::Ordering, fmt};
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::set::is_too_broad;
+pub(crate) use self::{ended::Ended, set::is_too_broad};
 pub use self::{
     set::{Change, InvalidSilence, Limits, NotFound, Set, SetError, Silences},
     table::{Counts, Scratch, States, Table},
 };
 use crate::{
-    label::{Labels, Matchers, deserialize_shared_str},
+    label::{Labels, Matchers, deserialize_shared_str, index::Lists},
     time::Timestamp,
 };
 
@@ -139,6 +140,13 @@ impl Silence {
             bytes(self).cmp(&bytes(other))
         })
     }
+}
+
+/// Indexes silences by their positions, with the results of [`Silence::matches`].
+pub(crate) fn index_matchers<'a>(silences: impl Iterator<Item = &'a Silence>) -> Lists {
+    let muting = silences.enumerate().filter(|(_, it)| !it.is_for_some_receivers());
+    let sets = muting.flat_map(|(at, it)| it.matcher_sets.iter().map(move |set| (at, set)));
+    sets.filter(|(_, set)| !set.is_empty()).collect()
 }
 
 /// A silence as it was posted.

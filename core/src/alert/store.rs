@@ -10,6 +10,7 @@ use super::{
     batch::HASH_LANES,
     firing::{LastPost, Transition, Update},
     limit::NameLimit,
+    silence_memo::SilenceMemo,
 };
 use crate::{
     cow,
@@ -39,6 +40,7 @@ pub struct Entry {
     pub is_unheard: bool,
     /// The state of an alert that has not been posted since a restart or a process pause.
     pub(crate) restored: Restored,
+    pub(crate) silence_memo: SilenceMemo,
     next_same: Option<AlertId>,
 }
 
@@ -398,6 +400,7 @@ impl Store {
             groups: 0,
             is_unheard: false,
             restored: Restored::default(),
+            silence_memo: SilenceMemo::default(),
             next_same,
             alert,
         }));

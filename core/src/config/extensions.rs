@@ -18,12 +18,7 @@ mod schedules;
 mod tests;
 mod text;
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    string::String,
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 
 pub use self::text::{SERVER_EXTENSIONS, join_extensions, keep_extensions, split_extensions};
 use self::{access::AccessKeys, acknowledgements::AcknowledgementKeys};
@@ -35,7 +30,9 @@ use super::{documents::second_document, invisible, raw, source::file_problem};
 use crate::{
     access::Rules,
     label::Mode,
-    on_call::{AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Schedules},
+    on_call::{
+        AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Schedules, StepTable,
+    },
     schema::{Context, Warning, keys},
     yaml::{
         self, Abort, Cursor, Log, Node, Out, Problem, Value, decode::SourceLocation, emit::Key,
@@ -64,8 +61,8 @@ pub struct Extensions {
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
-    /// For each receiver with escalations or an `on_call` key, the others that it can notify.
-    step_receivers: BTreeMap<Arc<str>, escalations::StepReceivers>,
+    /// The escalations and `on_call` keys, by receiver.
+    pub(crate) steps: StepTable,
     /// The marked line and the column at which each element of `receivers` begins.
     receiver_starts: Vec<(u32, u32)>,
 }
@@ -76,7 +73,7 @@ impl Extensions {
     pub(super) fn relocate(&self, problem: &mut Problem) {
         // After the merge, a receiver has its index in the main file.
         let at = (problem.line, problem.column);
-        let index = self.receiver_starts.iter().rposition(|start| *start <= at);
+        let index = self.receiver_starts.partition_point(|start| *start <= at).checked_sub(1);
         let Some(name) = self.file.as_ref().filter(|_| unmark(problem)) else { return };
         let rest = problem.path.strip_prefix("receivers[").and_then(|it| it.split_once(']'));
         if let Some((index, (_, rest))) = index.zip(rest) {
@@ -88,31 +85,13 @@ impl Extensions {
     /// Returns whether any receiver [escalates](Self::escalates).
     #[inline]
     pub(crate) fn has_steps(&self) -> bool {
-        !self.step_receivers.is_empty()
+        !self.steps.is_empty()
     }
 
     /// Returns whether a receiver has steps: those of an escalation, or that of its `on_call` key.
     #[inline]
     pub(crate) fn escalates(&self, receiver: &str) -> bool {
-        self.step_receivers.contains_key(receiver)
-    }
-
-    /// Returns the other receivers that the steps of a receiver can notify.
-    #[inline]
-    pub(crate) fn step_receivers(&self, receiver: &str) -> &[Arc<str>] {
-        self.step_receivers.get(receiver).map_or(&[], |it| &it.all)
-    }
-
-    /// Splits them into those that steps name, and the sorted ones that only `on_call` keys select.
-    #[inline]
-    pub(crate) fn split_step_receivers(&self, receiver: &str) -> (&[Arc<str>], &[Arc<str>]) {
-        self.step_receivers.get(receiver).map_or((&[], &[]), |it| it.all.split_at(it.named))
-    }
-
-    /// Returns whether the steps of `source` can notify another receiver.
-    pub(crate) fn has_step_to(&self, source: &str, receiver: &Arc<str>) -> bool {
-        let (named, selectable) = self.split_step_receivers(source);
-        named.contains(receiver) || selectable.binary_search(receiver).is_ok()
+        self.steps.get(receiver).is_some()
     }
 }
 
@@ -268,8 +247,7 @@ impl File {
             main,
             &settings.schedules,
         ));
-        settings.step_receivers =
-            escalations::step_receivers(&settings.escalations, &settings.schedules);
+        settings.steps = StepTable::new(&settings.escalations, &settings.schedules);
         settings.original = self.print(printed).into();
         settings
     }

@@ -12,7 +12,7 @@ pub mod recorder;
 pub mod route;
 pub mod tracing;
 
-use alloc::{string::String, vec::Vec};
+use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use self::{
     inhibit::InhibitRule,
@@ -130,4 +130,11 @@ pub(super) fn read_with_options(
         Ok(())
     })?;
     Ok((file, options))
+}
+
+impl File {
+    /// Returns the receivers by name. Of two with one name, which is an error, it has the last.
+    pub(super) fn receivers_by_name(&self) -> BTreeMap<&str, &Receiver> {
+        self.receivers.iter().map(|it| (&*it.name, it)).collect()
+    }
 }

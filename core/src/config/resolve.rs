@@ -26,6 +26,7 @@ use crate::{
     inhibit,
     interval::{Intervals, TimeInterval},
     label::{Labels, Matcher, Matchers, Op},
+    map::Map,
     notify::{Integration, Kind},
     route::{Draft, GROUP_INTERVAL, GroupBy, REPEAT_INTERVAL, Tree},
     yaml::{Problem, decode::SourceLocation},
@@ -75,18 +76,21 @@ pub(super) fn resolve(
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
     extensions_file.warn_of_receivers(&used);
     for name in used.clone() {
-        used.extend(extensions.step_receivers(name).iter().map(|it| &**it));
+        used.extend(extensions.steps.named(name).iter().map(|it| &**it));
     }
     used.extend(extensions.schedules.people().flat_map(|it| it.via.values()).map(|it| &**it));
     used.extend(extensions.schedules.iter().map(|it| &*it.fallback));
-    for name in used.clone() {
-        used.extend(fallback_chain(file, name).map(|it| &*it.receiver));
+    let (by_name, mut pending) = (file.receivers_by_name(), Vec::from_iter(used.iter().copied()));
+    while let Some(name) = pending.pop() {
+        let fallback = fallback_chain(&by_name, name).next().map(|it| &*it.receiver);
+        pending.extend(fallback.filter(|it| used.insert(it)));
     }
-    let receivers =
+    let receivers: Vec<Receiver> =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
-    let indexed = file.receivers.iter().take_while(|_| !extensions.schedules.is_empty());
+    let mut receiver_indexes = Map::new();
+    receivers.iter().zip(0..).for_each(|(it, at)| _ = receiver_indexes.insert(it.name.clone(), at));
     Ok(Config {
-        receiver_indexes: indexed.map(|it| Arc::from(&*it.name)).zip(0..).collect(),
+        receiver_indexes,
         original,
         hash: 0,
         resolve_timeout: file.global.resolve_timeout.0,
@@ -237,12 +241,15 @@ impl Checks {
 
     /// Checks that fallback receivers are defined and do not form a cycle.
     fn fallbacks(&mut self, file: &File, names: &BTreeSet<&str>) {
+        let by_name = file.receivers_by_name();
         for receiver in &file.receivers {
             let Some(on_failure) = &receiver.on_failure else { continue };
             let other = &on_failure.receiver;
             let text = if !names.contains(&**other) {
                 format!("undefined receiver {other:?}; define it under receivers")
-            } else if fallback_chain(file, &receiver.name).any(|it| it.receiver == receiver.name) {
+            } else if fallback_chain(&by_name, &receiver.name)
+                .any(|it| it.receiver == receiver.name)
+            {
                 let name = &receiver.name;
                 format!(
                     "the fallback receivers form a cycle back to {name:?}; use a different \
@@ -293,15 +300,13 @@ impl Checks {
 }
 
 /// Returns the fallback chain of a receiver: its fallback, the fallback of that one, and so on.
-fn fallback_chain<'a>(
-    file: &'a File,
+fn fallback_chain<'a, 'm>(
+    all: &'m BTreeMap<&'a str, &'a receiver::Receiver>,
     name: &str,
-) -> impl Iterator<Item = &'a receiver::OnFailure> + use<'a> {
-    let of = |name: &str| {
-        file.receivers.iter().find(|it| it.name == name).and_then(|it| it.on_failure.as_ref())
-    };
+) -> impl Iterator<Item = &'a receiver::OnFailure> + use<'a, 'm> {
+    let of = |name: &str| all.get(name).and_then(|it| it.on_failure.as_ref());
     // The length is bounded because a cycle would never end.
-    core::iter::successors(of(name), move |it| of(&it.receiver)).take(file.receivers.len())
+    core::iter::successors(of(name), move |it| of(&it.receiver)).take(all.len())
 }
 
 fn draft(raw: &Route) -> Draft {

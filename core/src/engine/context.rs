@@ -80,7 +80,7 @@ impl Context<'_> {
     pub(super) fn notifies(&self, route: &Route, receiver: &Arc<str>) -> bool {
         let source = &route.receiver;
         source == receiver
-            || self.state.config.extensions().split_step_receivers(source).0.contains(receiver)
+            || self.state.config.extensions().steps.named(source).contains(receiver)
             || !self.schedule().recipient(Some(source), receiver, None).duties.is_empty()
     }
 
@@ -106,10 +106,8 @@ impl Context<'_> {
     pub(super) fn has_group(&self, id: GroupId, key: &Key) -> bool {
         self.state.groups.get(id).is_some_and(|group| {
             let config = self.state.config;
-            let source = &config.tree.route(group.route).receiver;
             group.key == key.group_key
-                && (*source == key.receiver
-                    || config.extensions().has_step_to(source, &key.receiver))
+                && config.can_notify(config.tree.route(group.route), &key.receiver)
         })
     }
 }

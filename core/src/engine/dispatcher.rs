@@ -5,7 +5,6 @@ mod peer_expiries;
 mod window_ends;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
-use core::ops::Range;
 
 use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
 use core::time::Duration;
@@ -312,35 +311,14 @@ impl Dispatcher {
         expired
     }
 
-    /// Flushes the groups of the alerts at these indexes that expired silences muted, within a
-    /// budget of comparisons. Returns the first index that was not checked.
-    pub(super) fn flush_unmuted(
-        state: &mut StateRef<'_>,
-        expired: &[Arc<Silence>],
-        indexes: Range<u32>,
-        mut budget: usize,
-    ) -> u32 {
-        for index in indexes.clone() {
-            if budget == 0 {
-                return index;
-            }
-            let entry = state.alerts.get(AlertId(index));
-            let Some(entry) = entry.filter(|it| it.groups > 0 && it.mark == Mark::Suppressed)
-            else {
-                continue;
-            };
-            budget = budget.saturating_sub(expired.len());
-            if expired.iter().any(|silence| silence.matches(&entry.alert.labels)) {
-                for &route in &*entry.routes {
-                    state.groups.hasten(
-                        state.now.instant,
-                        state.config.tree.route(route),
-                        &entry.alert.labels,
-                    );
-                }
+    /// Flushes the groups of an alert whose mute has ended, if a flush has left it out.
+    pub(super) fn flush_unmuted(&self, state: &mut StateRef<'_>, id: AlertId) {
+        let entry = state.alerts.get(id).expect("the caller has seen it");
+        if self.flushes_on_unmute && entry.mark == Mark::Suppressed {
+            for route in entry.routes.iter().map(|it| state.config.tree.route(*it)) {
+                state.groups.hasten(state.now.instant, route, &entry.alert.labels);
             }
         }
-        indexes.end
     }
 
     /// Flushes a group after a reload if its receiver is among the `changed` ones or something was

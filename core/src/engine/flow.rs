@@ -713,7 +713,7 @@ impl Engine {
         let config = self.state.config().clone();
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, on_call, .. } = self.parts(now);
-            let Some(id) = on_call.pop_due(&cx.state) else { break };
+            let Some(id) = on_call.pop_due(&mut cx.state) else { break };
             // The flush sends the steps. If it found them in flight, it would flush once more.
             if cx.state.groups.is_due(now.instant, id) {
                 continue;
@@ -909,14 +909,42 @@ impl Engine {
         if !ended.is_empty() {
             // After a kill, their alerts must not count as muted at the stop.
             self.note_running(now);
+            ended.iter().for_each(|it| self.state.on_silence_ended(now.wall, &it.id));
         }
         let ended = self.dispatcher.settle_ends(now.instant, ended);
-        if !ended.is_empty() && self.state.config().extensions().has_steps() && !is_regrouping {
-            self.on_call.on_unmuted(&self.state.lend(now), &mut self.records, &ended);
+        let has_effect =
+            || self.dispatcher.flushes_on_unmute() || self.state.config().extensions().has_steps();
+        if !ended.is_empty() && has_effect() {
+            self.begin_task(
+                now,
+                Task::Unmute { ended: Box::new(silence::Ended::new(ended)), next: 0 },
+            );
         }
-        if !ended.is_empty() && self.dispatcher.flushes_on_unmute() {
-            self.begin_task(now, Task::Unmute { ended, next: 0 });
+    }
+
+    /// Restarts the escalations and flushes the groups of the next alerts that `ended` muted, within
+    /// a budget of comparisons. Returns the first index that was not checked.
+    pub(super) fn unmute_some(&mut self, now: Now, ended: &mut silence::Ended, next: u32) -> u32 {
+        let (batch, state) = (self.scheduler.batch_size(), &mut self.state.lend(now));
+        let (indexes, mut budget) = (batch.next(next, state.alerts.end()), batch.comparisons());
+        let has_steps = state.config.extensions().has_steps();
+        for id in indexes.clone().map(AlertId) {
+            if budget == 0 {
+                return id.0;
+            }
+            // A flush notices only the mutes that it falls into, but every mute restarts a count.
+            let is_affected = |it: &&alert::Entry| {
+                it.groups > 0 && (has_steps || it.mark == alert::Mark::Suppressed)
+            };
+            let Some(entry) = state.alerts.get(id).filter(is_affected) else { continue };
+            let (matching, comparisons) = ended.matching(&entry.alert.labels);
+            budget = budget.saturating_sub(comparisons + matching.len());
+            if !matching.is_empty() {
+                self.on_call.on_unmuted(state, &mut self.records, id, &matching);
+                self.dispatcher.flush_unmuted(state, id);
+            }
         }
+        indexes.end
     }
 
     /// Logs a restored or gossiped silence that mutes nothing here, because it applies only to

@@ -246,13 +246,14 @@ impl Engine {
         // Most reloads do not change the grouping, and then need no synchronous scan of the state.
         let before = (!self.state.config().tree.groups_as(&old.tree)).then(|| {
             let before = self.state.group_states(now, &old);
+            let routes = super::notification_log::OldRoutes::new(&old, self.state.alerts());
             self.state.regroup(now, &old, &mut self.nflog);
-            before
+            (before, routes)
         });
         self.configure_components(now, &old);
-        if let Some(before) = before {
+        if let Some((before, routes)) = before {
             let has_peers = self.replication.has_peers();
-            self.state.inherit(now, &old, &mut self.nflog, has_peers, &mut self.effects);
+            self.state.inherit(now, &routes, &mut self.nflog, has_peers, &mut self.effects);
             self.continue_notifications(now, &old, true);
             for id in self.state.groups_not_in(now, &before) {
                 self.note_group(now, id);

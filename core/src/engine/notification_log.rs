@@ -20,7 +20,7 @@ use alloc::{
 use core::{cell::Cell, time::Duration};
 
 pub(super) use self::{
-    inherit::{EntryGroups, alert_keys, group_key, group_keys, is_outside, is_same_integration},
+    inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
     ledger::Cause,
 };
 use self::{ledger::Ledger, refired::Refired, successor::Successor};

@@ -370,7 +370,7 @@ impl Notifier {
         loop {
             while let Some((receiver, since)) = cx.log.pop_newly_due() {
                 let since = now.before(cx.state.now.wall.since(since));
-                self.fallbacks.on_due(since, cx.state.config, &receiver);
+                self.fallbacks.on_due(since, &receiver);
             }
             if let Some(report) = self.reports.pop_front() {
                 return Some(report);
@@ -554,9 +554,7 @@ impl Notifier {
             let group =
                 self.open.get(&key).and_then(|it| cx.state.groups.get(it.group?)).filter(|it| {
                     it.labels == plan.notification.group_labels
-                        && config
-                            .receivers_of(config.tree.route(it.route))
-                            .any(|it| *it == key.receiver)
+                        && config.can_notify(config.tree.route(it.route), &key.receiver)
                 });
             let moved = group.map(|it| Key { group_key: it.key.clone(), ..key.clone() });
             if let Some(moved) = moved.filter(|moved| !self.open.contains(moved))

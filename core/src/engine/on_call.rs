@@ -124,8 +124,8 @@ impl OnCall {
         changed: &Changed,
         new: &Content,
     ) {
-        match (&changed.old, new) {
-            (old, Content::Acknowledgement(new)) => {
+        match (&changed.id, &changed.old, new) {
+            (_, old, Content::Acknowledgement(new)) => {
                 if let Some(Content::Acknowledgement(old)) = old {
                     self.expiries.remove(&(old.ends_at, old.id.clone()));
                 } else {
@@ -133,17 +133,21 @@ impl OnCall {
                         .extend((now.wall < new.ends_at).then(|| (new.ends_at, new.id.clone())));
                     self.acknowledged.extend(&*new.alerts);
                 }
-                self.escalator.recheck(now.instant, config);
+                if config.extensions().has_steps() {
+                    self.escalator.recheck_alerts(now.instant, &new.alerts);
+                }
             }
-            (_, Content::Override(_)) => self.escalator.recheck(now.instant, config),
-            (_, Content::AcknowledgedFiring(_)) => self.escalator.recheck_soon(now.instant),
+            (_, _, Content::Override(_)) => self.escalator.recheck(now.instant, config),
+            (Id::AcknowledgedFiring(hash, _), ..) => {
+                self.escalator.recheck_soon(now.instant, *hash)
+            }
             // The start has moved, or is back after its end was revoked.
-            (Some(Content::Count(old)), Content::Count(new))
+            (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new))
                 if new.since.is_some()
                     && new.since != old.since
                     && (old.since.is_some() || old.end != new.end) =>
             {
-                self.escalator.recheck_soon(now.instant);
+                self.escalator.recheck_soon(now.instant, *hash);
             }
             _ => {}
         }
@@ -208,7 +212,7 @@ impl OnCall {
     }
 
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<GroupId> {
+    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
         self.escalator.pop_due(state)
     }
 
@@ -222,16 +226,18 @@ impl OnCall {
         self.escalator.evaluate(cx, config, preview, Occasion::Timer)
     }
 
-    /// Restarts the escalations of the alerts that these silences muted until they `ended`.
+    /// Restarts the escalations of an alert that these silences muted until they `ended`.
     pub(super) fn on_unmuted(
         &mut self,
-        state: &StateRef<'_>,
+        state: &mut StateRef<'_>,
         records: &mut OnCallStore,
-        ended: &[Arc<Silence>],
+        id: AlertId,
+        ended: &[&Silence],
     ) {
         // A silence that was expired before its start has muted nothing.
-        for silence in ended.iter().filter(|it| it.starts_at < it.ends_at) {
-            self.escalator.on_unmuted(state, records, silence.ends_at, |it| silence.matches(it));
+        let ends = ended.iter().filter(|it| it.starts_at < it.ends_at).map(|it| it.ends_at);
+        if let Some(at) = ends.max() {
+            self.escalator.on_unmuted(state, records, id, at);
         }
     }
 }

@@ -8,11 +8,10 @@
 use alloc::{sync::Arc, vec::Vec};
 
 use crate::{
-    alert::{Mark, Store},
+    alert::{Entry, Mark, Store},
     config::Config,
     id::AlertId,
     inhibit,
-    label::Labels,
     metrics::Suppressed,
     route::Route,
     silence,
@@ -143,7 +142,7 @@ fn inhibit(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> De
     };
     let mut query = sources.inhibitor.query(is_live, &mut scratch.inhibit);
     mute(flush, Suppressed::Inhibition, |id| {
-        query.inhibited_by(labels_of(sources.alerts, id)).is_some()
+        query.inhibited_by(&entry_of(sources.alerts, id).alert.labels).is_some()
     })
 }
 
@@ -169,9 +168,9 @@ fn silence(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> De
         return Decision::Pass;
     }
     mute(flush, Suppressed::Silence, |id| {
-        let labels = labels_of(sources.alerts, id);
-        sources.silences.silences(labels, flush.now, &mut scratch.silences)
-            || sources.config.is_in_maintenance(labels, flush.now)
+        let entry = entry_of(sources.alerts, id);
+        sources.silences.silences_alert(entry, flush.now, &mut scratch.silences)
+            || sources.config.is_in_maintenance(&entry.alert.labels, flush.now)
     })
 }
 
@@ -186,6 +185,6 @@ fn mute(
     if muted.is_empty() { Decision::Pass } else { Decision::Mute(reason, muted) }
 }
 
-fn labels_of(alerts: &Store, id: AlertId) -> &Labels {
-    &alerts.get(id).expect("members of groups are in the store").alert.labels
+fn entry_of(alerts: &Store, id: AlertId) -> &Entry {
+    alerts.get(id).expect("members of groups are in the store")
 }

@@ -49,14 +49,15 @@ impl Scheduler {
     }
 
     /// Queues a task.
-    pub(super) fn push(&mut self, task: Task) {
+    pub(super) fn push(&mut self, mut task: Task) {
         // Silences that expire in quick succession share one scan.
-        match (self.tasks.back_mut(), task) {
-            (Some(Task::Unmute { ended, next: 0 }), Task::Unmute { ended: others, next: 0 }) => {
-                ended.extend(others)
-            }
-            (_, task) => self.tasks.push_back(task),
+        if let Some(Task::Unmute { ended, next: 0 }) = self.tasks.back_mut()
+            && let Task::Unmute { ended: others, next: 0 } = &mut task
+            && ended.join(others)
+        {
+            return;
         }
+        self.tasks.push_back(task);
     }
 
     /// Takes the oldest task.

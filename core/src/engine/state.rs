@@ -200,6 +200,11 @@ impl State {
         self.silences.expire(now, &id.0)
     }
 
+    /// Takes a silence that has reached its end out of the index.
+    pub(super) fn on_silence_ended(&mut self, now: Timestamp, id: &silence::Id) {
+        self.silences.on_ended(now, id);
+    }
+
     /// Stores a version of a silence if it wins over the stored one. Returns whether it did.
     pub(super) fn merge_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
         self.silences.merge(now, silence)

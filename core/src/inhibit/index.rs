@@ -1,15 +1,19 @@
 //! The inhibition index: the sources of each rule, by the values of its `equal` labels.
+//!
+//! Rules with equal target matchers and `equal` labels form a *class* and share one table. A target
+//! then costs one lookup for all of them, and meets only the rules that have a source for it.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
 use super::Rule;
 use crate::{
+    cow::Slab,
     hash::fnv1a,
     id::AlertId,
-    label::{self, Labels},
+    label::{Labels, index::Lists},
 };
 
-/// The number of maps that hold a rule's slots, so that copy-on-write copies only a small one.
+/// The number of maps that hold a class's slots, so that copy-on-write copies only a small one.
 const SHARDS: usize = 16;
 
 /// The result of a scan past this many resolved sources is cached for the rest of its query.
@@ -38,25 +42,32 @@ pub struct Inhibitor {
 #[derive(Clone, Debug)]
 pub struct Index {
     rules: Arc<Rules>,
-    /// The sources of each rule.
-    sources: Vec<Arc<Sources>>,
+    /// The sources of each class.
+    sources: Slab<Sources>,
 }
 
 /// The rules, with indexes of those that may match a label set.
 #[derive(Debug)]
 struct Rules {
     list: Vec<Rule>,
-    by_source: label::index::Index<u32>,
-    by_target: label::index::Index<u32>,
+    /// The class of each rule.
+    classes: Vec<u32>,
+    by_source: Lists,
+    /// The first rule of each class.
+    by_target: Lists,
 }
 
-/// The sources of one rule, in maps by the packed `equal` values. Empty until the first source.
+/// The sources of one class, in maps by the packed `equal` values. Empty until the first source.
 #[derive(Clone, Debug, Default)]
-struct Sources(Vec<Arc<BTreeMap<Arc<[u8]>, Slot>>>);
+struct Sources(Arc<Vec<Arc<Shard>>>);
 
-/// The sources that agree in the `equal` labels, each list ascending.
+/// For some `equal` values, the slots of the rules that have sources, by ascending rule.
+type Shard = BTreeMap<Arc<[u8]>, Arc<Vec<Slot>>>;
+
+/// The sources of one rule that agree in the `equal` labels, each list ascending.
 #[derive(Clone, Debug, Default)]
 struct Slot {
+    rule: u32,
     /// The sources that match only the source side.
     one_sided: Arc<Vec<AlertId>>,
     /// The sources that match both sides; they mute no target that also matches both.
@@ -66,7 +77,7 @@ struct Slot {
 /// Buffers of a query, kept between queries so that none allocates.
 #[derive(Clone, Debug, Default)]
 pub struct Scratch {
-    rules: Vec<u32>,
+    rules: Vec<usize>,
     values: Vec<u8>,
     /// The first live source of each list that begins with many resolved ones, by list address.
     known: BTreeMap<usize, Option<AlertId>>,
@@ -98,12 +109,22 @@ impl Inhibitor {
 
     /// Adds an alert after it was stored. Adding it again has no effect.
     pub fn on_alert(&mut self, id: AlertId, labels: &Labels) {
-        self.each_side(labels, |sources, values, two_sided| sources.add(values, two_sided, id));
+        self.each_side(labels, |sources, values, side| sources.add(values, side, id));
     }
 
     /// Removes an alert; call it before the id is reused.
     pub fn on_removed(&mut self, id: AlertId, labels: &Labels) {
-        self.each_side(labels, |sources, values, two_sided| sources.take(values, two_sided, id));
+        self.each_side(labels, |sources, values, side| sources.take(values, side, id));
+    }
+
+    /// Returns whether the source matchers of any rule match a label set.
+    pub(crate) fn is_source(&self, labels: &Labels) -> bool {
+        !self.index.rules.by_source.matching(labels).is_empty()
+    }
+
+    /// Returns whether the target matchers of any rule match a label set.
+    pub(crate) fn is_target(&self, labels: &Labels) -> bool {
+        !self.index.rules.by_target.matching(labels).is_empty()
     }
 
     /// Rebuilds the index with new rules and the stored alerts.
@@ -118,36 +139,46 @@ impl Inhibitor {
         }
     }
 
-    /// Calls `change` for each rule that an alert is a source of, with the alert's `equal` values
-    /// and whether it is a target too.
-    fn each_side(&mut self, labels: &Labels, change: impl Fn(&mut Sources, &[u8], bool)) {
-        let mut found = Vec::new();
-        self.index.rules.by_source.candidates(labels, &mut found);
-        found.retain(|&rule| self.index.rules.list[rule as usize].source.matches(labels));
+    /// Calls `change` for each rule that an alert is a source of, with the alert's `equal` values.
+    fn each_side(&mut self, labels: &Labels, change: impl Fn(&mut Sources, &[u8], Side)) {
+        let found = self.index.rules.by_source.matching(labels);
         if found.is_empty() {
             return;
         }
         let mut values = Vec::new();
         let index = Arc::make_mut(&mut self.index);
         for number in found {
-            let rule = &index.rules.list[number as usize];
+            let rule = &index.rules.list[number];
             pack(&rule.equal, labels, &mut values);
-            let sources = Arc::make_mut(&mut index.sources[number as usize]);
-            change(sources, &values, rule.target.matches(labels));
+            let sources = index.sources.get_mut(index.rules.classes[number]);
+            let side = Side { rule: number as u32, is_target: rule.target.matches(labels) };
+            change(sources.expect("each class has a table"), &values, side);
         }
     }
 }
 
+/// The rule of which an alert is a source, and whether it is a target of that rule too.
+#[derive(Clone, Copy)]
+struct Side {
+    rule: u32,
+    is_target: bool,
+}
+
 impl Index {
     fn new(list: Vec<Rule>) -> Self {
-        let mut by_source = label::index::Index::new();
-        let mut by_target = label::index::Index::new();
-        for (number, rule) in (0..).zip(&list) {
-            by_source.insert(number, &rule.source);
-            by_target.insert(number, &rule.target);
+        let (mut sources, mut known, mut firsts) = (Slab::new(), BTreeMap::new(), Vec::new());
+        let mut classes = Vec::with_capacity(list.len());
+        for (number, rule) in list.iter().enumerate() {
+            classes.push(*known.entry((rule.target.as_slice(), &rule.equal)).or_insert_with(
+                || {
+                    firsts.push((number, &rule.target));
+                    sources.insert(Sources::default())
+                },
+            ));
         }
-        let sources = alloc::vec![Arc::default(); list.len()];
-        Self { rules: Arc::new(Rules { list, by_source, by_target }), sources }
+        let by_source = list.iter().map(|it| &it.source).enumerate().collect();
+        let by_target = firsts.into_iter().collect();
+        Self { rules: Arc::new(Rules { list, classes, by_source, by_target }), sources }
     }
 
     /// Returns the rules, in the order of the configuration.
@@ -172,29 +203,29 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
     /// lowest id. Returns `None` if the target is not inhibited.
     pub fn inhibited_by(&mut self, target: &Labels) -> Option<Inhibition> {
         let rules = &self.index.rules;
-        rules.by_target.candidates(target, &mut self.scratch.rules);
+        rules.by_target.find(target, &mut self.scratch.rules);
+        let mut best: Option<Inhibition> = None;
         for at in 0..self.scratch.rules.len() {
-            let number = self.scratch.rules[at];
-            let sources = &self.index.sources[number as usize];
-            let rule = &rules.list[number as usize];
-            if sources.0.is_empty() || !rule.target.matches(target) {
-                continue;
-            }
-            pack(&rule.equal, target, &mut self.scratch.values);
-            let Some(slot) = sources.slot(&self.scratch.values) else { continue };
-            let one = self.first_live(&slot.one_sided);
-            let source = if slot.two_sided.is_empty() || rule.source.matches(target) {
-                one
-            } else {
-                // `None` sorts first, so the lower of two ids is not simply `Option::min`.
-                let two = self.first_live(&slot.two_sided);
-                crate::time::earliest(one, two)
-            };
-            if let Some(source) = source {
-                return Some(Inhibition { source, rule: number });
-            }
+            let first = self.scratch.rules[at];
+            let sources = self.index.sources.get(rules.classes[first]);
+            let Some(sources) = sources.filter(|it| !it.0.is_empty()) else { continue };
+            pack(&rules.list[first].equal, target, &mut self.scratch.values);
+            let limit = best.map_or(u32::MAX, |it| it.rule);
+            let mut slots =
+                sources.slots(&self.scratch.values).iter().take_while(|it| it.rule < limit);
+            best = slots.find_map(|slot| self.inhibition(slot, target)).or(best);
         }
-        None
+        best
+    }
+
+    fn inhibition(&mut self, slot: &Slot, target: &Labels) -> Option<Inhibition> {
+        let rule = &self.index.rules.list[slot.rule as usize];
+        let mut source = self.first_live(&slot.one_sided);
+        if !slot.two_sided.is_empty() && !rule.source.matches(target) {
+            // `None` sorts first, so the lower of two ids is not simply `Option::min`.
+            source = crate::time::earliest(source, self.first_live(&slot.two_sided));
+        }
+        Some(Inhibition { source: source?, rule: slot.rule })
     }
 
     fn first_live(&mut self, ids: &[AlertId]) -> Option<AlertId> {
@@ -217,34 +248,41 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
 }
 
 impl Sources {
-    fn slot(&self, values: &[u8]) -> Option<&Slot> {
-        self.0.get(shard_of(values))?.get(values)
+    fn slots(&self, values: &[u8]) -> &[Slot] {
+        self.0.get(shard_of(values)).and_then(|it| it.get(values)).map_or(&[], |it| it)
     }
 
-    fn add(&mut self, values: &[u8], two_sided: bool, id: AlertId) {
-        if self.0.is_empty() {
-            self.0.resize_with(SHARDS, Arc::default);
-        }
-        let shard = Arc::make_mut(&mut self.0[shard_of(values)]);
+    fn add(&mut self, values: &[u8], Side { rule, is_target }: Side, id: AlertId) {
+        let shards = Arc::make_mut(&mut self.0);
+        shards.resize_with(SHARDS, Arc::default);
+        let shard = Arc::make_mut(&mut shards[shard_of(values)]);
         if !shard.contains_key(values) {
-            shard.insert(Arc::from(values), Slot::default());
+            shard.insert(Arc::from(values), Arc::default());
         }
-        let slot = shard.get_mut(values).expect("the slot was just ensured");
-        let list = slot.list(two_sided);
+        let slots = Arc::make_mut(shard.get_mut(values).expect("the list was just ensured"));
+        let at = slots.binary_search_by_key(&rule, |it| it.rule).unwrap_or_else(|at| {
+            slots.reserve_exact(usize::from(slots.is_empty()));
+            slots.insert(at, Slot { rule, ..Slot::default() });
+            at
+        });
+        let list = slots[at].list(is_target);
         if let Err(at) = list.binary_search(&id) {
             Arc::make_mut(list).insert(at, id);
         }
     }
 
-    fn take(&mut self, values: &[u8], two_sided: bool, id: AlertId) {
-        let Some(shard) = self.0.get_mut(shard_of(values)) else { return };
-        let shard = Arc::make_mut(shard);
-        let Some(slot) = shard.get_mut(values) else { return };
-        let list = slot.list(two_sided);
+    fn take(&mut self, values: &[u8], Side { rule, is_target }: Side, id: AlertId) {
+        let Ok(at) = self.slots(values).binary_search_by_key(&rule, |it| it.rule) else { return };
+        let shard = Arc::make_mut(&mut Arc::make_mut(&mut self.0)[shard_of(values)]);
+        let slots = Arc::make_mut(shard.get_mut(values).expect("just seen"));
+        let list = slots[at].list(is_target);
         if let Ok(at) = list.binary_search(&id) {
             Arc::make_mut(list).remove(at);
         }
-        if slot.one_sided.is_empty() && slot.two_sided.is_empty() {
+        if slots[at].one_sided.is_empty() && slots[at].two_sided.is_empty() {
+            slots.remove(at);
+        }
+        if slots.is_empty() {
             shard.remove(values);
         }
     }

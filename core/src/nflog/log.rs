@@ -188,6 +188,11 @@ impl Log {
         keys_of(&self.entries, group_key)
     }
 
+    /// Returns the keys from `first` on, ascending.
+    pub(crate) fn keys_from<'a>(&'a self, first: &Key) -> impl Iterator<Item = &'a Key> + use<'a> {
+        self.entries.iter_from(first).map(|it| it.0)
+    }
+
     /// Returns a key's entry, expired or not.
     pub fn get(&self, key: &Key) -> Option<&Entry> {
         self.entries.get(key).map(Slot::encoded)

@@ -7,10 +7,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::{cmp::Reverse, ops::Range, time::Duration};
 
-use super::{
-    OnCallStore, Roster, Schedules,
-    settings::{Escalation, EscalationStep},
-};
+use super::{OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep};
 use crate::{
     alert::{
         Alert,
@@ -187,7 +184,7 @@ impl Recipient<'_> {
 /// The state that determines when steps are due.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Schedule<'a> {
-    pub(crate) escalations: &'a [Escalation],
+    pub(crate) escalations: &'a StepTable,
     pub(crate) schedules: &'a Schedules,
     pub(crate) intervals: &'a Intervals,
     pub(crate) records: &'a OnCallStore,
@@ -201,16 +198,14 @@ impl<'a> Schedule<'a> {
         source: &'a str,
         alert: &'a Alert,
     ) -> impl Iterator<Item = &'a EscalationStep> + use<'a> {
-        let all = self.escalations.iter();
-        all.filter(move |it| it.applies_to(source, &alert.labels)).flat_map(|it| &it.steps)
+        self.escalations.matching(source, &alert.labels).flat_map(|it| &it.steps)
     }
 
     /// Returns the steps of an alert that `source` is notified of; none unless its count runs. The
     /// steps of an acknowledged alert count from the end of the acknowledgement. A step that
     /// repeats is listed with its last time and its next.
     pub(crate) fn steps(&self, source: &Arc<str>, hash: u64, alert: &Alert) -> Vec<DueStep> {
-        let all = self.escalations.iter();
-        let mut all = all.filter(|it| it.applies_to(source, &alert.labels)).peekable();
+        let mut all = self.escalations.matching(source, &alert.labels).peekable();
         let is_on_call = self.schedules.target(source).is_some();
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
         let mut steps = Vec::new();
@@ -297,10 +292,8 @@ impl<'a> Schedule<'a> {
     }
 
     /// Returns those with an `on_call` key among `source` and the receivers of its steps.
-    pub(crate) fn on_call_receivers(&self, source: &'a Arc<str>) -> Vec<&'a Arc<str>> {
-        let own = self.escalations.iter().filter(|it| it.receiver == *source);
-        let steps = own.flat_map(|it| &it.steps).map(|it| &it.receiver).filter(|it| *it != source);
-        [source].into_iter().chain(steps).filter(|it| self.schedules.target(it).is_some()).collect()
+    pub(crate) fn on_call_receivers(&self, source: &str) -> &'a [Arc<str>] {
+        self.escalations.get(source).map_or(&[], |it| &it.on_call)
     }
 
     /// Returns a receiver as the destination of the steps of `source`. Handoffs count if

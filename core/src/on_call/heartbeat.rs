@@ -12,7 +12,7 @@ use thiserror::Error;
 
 use super::record::{Content, Id, ON_CALL_RETENTION, Record};
 use crate::{
-    label::{Labels, Matchers, index::Index},
+    label::{Labels, Matchers, index::Lists},
     nflog::notified::next,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
@@ -94,7 +94,7 @@ pub struct Heartbeats {
     list: Vec<Arc<Heartbeat>>,
     /// The matchers of each heartbeat that has any, with one more for each expected label.
     conditions: Vec<Matchers>,
-    index: Index<usize>,
+    index: Lists,
 }
 
 impl Heartbeat {
@@ -220,10 +220,7 @@ impl Heartbeats {
         all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
         let (list, conditions): (Vec<_>, Vec<_>) =
             all.into_iter().map(|(it, matchers)| (Arc::new(it), matchers)).unzip();
-        let mut index = Index::new();
-        for (at, matchers) in conditions.iter().enumerate().filter(|(_, it)| !it.is_empty()) {
-            index.insert(at, matchers);
-        }
+        let index = conditions.iter().enumerate().filter(|(_, it)| !it.is_empty()).collect();
         Self { list, conditions, index }
     }
 
@@ -246,10 +243,8 @@ impl Heartbeats {
 
     /// Sets `found` to the indexes of the heartbeats for which a firing alert is a beat.
     pub(crate) fn of_alert(&self, labels: &Labels, found: &mut Vec<usize>) {
-        self.index.candidates(labels, found);
-        found.retain(|at| {
-            self.conditions[*at].matches(labels) && labels.get("alertname") != Some(ALERT_NAME)
-        });
+        self.index.find(labels, found);
+        found.retain(|_| labels.get("alertname") != Some(ALERT_NAME));
     }
 
     /// Returns the indexes of the heartbeats of a name whose expected labels are among `labels`. If

@@ -7,7 +7,7 @@ use core::time::Duration;
 use super::{Heartbeats, heartbeat::ALERT_NAME};
 use crate::{
     interval::Intervals,
-    label::{Labels, Matcher, Matchers, Op, index::Index},
+    label::{Labels, Matcher, Matchers, Op, index::Lists},
     silence::{Id, Silence, State},
     time::{Timestamp, earliest},
 };
@@ -51,7 +51,7 @@ pub struct Occurrence {
 #[derive(Clone, Debug, Default)]
 pub struct MaintenanceWindows {
     list: Vec<Arc<MaintenanceWindow>>,
-    index: Index<usize>,
+    index: Lists,
     /// The grace period of each heartbeat that a window mutes, by the labels of its alert.
     graces: BTreeMap<Vec<u8>, Duration>,
     /// The copies of windows that apply to those alerts, by index and grace period.
@@ -139,8 +139,7 @@ impl MaintenanceWindow {
 
 impl MaintenanceWindows {
     pub(crate) fn new(windows: Vec<MaintenanceWindow>) -> Self {
-        let mut index = Index::new();
-        windows.iter().enumerate().for_each(|(at, it)| _ = index.insert(at, &it.matchers));
+        let index = windows.iter().map(|it| &it.matchers).enumerate().collect();
         Self { list: windows.into_iter().map(Arc::new).collect(), index, ..Self::default() }
     }
 
@@ -148,7 +147,7 @@ impl MaintenanceWindows {
     pub(crate) fn prolong_for(&mut self, heartbeats: &Heartbeats) {
         for heartbeat in heartbeats.as_slice() {
             let (labels, grace) = (&heartbeat.alert_labels, heartbeat.grace());
-            for at in self.indexes(labels) {
+            for at in self.index.matching(labels) {
                 let window = &*self.list[at];
                 self.graces.insert(labels.as_bytes().into(), grace);
                 self.prolonged.entry((at, grace)).or_insert_with(|| {
@@ -190,15 +189,9 @@ impl MaintenanceWindows {
     ) -> impl Iterator<Item = &'a Arc<MaintenanceWindow>> + use<'a> {
         let grace = self.graces.get(labels.as_bytes()).copied();
         let prolonged = move |at| self.prolonged.get(&(at, grace?));
-        self.indexes(labels).into_iter().map(move |at| prolonged(at).unwrap_or(&self.list[at]))
-    }
-
-    fn indexes(&self, labels: &Labels) -> Vec<usize> {
-        let mut found = Vec::new();
-        if !self.is_empty() {
-            self.index.candidates(labels, &mut found);
-            found.retain(|at| self.list[*at].matchers.matches(labels));
-        }
-        found
+        self.index
+            .matching(labels)
+            .into_iter()
+            .map(move |at| prolonged(at).unwrap_or(&self.list[at]))
     }
 }

@@ -6,7 +6,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{OverrideError, rotation::Rotation};
+use super::{OverrideError, reach::Channel, rotation::Rotation};
 use crate::interval::Location;
 
 /// Somebody who can be on call.
@@ -56,6 +56,7 @@ pub struct Schedules {
     pub(crate) targets: BTreeMap<Arc<str>, OnCallTarget>,
     /// The person of each receiver that is a channel; `None` if several people share it.
     pub(crate) owners: BTreeMap<Arc<str>, Option<Arc<str>>>,
+    pub(crate) channels: BTreeMap<Arc<str>, Channel>,
 }
 
 impl OnCallSchedule {
@@ -128,21 +129,5 @@ impl Schedules {
             let channels = self.people().filter_map(|it| it.via.get(&target.via));
             channels.chain(self.get(&target.schedule).map(|it| &it.fallback))
         })
-    }
-
-    /// Returns whether a notification to one receiver can go to `other`, which may be the same.
-    pub(crate) fn leads_to(&self, receiver: &str, other: &str) -> bool {
-        receiver == other
-            || self.target(receiver).is_some()
-                && self.reachable(receiver).iter().any(|it| ***it == *other)
-    }
-
-    /// Returns the receivers that a receiver can notify through one or more `on_call` keys.
-    pub(crate) fn reachable<'a>(&'a self, receiver: &'a str) -> BTreeSet<&'a Arc<str>> {
-        let (mut found, mut pending) = (BTreeSet::new(), Vec::from([receiver]));
-        while let Some(name) = pending.pop() {
-            pending.extend(self.candidates(name).filter(|it| found.insert(*it)).map(|it| &**it));
-        }
-        found
     }
 }

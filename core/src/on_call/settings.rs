@@ -3,7 +3,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use crate::label::{Labels, Matchers};
+use crate::label::Matchers;
 
 /// The default of `acknowledgements.duration`: one shift.
 pub(crate) const ACKNOWLEDGEMENT_DURATION: Duration = Duration::from_secs(8 * 3600);
@@ -42,13 +42,6 @@ pub struct Escalation {
     pub repeat: Option<Duration>,
     /// Whether the unattended alerts of a group share the earliest of their counts.
     pub is_per_group: bool,
-}
-
-impl Escalation {
-    /// Returns whether it follows a notification to `source` of an alert with these labels.
-    pub(crate) fn applies_to(&self, source: &str, labels: &Labels) -> bool {
-        *self.receiver == *source && self.matchers.matches(labels)
-    }
 }
 
 /// One step of an escalation.

@@ -110,7 +110,7 @@ const COMPACTED_PER_CHANGE: usize = 8;
 const COMPACTED_PER_SWEEP: usize = 256;
 
 /// The silences of one node.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Silences {
     retention: Duration,
     limits: Limits,
@@ -118,6 +118,16 @@ pub struct Silences {
     table: Arc<Table>,
     /// The index compaction in progress.
     compaction: Option<Compaction>,
+}
+
+impl Clone for Silences {
+    fn clone(&self) -> Self {
+        Self {
+            table: Arc::new(Table::clone(&self.table).into_fork()),
+            compaction: self.compaction.clone(),
+            ..*self
+        }
+    }
 }
 
 impl Silences {
@@ -129,7 +139,7 @@ impl Silences {
 
     /// Replaces the stored silences with those of a table.
     pub fn set_table(&mut self, table: Arc<Table>) {
-        self.table = table;
+        self.table = Arc::new(Arc::unwrap_or_clone(table).into_fork());
         self.compaction = None;
     }
 
@@ -179,7 +189,7 @@ impl Silences {
             let silence = from_draft(old.id.clone(), draft, starts_at, updated_after(old, now));
             self.check_size(&silence)?;
             let id = silence.id.clone();
-            self.put(silence);
+            self.put(now, silence);
             return Ok(Set { id, change: Change::Updated });
         }
         let count = self.table.len();
@@ -197,7 +207,7 @@ impl Silences {
                 Change::Replaced { old: old.id.clone() }
             }
         };
-        self.put(silence);
+        self.put(now, silence);
         Ok(Set { id, change })
     }
 
@@ -218,7 +228,7 @@ impl Silences {
     pub fn merge(&mut self, now: Timestamp, silence: Silence) -> bool {
         let wins = self.expires_at(&silence) >= now && self.wins(&silence);
         if wins {
-            self.put(silence);
+            self.put(now, silence);
         }
         wins
     }
@@ -235,7 +245,7 @@ impl Silences {
                 fresh.insert(silence.id.clone(), silence);
             }
         }
-        Arc::make_mut(&mut self.table).put(fresh.into_values().map(Arc::new));
+        Arc::make_mut(&mut self.table).put(now, fresh.into_values().map(Arc::new));
     }
 
     /// Removes the silences that are past their retention and returns their number.
@@ -250,6 +260,11 @@ impl Silences {
         let has_gone = slots.clone().any(|slot| self.table.at(slot).is_some_and(gone));
         let is_last = slots.end >= self.slots();
         let mut removed = 0;
+        slots.clone().for_each(|slot| self.unindex_if_ended(now, slot));
+        // The wall clock was set back, so that silences have begun to mute again.
+        if is_last && self.table.is_before_horizon(now) {
+            Arc::make_mut(&mut self.table).move_horizon_back(now);
+        }
         if has_gone {
             removed = Arc::make_mut(&mut self.table).remove_if(slots, gone);
         }
@@ -258,6 +273,20 @@ impl Silences {
         }
         self.compact(COMPACTED_PER_SWEEP);
         removed
+    }
+
+    /// Takes a silence that has reached its end out of the index.
+    pub(crate) fn on_ended(&mut self, now: Timestamp, id: &Id) {
+        if let Some(slot) = self.table.slot_of(id) {
+            self.unindex_if_ended(now, slot);
+            self.compact(COMPACTED_PER_CHANGE);
+        }
+    }
+
+    fn unindex_if_ended(&mut self, now: Timestamp, slot: u32) {
+        if self.table.is_obsolete(slot, now) {
+            Arc::make_mut(&mut self.table).unindex(slot);
+        }
     }
 
     /// Returns one past the highest slot of the table.
@@ -269,8 +298,8 @@ impl Silences {
         self.table.get(&silence.id.0).is_none_or(|old| silence.cmp_version(old).is_gt())
     }
 
-    fn put(&mut self, silence: Silence) {
-        Arc::make_mut(&mut self.table).put([Arc::new(silence)]);
+    fn put(&mut self, now: Timestamp, silence: Silence) {
+        Arc::make_mut(&mut self.table).put(now, [Arc::new(silence)]);
         self.compact(COMPACTED_PER_CHANGE);
     }
 
@@ -301,7 +330,7 @@ impl Silences {
         }
         ended.ends_at = now;
         ended.updated_at = updated_after(silence, now);
-        self.put(ended);
+        self.put(now, ended);
         true
     }
 

@@ -32,6 +32,8 @@ const FREED: usize = 2000;
 struct Tier {
     slots: Vec<u32>,
     index: Index<u32>,
+    /// The last version of the table in which a silence entered it, or a tier merged into it.
+    version: u64,
 }
 
 /// An index from label sets to the slots of silences that may match them.
@@ -74,11 +76,16 @@ impl Tier {
 }
 
 impl Tiers {
-    /// Adds slots; `sets_of` returns the matcher sets of any slot.
+    /// Adds slots in a `version` of the table; `sets_of` returns the matcher sets of any slot.
     ///
     /// A slot whose matchers changed is simply added again: its stale entry in an older tier only
     /// yields an extra candidate.
-    pub(super) fn add<'a>(&mut self, mut slots: Vec<u32>, sets_of: impl Fn(u32) -> &'a [Matchers]) {
+    pub(super) fn add<'a>(
+        &mut self,
+        mut slots: Vec<u32>,
+        version: u64,
+        sets_of: impl Fn(u32) -> &'a [Matchers],
+    ) {
         let mut capacity = FACTOR;
         for level in 0..OPEN {
             if level == self.open.len() {
@@ -96,6 +103,7 @@ impl Tiers {
                 self.closed.push(take(tier));
             }
             let tier = Arc::make_mut(tier);
+            tier.version = version;
             for slot in slots {
                 tier.add(slot, sets_of(slot));
             }
@@ -113,9 +121,10 @@ impl Tiers {
         self.open.len() + self.closed.len()
     }
 
-    /// Collects the slots that may match, ascending, each once. Empties `out` first.
-    pub(super) fn candidates(&self, labels: &Labels, out: &mut Vec<u32>) {
-        let tiers = self.open.iter().chain(&self.closed);
+    /// Collects the slots that may match and were added `after` a version, ascending, each once.
+    /// Empties `out` first.
+    pub(super) fn candidates(&self, labels: &Labels, after: u64, out: &mut Vec<u32>) {
+        let tiers = self.open.iter().chain(&self.closed).filter(|tier| tier.version > after);
         candidates_of(tiers.map(|tier| &tier.index), labels, out);
     }
 
@@ -149,7 +158,8 @@ impl Tiers {
 
 impl Compaction {
     fn of(from: Vec<Arc<Tier>>) -> Self {
-        Self { from, next: 0, done: 0, into: Some(Tier::default()) }
+        let version = from.iter().map(|tier| tier.version).max().unwrap_or(0);
+        Self { from, next: 0, done: 0, into: Some(Tier { version, ..Tier::default() }) }
     }
 
     /// Indexes up to `count` slots, and returns whether all are done. `sets_of` returns the current

@@ -196,9 +196,8 @@ fn explain(
             format!("{} notifies {} after {wait}", route.key, route.receiver)
         };
         reasons.push(reason);
-        let escalations = &config.extensions().escalations;
-        let own = escalations.iter().filter(|it| it.receiver == route.receiver);
-        let steps = own.filter(|it| it.matchers.matches(labels)).flat_map(|it| &it.steps);
+        let steps =
+            config.extensions().steps.matching(&route.receiver, labels).flat_map(|it| &it.steps);
         reasons.extend(steps.map(|it| {
             format!("it escalates to {} after {}", it.receiver, format_prometheus(it.after))
         }));

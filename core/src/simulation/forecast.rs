@@ -177,7 +177,7 @@ impl<'a> Subject<'a> {
                 let (labels, windows) =
                     (&it.alert.labels, &view.config.extensions().maintenance_windows);
                 it.groups > 1
-                    && (view.silences.may_silence(labels, view.at.wall, &mut scratch)
+                    && (view.silences.matching(it, view.at.wall, &mut scratch).next().is_some()
                         || windows.matching(labels).next().is_some())
             })
         };

@@ -7,6 +7,7 @@ use alloc::{
     collections::{BTreeMap, BTreeSet},
     format,
     string::{String, ToString as _},
+    sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
@@ -112,9 +113,9 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
             }
         });
     } else if let Some(receiver) = all("receiver").next_back() {
-        let is_reached = |it: &(AlertId, &Entry)| reaches(cx, it.0, it.1, |it| it == receiver);
+        let mut is_reached = reaches(cx, |it| it == receiver);
         // A reload may have given the alerts to another receiver.
-        if alerts.iter().any(is_reached) {
+        if alerts.iter().any(&mut is_reached) {
             alerts.retain(is_reached);
         } else if !alerts.is_empty() {
             note = Some(html! { "The alerts that match this link now go to another receiver." });
@@ -132,7 +133,8 @@ fn retain_notified(
 ) -> usize {
     alerts.retain(|(_, it)| link.lists(it.fingerprint.0) || link.matches(&it.alert.labels));
     let all = Vec::from_iter(alerts.iter().map(|it| it.1));
-    let routed = alerts.iter().filter(|it| reaches(cx, it.0, it.1, |name| link.has_receiver(name)));
+    let mut is_reached = reaches(cx, |name| link.has_receiver(name));
+    let routed = alerts.iter().filter(|it| is_reached(it));
     let routed = BTreeSet::from_iter(routed.map(|it| it.1.nflog_hash));
     let [own, similar] =
         [stamp, None].map(|it| sent::find(cx.view, cx.now, (link, it), (&all, &routed)));
@@ -155,25 +157,34 @@ fn damaged(cx: Context<'_>, why: &str) -> Markup {
     frame(cx, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
-/// Returns whether a receiver gets an alert: from a route, a step or a schedule, or as the fallback
-/// of those.
-fn reaches(cx: Context<'_>, id: AlertId, entry: &Entry, is_it: impl Fn(&str) -> bool) -> bool {
+/// Returns a test of whether a receiver gets an alert: from a route, a step or a schedule, or as the
+/// fallback of those.
+fn reaches<'a>(
+    cx: Context<'a>,
+    is_it: impl Fn(&str) -> bool + 'a,
+) -> impl FnMut(&(AlertId, &Entry)) -> bool + 'a {
     let config = &cx.view.config;
-    let leads_to_it = |first: &str| {
+    let search = move |first: &str| {
         let (mut seen, mut pending) = (BTreeSet::new(), Vec::from([first]));
         while let Some(name) = pending.pop() {
             if seen.insert(name) {
                 let on_failure = config.receiver(name).and_then(|it| it.on_failure.as_ref());
-                let channels = config.extensions().schedules.reachable(name).into_iter();
+                let channels = config.extensions().schedules.candidates(name);
                 pending.extend(channels.chain(on_failure.map(|it| &it.receiver)).map(|it| &**it));
             }
         }
         seen.into_iter().any(&is_it)
     };
-    cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
-        let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
-        leads_to_it(source) || steps.any(|step| leads_to_it(&step.receiver))
-    })
+    // A search visits all people, so each receiver gets only one.
+    let mut known = BTreeMap::new();
+    move |&(id, entry)| {
+        let mut leads_to_it =
+            |first: &Arc<str>| *known.entry(first.clone()).or_insert_with(|| search(first));
+        cx.view.routes(id, entry).iter().map(|it| &config.tree.route(*it).receiver).any(|source| {
+            let mut steps = on_call::configured_steps(cx, source, &entry.alert.labels);
+            leads_to_it(source) || steps.any(|step| leads_to_it(&step.receiver))
+        })
+    }
 }
 
 /// Renders the page for some alerts, all of which satisfy `filter`.

@@ -139,6 +139,5 @@ pub(super) fn configured_steps<'a>(
     source: &'a str,
     labels: &'a Labels,
 ) -> impl Iterator<Item = &'a EscalationStep> {
-    let all = cx.view.config.extensions().escalations.iter();
-    all.filter(move |it| it.applies_to(source, labels)).flat_map(|it| &it.steps)
+    cx.view.config.extensions().steps.matching(source, labels).flat_map(|it| &it.steps)
 }

@@ -77,11 +77,11 @@ pub(super) fn set_text(set: &Matchers) -> String {
 
 /// Returns the number of firing alerts that each silence matches.
 fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
-    let mut counts = alloc::vec![0; silences.len()];
+    let (mut counts, mut found) = (alloc::vec![0; silences.len()], Vec::new());
+    let lists = crate::silence::index_matchers(silences.iter().map(|it| &***it));
     for (_, entry) in cx.view.alerts.iter().filter(|(_, entry)| !entry.alert.is_resolved(cx.now)) {
-        for (count, silence) in counts.iter_mut().zip(silences) {
-            *count += usize::from(silence.matches(&entry.alert.labels));
-        }
+        lists.find(&entry.alert.labels, &mut found);
+        found.iter().for_each(|at| counts[*at] += 1);
     }
     counts
 }

@@ -25,7 +25,7 @@ impl View {
     /// taken to start at the next flush of its group.
     pub(crate) fn next_step(&self, alerts: &[AlertId], now: Timestamp) -> Option<DueStep> {
         let schedule = self.schedule(now);
-        if schedule.escalations.is_empty() {
+        if self.config.extensions().escalations.is_empty() {
             return None;
         }
         let source = |route| &self.config.tree.route(route).receiver;
@@ -77,13 +77,12 @@ impl View {
     /// and are not on call.
     pub(crate) fn group_receivers(&self, group: &Group, now: Timestamp) -> Vec<&Arc<str>> {
         let source = &self.config.tree.route(group.route).receiver;
-        let (named, selectable) = self.config.extensions().split_step_receivers(source);
-        let mut all: Vec<_> = [source].into_iter().chain(named).collect();
-        if !selectable.is_empty() {
+        let steps = &self.config.extensions().steps;
+        let mut all: Vec<_> = [source].into_iter().chain(steps.named(source)).collect();
+        if let Some(steps) = steps.get(source).filter(|it| !it.reach.is_empty()) {
             let selected = all.iter().flat_map(|it| self.roster().selected(it, now));
             let known = selected.chain(self.nflog.keys_of(&group.key).map(|it| &it.receiver));
-            let channels: BTreeSet<_> =
-                known.filter(|it| selectable.binary_search(it).is_ok()).collect();
+            let channels: BTreeSet<_> = known.filter_map(|it| steps.selectable(it)).collect();
             all.extend(channels);
         }
         all
@@ -111,11 +110,15 @@ impl View {
         route: &'a Route,
         entry: &'a Entry,
     ) -> impl Iterator<Item = &'a Arc<str>> {
-        let receivers = self.config.extensions().step_receivers(&route.receiver);
-        receivers.iter().filter(move |receiver| {
+        self.config.extensions().steps.get(&route.receiver).into_iter().flat_map(move |steps| {
             let group_key = route.group_key(&route.group_labels(&entry.alert.labels)).into();
-            let mut log = self.receiver_log(&group_key, receiver).into_iter().filter_map(|it| it.1);
-            log.any(|it| it.firing.binary_search(&entry.nflog_hash).is_ok())
+            let logged =
+                self.nflog.keys_of(&group_key).filter_map(|it| steps.selectable(&it.receiver));
+            steps.named.iter().chain(BTreeSet::from_iter(logged)).filter(move |receiver| {
+                let mut log =
+                    self.receiver_log(&group_key, receiver).into_iter().filter_map(|it| it.1);
+                log.any(|it| it.firing.binary_search(&entry.nflog_hash).is_ok())
+            })
         })
     }
 }

@@ -77,14 +77,18 @@ pub(crate) fn explain(
                 json.text("key", &group.key);
                 json.text("nextFlush", &utc_millis(view.wall_at(group.next_flush)));
                 let route = view.config.tree.route(group.route);
-                let due = view.config.receivers_of(route).filter_map(|receiver| {
+                let receivers = view.group_receivers(group, now);
+                // The forecast includes the people whose shift is still to begin.
+                let later = forecast.iter().flat_map(|it| &it.first).map(|it| &it.receiver);
+                let later = later.filter(|it| view.config.can_notify(route, it));
+                let due = receivers.iter().copied().chain(later).filter_map(|receiver| {
                     view.next_notification(&why, (group, receiver), forecast)
                 });
                 json.text("nextNotification", &due.min().map(utc_millis).unwrap_or_default());
                 json.number("flushes", group.flushes);
                 json.number("alerts", group.members.len());
                 json.key("told");
-                let log = view.config.receivers_of(route).flat_map(|receiver| {
+                let log = receivers.into_iter().flat_map(|receiver| {
                     let log = view.receiver_log(&group.key, receiver).into_iter();
                     log.map(move |it| (Some(receiver).filter(|it| **it != route.receiver), it))
                 });

@@ -249,7 +249,7 @@ impl View {
         move |entry| {
             let labels = &entry.alert.labels;
             let mut silenced_by = Vec::new();
-            self.silences.silenced_by(labels, now, silences, &mut silenced_by);
+            self.silences.alert_silenced_by(entry, now, silences, &mut silenced_by);
             if has_windows {
                 silenced_by.extend(self.config.muting_windows(labels, now).map(|it| it.id()));
             }
@@ -416,16 +416,15 @@ impl View {
 
     /// Returns for each route whether the filter selects its receiver.
     pub(super) fn select_routes(&self, filter: &AlertFilter) -> Vec<ReceiverMatch> {
-        let receivers = &self.config.receivers;
         let choose = |route: &Route| {
             let by_name = filter
                 .receiver
                 .as_ref()
                 .is_none_or(|receiver| receiver.is_match(route.receiver.as_bytes()));
             let by_labels = filter.receiver_matchers.is_empty()
-                || receivers
-                    .iter()
-                    .find(|receiver| receiver.name == route.receiver)
+                || self
+                    .config
+                    .receiver(&route.receiver)
                     .is_some_and(|receiver| selects(&filter.receiver_matchers, &receiver.labels));
             ReceiverMatch { by_name, by_labels }
         };

@@ -78,7 +78,7 @@ impl View {
             bytes.resize(id as usize, 0);
             bytes.push(
                 CHOSEN
-                    | bit(self.silences.silences(labels, now, &mut silences), SILENCED)
+                    | bit(self.silences.silences_alert(entry, now, &mut silences), SILENCED)
                     | bit(self.config.is_in_maintenance(labels, now), SILENCED)
                     | bit(inhibited.inhibited_by(labels).is_some(), INHIBITED)
                     | class(labels),

@@ -7,7 +7,8 @@
 //! For a large operation (`longest-...`), the budget applies to the longest event loop step between
 //! two inputs.
 //!
-//! `counts --scaling [TEXT]` compares the costs of two sizes of a group; see [`scaling`].
+//! `counts --scaling [TEXT]` compares the costs of two sizes of a group and of an installation; see
+//! [`scaling`]. The text `dimensions` selects the installation.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
@@ -49,7 +50,8 @@ fn main() -> ExitCode {
         [] => check(),
         ["--write"] => write(),
         ["--show", ref names @ ..] => show(names),
-        ["--scaling"] => scaling::check(""),
+        ["--scaling"] => scaling::dimensions::check().and(scaling::check("")),
+        ["--scaling", "dimensions"] => scaling::dimensions::check(),
         ["--scaling", filter] => scaling::check(filter),
         ["--do", "longest"] => perform_large(),
         ["--do", name] => perform(name),
@@ -230,6 +232,10 @@ fn total(profile: &str) -> Option<u64> {
 fn perform(name: &str) -> Result<(), String> {
     if let Some(filter) = name.strip_prefix("scaling:") {
         scaling::perform(filter);
+        return Ok(());
+    }
+    if name == "dimensions" {
+        scaling::dimensions::perform();
         return Ok(());
     }
     let operation = OPERATIONS.iter().find(|operation| operation.name == name);

@@ -20,6 +20,7 @@ use campana_core::{
     silence,
     simulation::forecast,
     template::Set,
+    time::Timestamp,
     view,
 };
 
@@ -390,20 +391,36 @@ fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
 /// Serving a GET request with 1,000 alerts in 100 groups.
 fn get(target: &'static str) -> Box<dyn FnMut()> {
     let host = Host::with_alerts(CONFIG, 100, 10);
-    let site = site();
-    let view = host.0.engine.snapshot().view();
-    let now = host.0.now.wall;
-    let traffic = Traffic::new(1);
-    Box::new(move || {
+    let (reader, view, now) = (Reader::new(), host.0.engine.snapshot().view(), host.0.now.wall);
+    Box::new(move || _ = black_box(reader.get(target, &view, now)))
+}
+
+/// The HTTP layer of a server, for queries.
+#[derive(Debug)]
+pub(crate) struct Reader(Site, Traffic);
+
+impl Reader {
+    pub(crate) fn new() -> Self {
+        Self(site(), Traffic::new(1))
+    }
+
+    pub(crate) fn get(
+        &self,
+        target: &str,
+        view: &Arc<view::View>,
+        now: Timestamp,
+    ) -> campana_core::api::Response {
         let head = Head { method: "GET", target, headers: &[] };
-        let Next::Query(query) = site.route(&head, b"", None).action else { panic!("a query") };
+        let Next::Query(query) = self.0.route(&head, b"", None).action else {
+            panic!("{target} is not a query")
+        };
         let side = QueryContext {
-            traffic: &traffic,
+            traffic: &self.1,
             process: Process::default(),
             packets_dropped: 0,
             give_way: || (),
             foresee: forecast::make_forecast,
         };
-        black_box(query.response(&site, &view, now, &side));
-    })
+        query.response(&self.0, view, now, &side)
+    }
 }

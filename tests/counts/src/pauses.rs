@@ -4,6 +4,7 @@
 //! of its event loop between two chances to take an input is one step, and each step is passed to a
 //! [`Meter`].
 
+pub mod installation;
 pub mod peers;
 mod worker;
 
@@ -23,7 +24,7 @@ use campana_core::{
     rng::Seed,
     silence::{Draft, Id},
     simulation::run::successful_result,
-    time::{Instant, Now},
+    time::{Instant, Now, Timestamp},
 };
 
 pub use self::worker::{Worker, coalesce_heap};
@@ -147,7 +148,9 @@ pub struct LargeNode {
     now: Now,
     size: Size,
     /// The configuration that a reload reads.
-    config: &'static str,
+    config: String,
+    /// The last checkpoint.
+    checkpoint: Vec<u8>,
     inputs: VecDeque<Input>,
     /// The jobs that the worker has not started.
     work: VecDeque<(WorkId, Work)>,
@@ -188,35 +191,10 @@ impl LargeNode {
             index: 0,
         };
         let nflog = (0..size.records).map(|n| (key(n), entry(n))).collect();
-        let settings = Settings::from_flags(&[
-            "--config.file=c.yml",
-            &format!("--data.retention={}s", RETENTION.as_secs()),
-        ])
-        .expect("valid")
-        .with(Capability::OrderedWrites);
-        let start = Start::new(
-            Arc::new(settings.clone()),
-            Arc::new(load_config(CONFIG.as_bytes(), &settings).expect("valid")),
-            Seed::from_number(1),
-        )
-        .with_address(Arc::from("http://am"), Arc::from("am"))
-        .with_saved(Saved { nflog, history: Some(Vec::new()), ..Saved::default() })
-        .with_gossip(gossip);
-        let now = Now { instant: Instant::from_nanos(0), wall: START };
-        let node = Engine::new(now, start);
-
-        let mut large = Self {
-            node,
-            now,
-            size,
-            config: CONFIG,
-            inputs: VecDeque::new(),
-            work: VecDeque::new(),
-            worker,
-            silence: None,
-            posts: 0,
-            sent: Vec::new(),
-        };
+        let flags = [&*format!("--data.retention={}s", RETENTION.as_secs())];
+        let saved = Saved { nflog, ..Saved::default() };
+        let mut large =
+            Self { size, ..Self::start((CONFIG, &flags), saved, gossip, START, worker) };
         let unmeasured: Meter<'_> = &mut |step| step();
         for n in 0..size.silences {
             let ends_at = START + RETENTION / 2;
@@ -229,6 +207,41 @@ impl LargeNode {
             large.settle(unmeasured);
         }
         large
+    }
+
+    /// Starts a node that has only its saved state.
+    fn start(
+        (config, flags): (&str, &[&str]),
+        saved: Saved,
+        gossip: Option<cluster::Settings>,
+        wall: Timestamp,
+        worker: Worker,
+    ) -> Self {
+        let settings = Settings::from_flags(&[&["--config.file=c.yml"], flags].concat())
+            .expect("valid")
+            .with(Capability::OrderedWrites);
+        let start = Start::new(
+            Arc::new(settings.clone()),
+            Arc::new(load_config(config.as_bytes(), &settings).expect("valid")),
+            Seed::from_number(1),
+        )
+        .with_address(Arc::from("http://am"), Arc::from("am"))
+        .with_saved(Saved { history: Some(Vec::new()), ..saved })
+        .with_gossip(gossip);
+        let now = Now { instant: Instant::from_nanos(0), wall };
+        Self {
+            node: Engine::new(now, start),
+            now,
+            size: Size::of(0),
+            config: config.into(),
+            checkpoint: Vec::new(),
+            inputs: VecDeque::new(),
+            work: VecDeque::new(),
+            worker,
+            silence: None,
+            posts: 0,
+            sent: Vec::new(),
+        }
     }
 
     /// Posts firing or resolved alerts.
@@ -273,7 +286,11 @@ impl LargeNode {
                     self.work.push_back((id, work));
                     None
                 }
-                Output::Read(id, _) => Some(Input::Read(id, Ok(self.config.into()))),
+                Output::Read(id, _) => Some(Input::Read(id, Ok(self.config.clone().into()))),
+                Output::Save(id, _, bytes) => {
+                    self.checkpoint = bytes;
+                    Some(Input::Saved(id, Ok(())))
+                }
                 Output::Response(_, Err(error)) => panic!("{error}"),
                 Output::Response(_, Ok(Response::SilenceStored(id))) => {
                     self.silence = Some(id);
@@ -314,8 +331,8 @@ impl LargeNode {
         drop(view);
     }
 
-    fn reload(&mut self, config: &'static str, dry_run: bool, meter: Meter<'_>) {
-        self.config = config;
+    fn reload(&mut self, config: &str, dry_run: bool, meter: Meter<'_>) {
+        self.config = config.into();
         self.inputs.push_back(Input::request(CallId(1), Request::Reload { dry_run }));
         self.settle(meter);
         // Include the flushes that the reload makes due.

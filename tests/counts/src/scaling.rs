@@ -1,5 +1,6 @@
 //! Checks that no event is quadratic in the size of a group, whatever the state of that group.
 
+pub(crate) mod dimensions;
 mod group;
 
 use self::group::{Action, EVENTS, Group, STATES};
@@ -11,12 +12,16 @@ const SIZES: [usize; 2] = [64, 640];
 /// How many times as much the larger group may cost.
 const FACTOR_MAX: f64 = 13.0;
 
-/// Prints the factors of the cases whose names contain `filter`, and checks them.
-pub(crate) fn check(filter: &str) -> Result<(), String> {
+fn options() -> Vec<String> {
     let mut options = steps::options(COUNTED);
     // Each start and reload parses the default templates. That constant cost would hide growth.
     options.push("--toggle-collect=*::Set::with_defaults".into());
-    let (stdout, profile) = count(&format!("scaling:{filter}"), &options)?;
+    options
+}
+
+/// Prints the factors of the cases whose names contain `filter`, and checks them.
+pub(crate) fn check(filter: &str) -> Result<(), String> {
+    let (stdout, profile) = count(&format!("scaling:{filter}"), &options())?;
     let instructions = steps::instructions(&profile, COUNTED)?;
     let bytes: Vec<u64> = stdout.split_whitespace().filter_map(|it| it.parse().ok()).collect();
     let runs = instructions.iter().zip(bytes.as_chunks().0);

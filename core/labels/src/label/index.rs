@@ -1,29 +1,41 @@
 //! An index over matcher lists, which finds the lists that can match a label set.
 //!
-//! A list matches only if all its matchers do, so it is enough to index it under one of them and to
-//! look up each label of a set. A list that is indexed by value costs nothing for label sets
-//! without that value.
+//! A list matches only if all its matchers do, so it is enough to index it under one requirement of
+//! one of them, and to look up each label of a set. Of all requirements, it takes the one that the
+//! fewest other lists share: `env="prod"` tells none of them apart.
 
+mod infix;
+mod lists;
 #[cfg(test)]
 mod tests;
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, sync::Arc, vec::Vec};
 use core::hash::Hasher as _;
 
 use rustc_hash::FxHasher;
 
-use super::{Labels, Matcher, Matchers, Op};
+#[doc(hidden)]
+pub use self::lists::Lists;
+use super::{Labels, Matcher, Matchers, Op, regex::required::Choice};
 use crate::map::Map;
+
+/// A literal that is shorter than this occurs in many values by chance.
+const SELECTIVE_BYTES: usize = 4;
+
+/// How many lists must share a value or literal before the mere presence of a label is preferred.
+const PRESENCE_COST: usize = 16;
 
 /// Keys of matcher lists, indexed so that a label set finds the lists that may match it.
 ///
-/// A key may have several lists. Lookups do not allocate once `out` has grown.
+/// A key may have several lists.
 #[derive(Clone, Debug)]
 pub struct Index<K> {
     /// Lists that require one of a set of values, by name and value.
     values: Buckets<K>,
     /// Lists that require a value prefix, by name and prefix.
     prefixes: Buckets<K>,
+    /// Lists that require a literal anywhere in a value, by name and literal.
+    infixes: Buckets<K>,
     /// The remaining index data for each label name.
     names: Map<u64, Name<K>>,
     /// One bit per indexed name, selected by its hash. A clear bit skips the lookup, which helps
@@ -48,22 +60,24 @@ struct Name<K> {
     present: Vec<K>,
     /// The byte lengths of the indexed prefixes, sorted, each with its count.
     lengths: Vec<(usize, usize)>,
+    infixes: Option<Box<infix::Shapes>>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct ListEntry {
-    /// Position of the matcher under which the list is indexed.
+    /// The position among its [`requirements`] of the one under which the list is indexed.
     under: Option<usize>,
     /// How many times the list was inserted.
     references: usize,
 }
 
-/// The condition that a matcher requires of its label, most selective first.
+/// The condition that a matcher requires of its label.
 #[derive(Clone, Copy)]
 enum Requirement<'a> {
     Value(&'a str),
     Literals(&'a [Arc<str>]),
     Prefix(&'a str),
+    Infix(Choice<'a>),
     Present,
 }
 
@@ -72,6 +86,7 @@ impl<K> Default for Index<K> {
         Self {
             values: Map::default(),
             prefixes: Map::default(),
+            infixes: Map::default(),
             names: Map::default(),
             name_filter: 0,
             always: Vec::new(),
@@ -106,16 +121,13 @@ impl<K: Copy + Ord> Index<K> {
             indexed.references += 1;
             return false;
         }
-        // Among equally selective matchers, prefer the one with the smallest bucket. Otherwise
-        // nearly every list would end up under `cluster="prod"`.
-        let under = (0..matchers.len())
-            .filter_map(|at| Some((self.cost(&matchers.as_slice()[at])?, at)))
-            .min()
-            .map(|(_, at)| at);
-        match under.map(|at| &matchers.as_slice()[at]) {
-            Some(matcher) => self.add_entry(key, matcher),
+        let all = requirements(matchers).enumerate();
+        let best = all.min_by_key(|(_, (name, requirement))| self.cost(*name, *requirement));
+        match best {
+            Some((_, (name, requirement))) => self.add_entry(key, name, requirement),
             None => add(&mut self.always, key),
         }
+        let under = best.map(|(at, _)| at);
         self.indexed.insert(id, ListEntry { under, references: 1 });
         true
     }
@@ -131,8 +143,8 @@ impl<K: Copy + Ord> Index<K> {
         }
         let under = indexed.under;
         self.indexed.remove(&id);
-        match under.and_then(|at| matchers.as_slice().get(at)) {
-            Some(matcher) => self.remove_entry(key, matcher),
+        match under.and_then(|at| requirements(matchers).nth(at)) {
+            Some((name, requirement)) => self.remove_entry(key, name, requirement),
             None => take(&mut self.always, key),
         }
     }
@@ -145,7 +157,8 @@ impl<K: Copy + Ord> Index<K> {
         }
         let has_values = self.values.forget_some();
         let has_prefixes = self.prefixes.forget_some();
-        has_values || has_prefixes || !self.indexed.is_empty()
+        let has_infixes = self.infixes.forget_some();
+        has_values || has_prefixes || has_infixes || !self.indexed.is_empty()
     }
 
     /// Finds the keys of all lists that match a label set, possibly with false positives.
@@ -174,67 +187,83 @@ impl<K: Copy + Ord> Index<K> {
                 out.extend_from_slice(keys);
             }
         }
-    }
-
-    /// Ranks a matcher as the index entry of its list: by kind, then by current bucket size.
-    fn cost(&self, matcher: &Matcher) -> Option<(u8, usize)> {
-        let name = hash(matcher.name().as_bytes());
-        let load = |buckets: &Buckets<K>, text: &str| {
-            buckets.get(&hash_pair(name, text.as_bytes())).map_or(0, Vec::len)
-        };
-        Some(match requirement(matcher)? {
-            Requirement::Value(value) => (0, load(&self.values, value)),
-            Requirement::Literals(literals) => {
-                (0, literals.iter().map(|literal| load(&self.values, literal)).max().unwrap_or(0))
+        if let Some(shapes) = &entry.infixes {
+            for hash in shapes.find(name, value, |hash| self.infixes.contains(&hash)) {
+                out.extend(self.infixes.get(&hash).into_iter().flatten());
             }
-            Requirement::Prefix(prefix) => (1, load(&self.prefixes, prefix)),
-            Requirement::Present => {
-                (2, self.names.get(&name).map_or(0, |entry| entry.present.len()))
-            }
-        })
-    }
-
-    fn add_entry(&mut self, key: K, matcher: &Matcher) {
-        let name = hash(matcher.name().as_bytes());
-        match requirement(matcher) {
-            Some(Requirement::Value(value)) => {
-                add_to(&mut self.values, name, value, key);
-                self.name(name).values += 1;
-            }
-            Some(Requirement::Literals(literals)) => {
-                for literal in literals {
-                    add_to(&mut self.values, name, literal, key);
-                }
-                self.name(name).values += literals.len();
-            }
-            Some(Requirement::Prefix(prefix)) => {
-                add_to(&mut self.prefixes, name, prefix, key);
-                self.name(name).count_prefix(prefix.len());
-            }
-            Some(Requirement::Present) => add(&mut self.name(name).present, key),
-            None => {}
         }
     }
 
-    fn remove_entry(&mut self, key: K, matcher: &Matcher) {
-        let name = hash(matcher.name().as_bytes());
-        match requirement(matcher) {
-            Some(Requirement::Value(value)) => {
-                take_from(&mut self.values, name, value, key);
+    /// Ranks a requirement by the lists that are indexed under it already, plus a handicap for one
+    /// that many values meet.
+    fn cost(&self, name: u64, requirement: Requirement<'_>) -> usize {
+        let load = |buckets: &Buckets<K>, hash| buckets.get(&hash).map_or(0, Vec::len);
+        let value = |text: &str| load(&self.values, hash_pair(name, text.as_bytes()));
+        let handicap = |text: &[u8]| 1 + SELECTIVE_BYTES.saturating_sub(text.len());
+        match requirement {
+            Requirement::Value(text) => value(text),
+            Requirement::Literals(all) => all.iter().map(|it| value(it)).max().unwrap_or(0),
+            Requirement::Prefix(text) => {
+                load(&self.prefixes, hash_pair(name, text.as_bytes())) + handicap(text.as_bytes())
+            }
+            Requirement::Infix(choice) => {
+                let cost = |it| load(&self.infixes, infix::hash(name, it)) + handicap(it);
+                1 + choice.literals().map(cost).max().unwrap_or(0)
+            }
+            // Nearly every alert has the label, so these lists are nearly always candidates.
+            Requirement::Present => {
+                PRESENCE_COST * (1 + self.names.get(&name).map_or(0, |it| it.present.len()))
+            }
+        }
+    }
+
+    fn add_entry(&mut self, key: K, name: u64, requirement: Requirement<'_>) {
+        let pair = |text: &str| hash_pair(name, text.as_bytes());
+        match requirement {
+            Requirement::Value(value) => {
+                add_to(&mut self.values, pair(value), key);
+                self.name(name).values += 1;
+            }
+            Requirement::Literals(literals) => {
+                literals.iter().for_each(|it| add_to(&mut self.values, pair(it), key));
+                self.name(name).values += literals.len();
+            }
+            Requirement::Prefix(prefix) => {
+                add_to(&mut self.prefixes, pair(prefix), key);
+                self.name(name).count_prefix(prefix.len());
+            }
+            Requirement::Infix(choice) => {
+                for literal in choice.literals() {
+                    add_to(&mut self.infixes, infix::hash(name, literal), key);
+                    self.name(name).infixes.get_or_insert_default().add(literal);
+                }
+            }
+            Requirement::Present => add(&mut self.name(name).present, key),
+        }
+    }
+
+    fn remove_entry(&mut self, key: K, name: u64, requirement: Requirement<'_>) {
+        let pair = |text: &str| hash_pair(name, text.as_bytes());
+        match requirement {
+            Requirement::Value(value) => {
+                take_from(&mut self.values, pair(value), key);
                 self.name(name).values -= 1;
             }
-            Some(Requirement::Literals(literals)) => {
-                for literal in literals {
-                    take_from(&mut self.values, name, literal, key);
-                }
+            Requirement::Literals(literals) => {
+                literals.iter().for_each(|it| take_from(&mut self.values, pair(it), key));
                 self.name(name).values -= literals.len();
             }
-            Some(Requirement::Prefix(prefix)) => {
-                take_from(&mut self.prefixes, name, prefix, key);
+            Requirement::Prefix(prefix) => {
+                take_from(&mut self.prefixes, pair(prefix), key);
                 self.name(name).discount_prefix(prefix.len());
             }
-            Some(Requirement::Present) => take(&mut self.name(name).present, key),
-            None => {}
+            Requirement::Infix(choice) => {
+                for literal in choice.literals() {
+                    take_from(&mut self.infixes, infix::hash(name, literal), key);
+                    self.name(name).infixes.take_if(|shapes| shapes.remove_one());
+                }
+            }
+            Requirement::Present => take(&mut self.name(name).present, key),
         }
         if self.names.get(&name).is_some_and(Name::is_empty) {
             self.names.remove(&name);
@@ -247,7 +276,7 @@ impl<K: Copy + Ord> Index<K> {
 
     fn name(&mut self, name: u64) -> &mut Name<K> {
         self.name_filter |= bit(name);
-        let make = || Name { values: 0, present: Vec::new(), lengths: Vec::new() };
+        let make = || Name { values: 0, present: Vec::new(), lengths: Vec::new(), infixes: None };
         self.names.get_or_insert_with(name, make)
     }
 }
@@ -287,7 +316,10 @@ const fn bit(name: u64) -> u64 {
 
 impl<K> Name<K> {
     const fn is_empty(&self) -> bool {
-        self.values == 0 && self.present.is_empty() && self.lengths.is_empty()
+        self.values == 0
+            && self.present.is_empty()
+            && self.lengths.is_empty()
+            && self.infixes.is_none()
     }
 
     fn count_prefix(&mut self, length: usize) {
@@ -307,20 +339,25 @@ impl<K> Name<K> {
     }
 }
 
-/// Returns the requirement of a matcher, or `None` if it also matches when its label is missing.
-fn requirement(matcher: &Matcher) -> Option<Requirement<'_>> {
-    if matcher.matches_empty() {
-        return None;
-    }
-    Some(match matcher.op() {
-        Op::Equal => Requirement::Value(matcher.value()),
-        Op::Regex => match matcher.regex().map(|regex| (regex.literals(), regex.prefix())) {
-            Some((Some(literals), _)) if !literals.is_empty() => Requirement::Literals(literals),
-            Some((_, Some(prefix))) if !prefix.is_empty() => Requirement::Prefix(prefix),
-            _ => Requirement::Present,
-        },
-        Op::NotEqual | Op::NotRegex => Requirement::Present,
+/// Returns all requirements of a list, each with the hash of its label's name.
+fn requirements(matchers: &Matchers) -> impl Iterator<Item = (u64, Requirement<'_>)> {
+    // A matcher that also matches when its label is missing requires nothing.
+    matchers.iter().filter(|it| !it.matches_empty()).flat_map(|matcher| {
+        let name = hash(matcher.name().as_bytes());
+        let regex = matcher.regex().filter(|_| matcher.op() == Op::Regex);
+        let infixes = regex.into_iter().flat_map(|it| it.required()).map(Requirement::Infix);
+        core::iter::once(anchored_requirement(matcher)).chain(infixes).map(move |it| (name, it))
     })
+}
+
+/// Returns what a matcher requires of the whole value, or of its start.
+fn anchored_requirement(matcher: &Matcher) -> Requirement<'_> {
+    match (matcher.op(), matcher.regex().map(|regex| (regex.literals(), regex.prefix()))) {
+        (Op::Equal, _) => Requirement::Value(matcher.value()),
+        (Op::Regex, Some((Some(all), _))) if !all.is_empty() => Requirement::Literals(all),
+        (Op::Regex, Some((_, Some(prefix)))) => Requirement::Prefix(prefix),
+        _ => Requirement::Present,
+    }
 }
 
 fn add<K: Ord>(keys: &mut Vec<K>, key: K) {
@@ -334,12 +371,11 @@ fn take<K: Ord>(keys: &mut Vec<K>, key: K) {
     }
 }
 
-fn add_to<K: Ord>(buckets: &mut Buckets<K>, name: u64, text: &str, key: K) {
-    add(buckets.get_or_insert_with(hash_pair(name, text.as_bytes()), Vec::new), key);
+fn add_to<K: Ord>(buckets: &mut Buckets<K>, hash: u64, key: K) {
+    add(buckets.get_or_insert_with(hash, Vec::new), key);
 }
 
-fn take_from<K: Ord>(buckets: &mut Buckets<K>, name: u64, text: &str, key: K) {
-    let hash = hash_pair(name, text.as_bytes());
+fn take_from<K: Ord>(buckets: &mut Buckets<K>, hash: u64, key: K) {
     let Some(keys) = buckets.get_mut(&hash) else { return };
     take(keys, key);
     if keys.is_empty() {

@@ -23,6 +23,7 @@ mod escape;
 pub(crate) mod literal;
 mod names;
 pub(crate) mod parse;
+pub(crate) mod required;
 mod size;
 pub(crate) mod state;
 #[cfg(test)]
@@ -61,6 +62,8 @@ struct Inner {
     prefix: Option<Box<str>>,
     /// Minimum length of a match in bytes.
     min_len: usize,
+    /// The [required literals](required), if neither `prefix` nor `matching` has them all.
+    required: Box<[u8]>,
     matching: Matching,
 }
 
@@ -74,6 +77,9 @@ enum Matching {
     },
     /// The whole value is one of many names.
     Names(Names),
+    /// The value matches the [tokens](wildcard::tokens) in `required`. The engine is for unusual
+    /// values.
+    Wildcard(Lazy),
     Engine(Lazy),
 }
 
@@ -107,6 +113,7 @@ impl Regex {
                 groups: [None].into(),
                 prefix: None,
                 min_len: 0,
+                required: Box::default(),
                 matching: Matching::Names(names),
             })));
         }
@@ -125,14 +132,21 @@ impl Regex {
             Plan::Engine => match (Names::read(pattern), &parsed) {
                 (Some(names), _) => Matching::Names(names),
                 (None, Some(parsed)) => Matching::Engine(engine(whole, parsed, false)?),
-                (None, None) => Matching::Engine(lazy_engine(whole, false)),
+                (None, None) => Matching::Wildcard(lazy_engine(whole, false)),
             },
+        };
+        let required = match (&matching, &parsed) {
+            (Matching::Open { .. }, _) => Box::default(),
+            (Matching::Words(words), _) if words.len() <= REGEX_LITERALS_MAX => Box::default(),
+            (_, Some(parsed)) => required::extract(&parsed.hir),
+            (_, None) => wildcard::tokens(pattern),
         };
         Ok(Self(Arc::new(Inner {
             pattern: pattern.into(),
             groups: parsed.map_or_else(|| [None].into(), |parsed| parsed.groups.into()),
             prefix: analysis.prefix.map(Box::from),
             min_len,
+            required,
             matching,
         })))
     }
@@ -149,6 +163,7 @@ impl Regex {
             groups: parsed.groups.into(),
             prefix: None,
             min_len: parsed.hir.properties().minimum_len().unwrap_or(0),
+            required: Box::default(),
             matching,
         })))
     }
@@ -174,6 +189,8 @@ impl Regex {
             Matching::Names(names) => {
                 core::str::from_utf8(value).is_ok_and(|value| names.contains(value))
             }
+            Matching::Wildcard(engine) => wildcard::is_match(&self.0.required, value)
+                .unwrap_or_else(|| engine.is_match(value)),
             Matching::Engine(engine) => value.len() >= self.0.min_len && engine.is_match(value),
         }
     }
@@ -199,6 +216,11 @@ impl Regex {
         self.0.prefix.as_deref()
     }
 
+    /// Returns the literals that the values of an anchored expression contain: one of each choice.
+    pub(super) fn required(&self) -> impl Iterator<Item = required::Choice<'_>> {
+        required::choices(&self.0.required)
+    }
+
     /// Returns the group names in order; the first entry is the whole match.
     pub fn group_names(&self) -> impl ExactSizeIterator<Item = Option<&str>> {
         self.0.groups.iter().map(Option::as_deref)
@@ -208,7 +230,7 @@ impl Regex {
     /// the whole match first. Only an unanchored expression yields matches.
     pub fn find_captures<'a>(&'a self, text: &'a str) -> impl Iterator<Item = Vec<Group>> + 'a {
         let engine = match &self.0.matching {
-            Matching::Engine(engine) => Some(engine),
+            Matching::Engine(engine) | Matching::Wildcard(engine) => Some(engine),
             Matching::Words(_) | Matching::Open { .. } | Matching::Names(_) => None,
         };
         let mut search = engine

@@ -1,12 +1,6 @@
 //! `escalations`: the receivers that are notified if nobody acknowledges an alert.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    format,
-    string::String,
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::text::location;
@@ -180,8 +174,9 @@ pub(super) fn invisible_steps(
     main: &raw::File,
     schedules: &Schedules,
 ) -> Vec<Warning> {
+    let receivers = main.receivers_by_name();
     let kinds = |name: &str| {
-        let receiver = main.receivers.iter().find(|it| *it.name == *name);
+        let receiver = receivers.get(name);
         Vec::from_iter(receiver.into_iter().flat_map(|it| &it.entries).map(|it| &it.kind))
     };
     let found = all.iter().zip(&names.sources).filter_map(|(escalation, (_, location))| {
@@ -203,38 +198,4 @@ pub(super) fn invisible_steps(
         Some(Warning(location.problem("", text)))
     });
     found.collect()
-}
-
-/// The other receivers that the groups of a receiver can notify.
-#[derive(Clone, Debug, Default)]
-pub(super) struct StepReceivers {
-    /// Those that steps name, and then, sorted, those that only `on_call` keys select.
-    pub(super) all: Vec<Arc<str>>,
-    /// How many of them steps name.
-    pub(super) named: usize,
-}
-
-/// Returns the other receivers of each receiver with escalations or an `on_call` key.
-pub(super) fn step_receivers(
-    all: &[Escalation],
-    schedules: &Schedules,
-) -> BTreeMap<Arc<str>, StepReceivers> {
-    let mut by_source: BTreeMap<_, _> =
-        schedules.targets.keys().map(|it| (it.clone(), StepReceivers::default())).collect();
-    for escalation in all {
-        let receivers = &mut by_source.entry(escalation.receiver.clone()).or_default().all;
-        for step in &escalation.steps {
-            if step.receiver != escalation.receiver && !receivers.contains(&step.receiver) {
-                receivers.push(step.receiver.clone());
-            }
-        }
-    }
-    for (source, own) in &mut by_source {
-        let selected = own.all.iter().chain([source]).flat_map(|it| schedules.reachable(it));
-        let others: BTreeSet<_> =
-            selected.filter(|it| *it != source && !own.all.contains(it)).cloned().collect();
-        own.named = own.all.len();
-        own.all.extend(others);
-    }
-    by_source
 }

@@ -40,7 +40,10 @@ fn heartbeat(config: &Config, heartbeat: &Heartbeat) -> Option<String> {
     }
     let mut routes = Vec::new();
     config.tree.matches(labels, &mut routes);
-    let names = routes.iter().flat_map(|id| config.receivers_of(config.tree.route(*id)));
+    let names = routes.iter().map(|id| &config.tree.route(*id).receiver).flat_map(|source| {
+        let steps = config.extensions.steps.get(source).into_iter();
+        [source].into_iter().chain(steps.flat_map(|it| it.named.iter().chain(it.reach.iter())))
+    });
     if names.filter_map(|it| config.receiver(it)).any(|it| !it.integrations.is_empty()) {
         return None;
     }

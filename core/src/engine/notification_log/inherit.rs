@@ -15,8 +15,11 @@ use super::{Cause, Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
-    engine::{digest::is_digest, state::StateRef},
-    id::{AlertId, GroupId},
+    engine::{
+        digest::{PREFIX, is_digest},
+        state::StateRef,
+    },
+    id::{AlertId, GroupId, RouteId},
     map::Map,
     nflog::{
         Key, Log, Notified, group_key,
@@ -25,7 +28,7 @@ use crate::{
     },
     notify::NotificationAlert,
     on_call::Overrides,
-    route::Route,
+    route::{Route, Tree},
     time::Timestamp,
 };
 
@@ -34,6 +37,26 @@ pub(in crate::engine) struct EntryGroups {
     /// In the order of the entries.
     ids: Vec<Option<GroupId>>,
     group_count: usize,
+}
+
+/// The routes that the alerts had before a reload.
+pub(in crate::engine) struct OldRoutes<'a> {
+    tree: &'a Tree,
+    /// By alert ID.
+    lists: Vec<Option<Arc<[RouteId]>>>,
+}
+
+impl<'a> OldRoutes<'a> {
+    /// Keeps the routes of alerts that were routed by the `old` configuration.
+    pub(in crate::engine) fn new(old: &'a Config, alerts: &alert::Store) -> Self {
+        let of = |index| alerts.get(AlertId(index)).map(|it| it.routes.clone());
+        Self { tree: &old.tree, lists: (0..alerts.end()).map(of).collect() }
+    }
+
+    fn of(&self, id: AlertId) -> impl Iterator<Item = &Route> {
+        let own = self.lists.get(id.0 as usize).into_iter().flatten();
+        own.flat_map(|it| it.iter()).map(|it| self.tree.route(*it))
+    }
 }
 
 /// Owed alerts that no integration can get any more, by their keys and with the reason.
@@ -46,8 +69,7 @@ impl EntryGroups {
         for (id, group) in state.groups.iter() {
             let receiver = &state.config.tree.route(group.route).receiver;
             by_key.insert((&group.key, receiver), id);
-            let (named, selectable) = state.config.extensions().split_step_receivers(receiver);
-            for step in named.iter().chain(log.receivers_among(&group.key, selectable)) {
+            for step in log.step_receivers(state.config, receiver, &group.key) {
                 by_key.get_or_insert_with((&group.key, step), || id);
             }
         }
@@ -96,22 +118,16 @@ fn keys_of<'a>(
     receiver.into_iter().flat_map(move |it| it.log_keys(group_key.clone()))
 }
 
-/// Returns the keys under which an alert is notified.
-pub(in crate::engine) fn alert_keys<'a>(
+/// Returns the keys under which the integration of `key` can be notified of an alert.
+pub(in crate::engine) fn keys_like<'a>(
     config: &'a Config,
     entry: &'a alert::Entry,
+    key: &'a Key,
 ) -> impl Iterator<Item = Key> + 'a {
     let routes = entry.routes.iter().map(|&route| config.tree.route(route));
-    routes.flat_map(move |route| group_keys(config, route, group_key(route, entry)))
-}
-
-/// Returns the keys under which a group is notified, including those of its escalation steps.
-pub(in crate::engine) fn group_keys<'a>(
-    config: &'a Config,
-    route: &'a Route,
-    group_key: Arc<str>,
-) -> impl Iterator<Item = Key> + 'a {
-    config.receivers_of(route).flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
+    routes
+        .filter(move |it| config.can_notify(it, &key.receiver) && config.integration(key).is_some())
+        .map(move |route| Key { group_key: group_key(route, entry), ..key.clone() })
 }
 
 /// Returns whether two keys are for the same integration of the same receiver.
@@ -121,25 +137,50 @@ pub(in crate::engine) fn is_same_integration(one: &Key, other: &Key) -> bool {
 }
 
 impl NotificationLog {
-    /// Returns those of some sorted receivers that have an entry or pending alerts in a group. Its
-    /// cost does not grow with the number of people who could be on call.
-    #[inline]
+    /// Returns the receivers that have an entry or pending alerts in a group and that `select`
+    /// finds, sorted. Its cost does not grow with the number of people who could be on call.
     pub(in crate::engine) fn receivers_among<'a>(
         &self,
         group_key: &Arc<str>,
-        names: &'a [Arc<str>],
+        select: impl Fn(&str) -> Option<&'a Arc<str>>,
     ) -> Vec<&'a Arc<str>> {
-        if names.is_empty() {
-            return Vec::new();
-        }
         let keys =
             self.entries.keys_of(group_key).chain(log::keys_of(self.ledger.pending(), group_key));
-        let indexes: BTreeSet<_> =
-            keys.filter_map(|it| names.binary_search(&it.receiver).ok()).collect();
-        indexes.into_iter().map(|it| &names[it]).collect()
+        BTreeSet::from_iter(keys.filter_map(|it| select(&it.receiver))).into_iter().collect()
     }
 
-    /// As [`group_keys`], without the channels of the people whom the group has never notified.
+    /// Returns the channels of people that a group of the receiver `source` has used, sorted.
+    #[inline]
+    pub(in crate::engine) fn used_channels<'a>(
+        &self,
+        config: &'a Config,
+        source: &str,
+        group_key: &Arc<str>,
+    ) -> Vec<&'a Arc<str>> {
+        let steps = config.extensions().steps.get(source).filter(|it| !it.reach.is_empty());
+        steps.map_or_else(Vec::new, |steps| {
+            self.receivers_among(group_key, |it| steps.selectable(it))
+        })
+    }
+
+    /// Returns the receivers that the steps of `source` name, and the channels that a group has used.
+    #[inline]
+    fn step_receivers<'a>(
+        &self,
+        config: &'a Config,
+        source: &str,
+        group_key: &Arc<str>,
+    ) -> impl Iterator<Item = &'a Arc<str>> + use<'a> {
+        config
+            .extensions()
+            .steps
+            .named(source)
+            .iter()
+            .chain(self.used_channels(config, source, group_key))
+    }
+
+    /// Returns the keys under which a group is notified, including those of its escalation steps,
+    /// but not the channels of the people whom it has never notified.
     #[inline]
     pub(in crate::engine) fn used_keys<'a>(
         &self,
@@ -147,11 +188,32 @@ impl NotificationLog {
         route: &'a Route,
         group_key: Arc<str>,
     ) -> impl Iterator<Item = Key> + use<'a> {
-        let (named, selectable) = config.extensions().split_step_receivers(&route.receiver);
-        let all = core::iter::once(&route.receiver)
-            .chain(named)
-            .chain(self.receivers_among(&group_key, selectable));
+        let steps = self.step_receivers(config, &route.receiver, &group_key);
+        let all = core::iter::once(&route.receiver).chain(steps);
         all.flat_map(move |it| keys_of(config.receiver(it), group_key.clone()))
+    }
+
+    /// Returns the [`used_keys`](Self::used_keys) of all groups of an alert.
+    pub(in crate::engine) fn alert_keys<'a>(
+        &'a self,
+        config: &'a Config,
+        entry: &'a alert::Entry,
+    ) -> impl Iterator<Item = Key> + 'a {
+        let routes = entry.routes.iter().map(|&route| config.tree.route(route));
+        routes.flat_map(move |route| self.used_keys(config, route, group_key(route, entry)))
+    }
+
+    /// Returns the keys of fallback digests that have an entry or pending alerts.
+    pub(in crate::engine) fn digest_keys(&self) -> BTreeSet<&Key> {
+        let (receiver, integration) = Default::default();
+        let first = Key { group_key: PREFIX.into(), receiver, integration, index: 0 };
+        let pending = self.ledger.pending().iter_from(&first).map(|it| it.0);
+        let is_own = |key: &&Key| is_digest(&key.group_key);
+        self.entries
+            .keys_from(&first)
+            .take_while(is_own)
+            .chain(pending.take_while(is_own))
+            .collect()
     }
 
     /// Returns whether any receiver of an alert may consider it firing.
@@ -160,9 +222,7 @@ impl NotificationLog {
         config: &Config,
         entry: &alert::Entry,
     ) -> bool {
-        let routes = entry.routes.iter().map(|&route| config.tree.route(route));
-        let mut keys = routes.flat_map(|it| self.used_keys(config, it, group_key(it, entry)));
-        keys.any(|key| self.may_be_firing(&key, entry.nflog_hash))
+        self.alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
     /// Copies the entries of a group, with those of its escalation steps, to its new key.
@@ -173,7 +233,7 @@ impl NotificationLog {
         receiver: &str,
         (from, to): (&Arc<str>, &Arc<str>),
     ) {
-        let steps = config.extensions().step_receivers(receiver).iter().map(|it| &**it);
+        let steps = self.step_receivers(config, receiver, from).map(|it| &**it);
         let receivers = steps.chain([receiver]).map(|it| config.receiver(it));
         for key in receivers.flat_map(|it| keys_of(it, from.clone())) {
             if let Some(entry) = self.get(&key).cloned() {
@@ -184,35 +244,40 @@ impl NotificationLog {
 
     /// Marks the alerts of new groups as unconfirmed if their last notified state under the `old`
     /// configuration differs from the new group's entry.
-    pub(in crate::engine) fn carry_over_groups(&mut self, state: &StateRef<'_>, old: &Config) {
+    pub(in crate::engine) fn carry_over_groups(
+        &mut self,
+        state: &StateRef<'_>,
+        old: &OldRoutes<'_>,
+    ) {
         for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
             let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
             for key in keys_of(receiver, group.key.clone()) {
-                let differs = |entry: &&alert::Entry| match self.last_state(old, entry, &key) {
+                let differs = |(id, entry): &(AlertId, &alert::Entry)| match self.last_state(
+                    old.of(*id),
+                    entry,
+                    &key,
+                ) {
                     None => false,
                     Some((fires, _)) if !self.may_be_firing(&key, entry.nflog_hash) => fires,
                     Some((fires, at)) => {
                         !fires && self.get(&key).is_some_and(|it| at > it.timestamp)
                     }
                 };
-                let members = group.members.iter().map(|&id| state.alert(id));
-                let hashes: Vec<u64> = members.filter(differs).map(|it| it.nflog_hash).collect();
+                let members = group.members.iter().map(|&id| (id, state.alert(id)));
+                let hashes: Vec<u64> = members.filter(differs).map(|it| it.1.nflog_hash).collect();
                 self.mark_unconfirmed(state.now.wall, &key, &hashes);
             }
         }
     }
 
     /// Returns whether the integration of a key may consider an alert firing from another group of
-    /// the `old` configuration, and since when.
-    fn last_state(
+    /// its earlier `routes`, and since when.
+    fn last_state<'a>(
         &self,
-        old: &Config,
+        routes: impl Iterator<Item = &'a Route>,
         entry: &alert::Entry,
         key: &Key,
     ) -> Option<(bool, Timestamp)> {
-        let mut routes = Vec::new();
-        old.tree.matches(&entry.alert.labels, &mut routes);
-        let routes = routes.into_iter().map(|route| old.tree.route(route));
         let keys = routes
             .filter(|route| route.receiver == key.receiver)
             .map(|route| group_key(route, entry));
@@ -235,34 +300,42 @@ impl NotificationLog {
         ended: &[AlertId],
         groups: &EntryGroups,
     ) {
-        let mut returning: BTreeMap<(Arc<str>, Arc<str>), Vec<u64>> = BTreeMap::new();
+        let config = state.config;
+        let mut returning: BTreeMap<Arc<str>, BTreeMap<&str, Vec<u64>>> = BTreeMap::new();
         for entry in ended.iter().map(|&id| state.alert(id)) {
-            for route in entry.routes.iter().map(|&route| state.config.tree.route(route)) {
-                for receiver in state.config.receivers_of(route) {
-                    let key = (group_key(route, entry), receiver.clone());
-                    returning.entry(key).or_default().push(entry.nflog_hash);
-                }
+            for route in entry.routes.iter().map(|&route| config.tree.route(route)) {
+                let sources = returning.entry(group_key(route, entry)).or_default();
+                sources.entry(&route.receiver).or_default().push(entry.nflog_hash);
             }
         }
-        // The entries without a group, by receiver and labels.
-        let mut left: BTreeMap<(&str, &str), Vec<(&Key, &Notified)>> = BTreeMap::new();
+        let steps = &config.extensions().steps;
+        // The entries without a group, by labels and receiver.
+        let mut left: BTreeMap<&str, BTreeMap<&str, Vec<(&Key, &Notified)>>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
-            if !returning.contains_key(&(key.group_key.clone(), key.receiver.clone()))
+            let mut sources = returning.get(&key.group_key).into_iter().flat_map(BTreeMap::keys);
+            if !sources.any(|it| steps.can_notify(it, &key.receiver))
                 && let Some(labels) = group_key::labels(&key.group_key)
             {
-                left.entry((&key.receiver, labels)).or_default().push((key, entry));
+                left.entry(labels)
+                    .or_default()
+                    .entry(&key.receiver)
+                    .or_default()
+                    .push((key, entry));
             }
         }
         if left.is_empty() {
             return;
         }
         let mut copies = Vec::new();
-        let mut copy = |group_key: &Arc<str>, receiver: &str, hashes: &dyn Fn() -> Vec<u64>| {
-            for (from, entry) in left
-                .get(&(receiver, group_key::labels(group_key).unwrap_or_default()))
-                .into_iter()
-                .flatten()
-            {
+        let mut copy = |group_key: &Arc<str>, source: &str, hashes: &dyn Fn() -> Vec<u64>| {
+            let Some(own) = left.get(group_key::labels(group_key).unwrap_or_default()) else {
+                return;
+            };
+            let named = [source].into_iter().chain(steps.named(source).iter().map(|it| &**it));
+            let on_call = steps.get(source).filter(|it| !it.reach.is_empty()).into_iter();
+            let channels = on_call
+                .flat_map(|it| own.keys().copied().filter(|name| it.selectable(name).is_some()));
+            for (from, entry) in named.chain(channels).filter_map(|it| own.get(it)).flatten() {
                 if hashes().iter().any(|&it| entry.is_open(it) || has(&entry.resolved, it)) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
@@ -272,12 +345,12 @@ impl NotificationLog {
             }
         };
         for (id, group) in state.groups.iter() {
-            for receiver in state.config.receivers_of(state.config.tree.route(group.route)) {
-                copy(&group.key, receiver, &|| member_hashes(state, id));
-            }
+            copy(&group.key, &config.tree.route(group.route).receiver, &|| {
+                member_hashes(state, id)
+            });
         }
-        for ((group_key, receiver), hashes) in &returning {
-            copy(group_key, receiver, &|| hashes.clone());
+        for (group_key, sources) in &returning {
+            sources.iter().for_each(|(source, hashes)| copy(group_key, source, &|| hashes.clone()));
         }
         for (to, entry) in copies {
             self.put(state.now.wall, &to, entry, Change::Shared);
@@ -308,8 +381,7 @@ impl NotificationLog {
                         it.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
                     })
                 };
-                let keys = alert_keys(state.config, entry)
-                    .filter(|to| is_same_integration(to, from) && to != from);
+                let keys = keys_like(state.config, entry, from).filter(|to| to != from);
                 for to in keys.filter(needs_mark) {
                     marks.entry(to).or_default().push(entry.nflog_hash);
                     marked.push(id);
@@ -329,10 +401,7 @@ impl NotificationLog {
         groups: &EntryGroups,
     ) {
         let has_route = |key: &Key| {
-            state.config.tree.iter().any(|route| {
-                let rest = key.group_key.strip_prefix(&*route.key);
-                route.receiver == key.receiver && rest.is_some_and(|rest| rest.starts_with(':'))
-            })
+            state.config.tree.routes_of(&key.group_key).any(|it| it.receiver == key.receiver)
         };
         let mut absent = Vec::new();
         for ((key, entry), group) in groups.entries(&self.entries) {
@@ -382,24 +451,28 @@ impl NotificationLog {
         let (mut still_owed, mut orphans) = (Vec::new(), BTreeMap::<Key, Vec<AlertId>>::new());
         for (id, entry) in state.alerts.iter().take_while(|_| !from.is_empty()) {
             for old in from.get(&entry.nflog_hash).into_iter().flatten() {
-                let mut keys: Vec<Key> = alert_keys(state.config, entry).collect();
-                if is_digest(&old.group_key)
-                    || !exists(old) && keys.iter().any(|it| it.receiver == old.receiver)
-                {
+                let config = state.config;
+                let routes = entry.routes.iter().map(|it| config.tree.route(*it));
+                let mut keys = Vec::from_iter(keys_like(config, entry, old));
+                let keeps_receiver = || {
+                    config.receiver(&old.receiver).is_some_and(|it| !it.integrations.is_empty())
+                        && routes.clone().any(|it| config.can_notify(it, &old.receiver))
+                };
+                if is_digest(&old.group_key) || !exists(old) && keeps_receiver() {
                     keys.clear();
                 } else if keys.contains(old) {
                     keys = [old.clone()].into();
-                } else if keys.iter().any(|it| is_same_integration(it, old)) {
-                    keys.retain(|it| is_same_integration(it, old));
-                } else {
+                } else if keys.is_empty() {
                     // The receivers of escalation steps wait for their steps.
-                    let routes = entry.routes.iter().map(|it| state.config.tree.route(*it));
-                    let roster = state.config.roster(overrides);
-                    let first = routes.flat_map(|it| {
+                    let roster = config.roster(overrides);
+                    let first = routes.clone().flat_map(|it| {
                         roster.selected(&it.receiver, state.now.wall).chain([&it.receiver])
                     });
-                    let first: Vec<_> = first.collect();
-                    keys.retain(|key| first.contains(&&key.receiver));
+                    for name in BTreeSet::from_iter(first) {
+                        for route in routes.clone().filter(|it| config.can_notify(it, name)) {
+                            keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
+                        }
+                    }
                     // The receiver of another route may have had the whole firing.
                     let has_got = |key: &Key| {
                         let last =

@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeMap, format, vec::Vec};
 use core::time::Duration;
 
-use super::{NotificationLog, alert_keys};
+use super::NotificationLog;
 use crate::{
     alert,
     config::Config,
@@ -61,7 +61,7 @@ impl NotificationLog {
     ) -> Vec<(Key, Entry)> {
         let mut found: BTreeMap<Key, Vec<(u64, Timestamp)>> = BTreeMap::new();
         for (alert, starts_at) in alerts {
-            for key in alert_keys(config, alert) {
+            for key in self.alert_keys(config, alert) {
                 if let Some(entry) = self.get(&key)
                     && let Some(fired_at) = fired_before(entry, alert.nflog_hash, starts_at)
                     && is_selected(&key, entry.timestamp)

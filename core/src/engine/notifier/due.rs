@@ -50,7 +50,7 @@ fn has_untimed_page(cx: &Context<'_>, route: &Route, alert: &alert::Entry, recei
         let fires = |key: &Key| cx.log.get(key).is_some_and(|it| it.fires(hash));
         return !is_acknowledged(cx, hash) || !has_key(source, &fires);
     }
-    let steps = config.extensions().split_step_receivers(source).0.iter().chain([source]);
+    let steps = config.extensions().steps.named(source).iter().chain([source]);
     !is_acknowledged(cx, hash)
         && steps.filter(|it| leads_to(cx, it, receiver)).any(|step| {
             let selected = cx.schedule().roster().selected(step, cx.state.now.wall);

@@ -7,43 +7,51 @@
 mod overdue;
 pub(crate) mod send;
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    format,
-    string::String,
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    config::{Config, Receiver},
+    config::Receiver,
     engine::{context::Context, dispatcher},
     id::AlertId,
     label::Labels,
+    map::Map,
     nflog::Key,
     notify::NotificationAlert,
-    time::{Instant, Stamp, earliest, rfc3339::write_millis},
+    on_call::Reach,
+    time::{Instant, Stamp, rfc3339::write_millis},
+    timer::Timers,
 };
 
 /// The minimum time between two searches for overdue alerts.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The digests, by the name of the receiver that they replace.
+/// The digests of all receivers with `on_failure`. An idle one costs nothing per event.
 #[derive(Debug, Default)]
-pub(super) struct Fallbacks(BTreeMap<Arc<str>, Digest>);
+pub(super) struct Fallbacks {
+    /// Sorted by the receiver that they replace. The other fields refer to these positions.
+    digests: Vec<Digest>,
+    by_group_key: Map<Arc<str>, usize>,
+    /// The next flushes.
+    timers: Timers<usize>,
+    /// The digests that have members.
+    in_use: BTreeSet<usize>,
+    /// The digests that replace a receiver with an `on_call` key.
+    watching: Vec<usize>,
+}
 
 #[derive(Debug)]
 struct Digest {
+    /// The receiver that it replaces.
+    failed: Arc<str>,
     group_key: Arc<str>,
     /// The fallback receiver.
     receiver: Arc<str>,
-    /// The receivers that its `on_call` key can select, sorted.
-    channels: Vec<Arc<str>>,
+    /// The receivers that its `on_call` key can select.
+    channels: Reach,
     /// Those of the replaced receiver. If it has any, their failures count instead of its own.
-    watched: Vec<Arc<str>>,
+    watched: Reach,
     after: Duration,
-    next_flush: Option<Instant>,
     /// Until when further alerts are collected, so that they come together in one notification.
     quiet_until: Instant,
     /// The alerts, ascending, and their hashes. They are kept in the store until they leave.
@@ -51,6 +59,13 @@ struct Digest {
     hashes: BTreeSet<u64>,
     /// The alerts that joined and are still owed to the first receiver.
     forwarded: BTreeSet<u64>,
+}
+
+/// Brings the flush of a digest forward to `due`.
+fn flush_by(timers: &mut Timers<usize>, digest: usize, due: Instant) {
+    if timers.get(digest).is_none_or(|at| due < at) {
+        timers.set(digest, due);
+    }
 }
 
 fn labels_of(receiver: &str) -> Labels {
@@ -94,28 +109,24 @@ impl Digest {
 
 impl Fallbacks {
     pub(super) fn next_at(&self) -> Option<Instant> {
-        self.0.values().filter_map(|digest| digest.next_flush).min()
+        self.timers.next_at()
     }
 
     /// Records that more alerts have been pending for a receiver `since` a time.
-    pub(super) fn on_due(&mut self, since: Instant, config: &Config, receiver: &Arc<str>) {
-        let wake = |digest: &mut Digest| {
-            let due = (since + digest.after).max(digest.quiet_until);
-            digest.next_flush = earliest(digest.next_flush, Some(due));
-        };
-        self.0.get_mut(receiver).into_iter().for_each(wake);
-        if !config.extensions().schedules.is_empty() {
-            self.0
-                .values_mut()
-                .filter(|it| it.watched.binary_search(receiver).is_ok())
-                .for_each(wake);
+    pub(super) fn on_due(&mut self, since: Instant, receiver: &Arc<str>) {
+        let own = self.digests.binary_search_by(|it| it.failed.cmp(receiver)).ok();
+        let watching =
+            self.watching.iter().filter(|at| self.digests[**at].watched.contains(receiver));
+        for at in own.into_iter().chain(watching.copied()) {
+            let digest = &self.digests[at];
+            flush_by(&mut self.timers, at, (since + digest.after).max(digest.quiet_until));
         }
     }
 
     /// Returns whether a key is that of a digest to a person who is no longer on call.
     pub(super) fn is_off_duty(&self, cx: &Context<'_>, key: &Key) -> bool {
         self.find(&key.group_key).is_some_and(|(_, it)| {
-            it.channels.binary_search(&key.receiver).is_ok()
+            it.channels.contains(&key.receiver)
                 && cx
                     .schedule()
                     .roster()
@@ -126,14 +137,14 @@ impl Fallbacks {
 
     /// Flushes the digests that go to a person on call at once, since that may be somebody else.
     pub(super) fn on_override(&mut self, now: Instant) {
-        let own = self.0.values_mut().filter(|it| !it.channels.is_empty());
-        own.for_each(|it| it.next_flush = Some(now));
+        let own = self.digests.iter().enumerate().filter(|(_, it)| !it.channels.is_empty());
+        own.for_each(|(at, _)| self.timers.set(at, now));
     }
 
     /// Flushes the digest of a key at once, if it is one.
-    pub(super) fn hasten(&mut self, at: Instant, key: &Key) {
-        for digest in self.0.values_mut().filter(|it| it.group_key == key.group_key) {
-            digest.next_flush = earliest(digest.next_flush, Some(at));
+    pub(super) fn hasten(&mut self, due: Instant, key: &Key) {
+        if let Some(&at) = self.by_group_key.get(&key.group_key) {
+            flush_by(&mut self.timers, at, due);
         }
     }
 
@@ -141,19 +152,9 @@ impl Fallbacks {
         self.find(&key.group_key).map_or(&[], |(_, digest)| &digest.members)
     }
 
-    /// Returns the keys of all digests, each with the receiver that it replaces.
-    pub(super) fn keys<'a>(&'a self, config: &'a Config) -> impl Iterator<Item = (&'a str, Key)> {
-        self.0.iter().flat_map(|(failed, digest)| {
-            let names = digest.channels.iter().chain([&digest.receiver]);
-            let receivers = names.filter_map(|it| config.receiver(it));
-            receivers
-                .flat_map(|it| it.log_keys(digest.group_key.clone()))
-                .map(|key| (&**failed, key))
-        })
-    }
-
     fn find(&self, group_key: &str) -> Option<(&Arc<str>, &Digest)> {
-        self.0.iter().find(|(_, digest)| *digest.group_key == *group_key)
+        let digest = &self.digests[*self.by_group_key.get(group_key)?];
+        Some((&digest.failed, digest))
     }
 
     /// Returns the unmuted alerts of a digest, each with the reason why it is there.

@@ -15,7 +15,7 @@ use crate::{
     delivery::Plan,
     engine::{
         context::Context,
-        notification_log::{Cause, alert_keys, group_key},
+        notification_log::{Cause, group_key},
         on_call::{self, counts},
     },
     id::GroupId,
@@ -93,9 +93,10 @@ impl Notifier {
             return;
         };
         let (schedule, roster) = (cx.schedule(), cx.schedule().roster());
-        let mut duties = schedule.on_call_receivers(&config.tree.route(group.route).receiver);
-        duties.retain(|it| roster.selected(it, pending.since).any(|it| *it == key.receiver));
-        let successors = duties.iter().flat_map(|it| roster.selected(it, now.wall));
+        let duties = schedule.on_call_receivers(&config.tree.route(group.route).receiver).iter();
+        let duties =
+            duties.filter(|it| roster.selected(it, pending.since).any(|it| *it == key.receiver));
+        let successors = duties.flat_map(|it| roster.selected(it, now.wall));
         let successors = successors.filter_map(|it| config.receiver(it));
         let keys = Vec::from_iter(successors.flat_map(|it| it.log_keys(key.group_key.clone())));
         if keys.is_empty() {
@@ -110,8 +111,8 @@ impl Notifier {
             cx.log.apply(now.wall, &key, Cause::Due(&lacking, now.wall));
         }
         let fallbacks = self
-            .fallbacks
-            .keys(config)
+            .digest_keys(cx)
+            .into_iter()
             .filter(|it| due::leads_to(cx, &plan.log_key.receiver, it.0));
         for key in Vec::from_iter(fallbacks.map(|it| it.1)) {
             self.withdraw_pages(cx, key, &moved);
@@ -163,23 +164,29 @@ impl Notifier {
             return;
         }
         let mut pages: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
+        let digests = self.digest_keys(cx);
         for (_, alert) in cx.state.alerts.iter().filter(|(_, it)| has(&hashes, it.nflog_hash)) {
             let hash = alert.nflog_hash;
             let is_step = |key: &Key| {
                 let is_first = routes(cx, alert)
                     .any(|it| it.receiver == key.receiver && group_key(it, alert) == key.group_key);
                 !is_first
-                    || config.extensions().escalations.iter().any(|it| {
-                        it.receiver == key.receiver
-                            && it.steps.iter().any(|step| step.receiver == key.receiver)
-                    }) && has(cx.log.owed(key), hash)
+                    || config
+                        .extensions()
+                        .steps
+                        .escalations(&key.receiver)
+                        .iter()
+                        .any(|it| it.steps.iter().any(|step| step.receiver == key.receiver))
+                        && has(cx.log.owed(key), hash)
                         && cx.log.get(key).is_some_and(|it| it.fires(hash))
             };
-            let own = alert_keys(config, alert).map(|key| (is_step(&key), key));
-            let digests = self.fallbacks.keys(config);
+            let is_pending = |key: &Key| cx.log.is_pending(key, hash);
+            let own =
+                cx.log.alert_keys(config, alert).filter(is_pending).map(|key| (is_step(&key), key));
             let has_ended = |failed| due::last_page(cx, alert, failed, &(now..now)).is_none();
-            let digests = digests.map(|(failed, key)| (has_ended(failed), key));
-            for (is_step, key) in own.chain(digests).filter(|it| cx.log.is_pending(&it.1, hash)) {
+            let digests = digests.iter().filter(|it| is_pending(&it.1));
+            let digests = digests.map(|(failed, key)| (has_ended(failed), key.clone()));
+            for (is_step, key) in own.chain(digests) {
                 let is_retry =
                     || is_acknowledged(cx, hash) && receipts::failed_at(cx, &key, hash).is_some();
                 if has_steps && is_step || is_retry() {

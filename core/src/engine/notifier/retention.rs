@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::Notifier;
 use crate::{
     alert,
-    engine::{context::Context, notification_log::group_keys},
+    engine::context::Context,
     group::{FlushInProgress, FlushResult},
     nflog::{
         Key,
@@ -30,7 +30,7 @@ impl Notifier {
         let (now, config, id) = (cx.state.now, cx.state.config, result.flight.group);
         let Some(group) = cx.state.groups.get(id) else { return };
         let keys: Vec<Key> =
-            group_keys(config, config.tree.route(group.route), group.key.clone()).collect();
+            cx.log.used_keys(config, config.tree.route(group.route), group.key.clone()).collect();
         let is_failing =
             |key: &Key| self.open.contains(key) && cx.health.failure(&key.receiver).is_some();
         if result.flight.errors.is_empty() && !keys.iter().any(is_failing) {

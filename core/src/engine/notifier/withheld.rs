@@ -53,9 +53,9 @@ impl Withheld {
     /// Flushes the waiting groups if a new alert can inhibit others. Their alerts would otherwise
     /// stay owed, and be sent if the inhibition is over by the end of the warm-up.
     pub(in crate::engine) fn on_new(&mut self, state: &mut StateRef<'_>, id: AlertId) {
-        let labels = &state.alert(id).alert.labels;
-        let is_source = state.config.inhibit_rules.iter().any(|it| it.source.matches(labels));
-        if is_source && state.now.instant < state.downtime.warm_up_ends() {
+        if state.now.instant < state.downtime.warm_up_ends()
+            && state.inhibitor.is_source(&state.alert(id).alert.labels)
+        {
             for group in core::mem::take(&mut self.groups) {
                 state.groups.schedule_flush(group, state.now.instant + SOURCE_WAIT);
             }

@@ -40,8 +40,7 @@ pub(in crate::engine) fn store<'a>(
         return Err(AcknowledgementError::TooMany);
     }
     let new = draft.accept(now, &config.extensions().acknowledgements, alerts, id)?;
-    let steps = config.extensions().escalations.iter().flat_map(|it| &it.steps);
-    records.write_acknowledgement(now, &new, steps.map(|it| it.after).max().unwrap_or_default());
+    records.write_acknowledgement(now, &new, config.extensions().steps.longest);
     Ok(new)
 }
 

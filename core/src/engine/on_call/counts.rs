@@ -13,6 +13,7 @@ use crate::{
         pipeline::Flush,
         state::{Hold, StateRef},
     },
+    label::Matcher,
     nflog::Notified,
     on_call::{
         OnCallStore,
@@ -31,9 +32,7 @@ pub(in crate::engine) fn first_entries<'a>(
 ) -> Vec<&'a Notified> {
     let mut names = Vec::from([source]);
     if config.extensions().schedules.target(source).is_some() {
-        names.extend(
-            log.receivers_among(group_key, config.extensions().split_step_receivers(source).1),
-        );
+        names.extend(log.used_channels(config, source, group_key));
     }
     let receivers = names.into_iter().filter_map(|it| config.receiver(it));
     receivers.flat_map(|it| it.log_keys(group_key.clone())).filter_map(|it| log.get(&it)).collect()
@@ -171,9 +170,9 @@ fn follow_rename(state: &StateRef<'_>, records: &mut OnCallStore, alert: &alert:
 /// escalations with `per: group`. An alert that has ended since the last flush still passes it on.
 pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, flush: &Flush<'_>) {
     let (now, source) = (state.now.wall, &flush.route.receiver);
-    let schedule = state.config.step_schedule(records, now);
-    let shared = schedule.escalations.iter().filter(|it| it.is_per_group && it.receiver == *source);
-    let mut sets = BTreeMap::<Vec<bool>, (Timestamp, Vec<_>)>::new();
+    let (schedule, steps) =
+        (state.config.step_schedule(records, now), &state.config.extensions().steps);
+    let mut sets = BTreeMap::<Vec<&[Matcher]>, (Timestamp, Vec<_>)>::new();
     for entry in flush.alerts.iter().map(|id| state.alert(*id)) {
         let (alert, hash) = (&entry.alert, entry.nflog_hash);
         let Some(count) = records.count(source, hash) else { continue };
@@ -186,8 +185,9 @@ pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, fl
         let is_unattended = ended_at.map_or(own <= now, |at| {
             own < at && flush.tick <= at + flush.route.group_interval + POST_SPREAD
         });
-        let matches: Vec<_> = shared.clone().map(|it| it.matchers.matches(&alert.labels)).collect();
-        if is_unattended && matches.contains(&true) {
+        let shared = steps.matching(source, &alert.labels).filter(|it| it.is_per_group);
+        let matches = Vec::from_iter(shared.map(|it| it.matchers.as_slice()));
+        if is_unattended && !matches.is_empty() {
             let (earliest, firing) = sets.entry(matches).or_insert((own, Vec::new()));
             *earliest = count.group_start(own).min(*earliest);
             firing.extend(ended_at.is_none().then_some((hash, count, own)));

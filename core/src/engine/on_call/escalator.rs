@@ -9,8 +9,8 @@
 //! A step to an `on_call` receiver is also for the channel that it selects now. If the route's own
 //! receiver is one, its person gets a step without a delay.
 
-use alloc::{sync::Arc, vec::Vec};
-use core::time::Duration;
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use core::{mem::take, time::Duration};
 
 use super::counts::{
     end_if_resolved, first_entries, follows_acknowledged_firing, share_in_group, update_count,
@@ -25,22 +25,25 @@ use crate::{
         state::{Hold, StateRef},
     },
     id::{AlertId, GroupId},
-    label::Labels,
     nflog::{Key, Notified, hashes::has},
     on_call::{OnCallStore, escalation::is_delivered},
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
 
-/// How long changes from peers are collected before all escalations are checked for moved steps.
+/// How long changes from peers are collected before escalations are checked for moved steps.
 const ESCALATION_RECHECK: Duration = Duration::from_secs(1);
 
 /// The timers of the groups that have steps ahead.
 #[derive(Debug, Default)]
 pub(super) struct Escalator {
     timers: Timers<GroupId>,
-    /// When all groups are to be checked, because steps may have moved.
+    /// When groups are to be checked, because steps may have moved.
     recheck_at: Option<Instant>,
+    /// Whether that applies to all groups.
+    rechecks_all: bool,
+    /// Otherwise, it applies to the groups of the alerts with these hashes.
+    moved: BTreeSet<u64>,
 }
 
 /// Why a group's escalations are evaluated.
@@ -64,30 +67,57 @@ impl Escalator {
     /// Checks all groups at the next timeout.
     pub(super) fn recheck(&mut self, now: Instant, config: &Config) {
         if config.extensions().has_steps() {
-            self.recheck_at = Some(now);
+            (self.recheck_at, self.rechecks_all) = (Some(now), true);
         }
     }
 
+    /// Checks the groups of some alerts no later than `at`.
+    pub(super) fn recheck_alerts(&mut self, at: Instant, hashes: &[u64]) {
+        self.recheck_at = earliest(self.recheck_at, Some(at));
+        self.moved.extend(hashes);
+    }
+
     /// Takes the next group that may have a step due.
-    pub(super) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<GroupId> {
+    pub(super) fn pop_due(&mut self, state: &mut StateRef<'_>) -> Option<GroupId> {
         let now = state.now.instant;
         // The start delay applies to steps as it does to flushes.
         if now < state.groups.start_at() {
-            *self = Self { recheck_at: Some(state.groups.start_at()), ..Self::default() };
+            *self = Self {
+                recheck_at: Some(state.groups.start_at()),
+                rechecks_all: true,
+                ..Self::default()
+            };
             return None;
         }
+        if self.recheck_at.take_if(|at| *at <= now).is_some() {
+            self.wake_rechecked(state);
+        }
+        // A reload may have removed a group, or given its ID to another.
         let escalates = |id: &GroupId| {
             state.groups.get(*id).is_some_and(|group| {
                 let receiver = &state.config.tree.route(group.route).receiver;
                 state.config.extensions().escalates(receiver)
             })
         };
-        if self.recheck_at.take_if(|at| *at <= now).is_some() {
-            let groups = state.groups.iter().map(|(id, _)| id);
-            groups.filter(escalates).for_each(|id| self.timers.set(id, now));
-        }
-        // A reload may have removed a group, or given its ID to another.
         core::iter::from_fn(|| self.timers.pop_due(now)).map(|(_, id)| id).find(escalates)
+    }
+
+    /// Makes the timers of the groups due whose steps may have moved.
+    fn wake_rechecked(&mut self, state: &mut StateRef<'_>) {
+        let (now, config, moved) = (state.now.instant, state.config, take(&mut self.moved));
+        let escalating = |id| {
+            Some(config.tree.route(id)).filter(|it| config.extensions().escalates(&it.receiver))
+        };
+        if take(&mut self.rechecks_all) {
+            let groups = state.groups.iter().filter(|(_, it)| escalating(it.route).is_some());
+            return groups.for_each(|(id, _)| self.timers.set(id, now));
+        }
+        let mut groups = BTreeSet::new();
+        for (_, alert) in state.alerts.iter().filter(|(_, it)| moved.contains(&it.nflog_hash)) {
+            let routes = alert.routes.iter().copied().filter_map(escalating);
+            groups.extend(routes.filter_map(|it| state.groups.find(it, &alert.alert.labels)));
+        }
+        groups.into_iter().for_each(|id| self.timers.set(id, now));
     }
 
     /// Updates the counts of a group whose alerts have passed the muting stages, and sets its
@@ -130,7 +160,7 @@ impl Escalator {
                     && follows_acknowledged_firing(cx.records, now.wall, source, alert);
             update_count(state, cx.records, flush, alert, is_muted, may_start);
         }
-        if extensions.escalations.iter().any(|it| it.is_per_group && it.receiver == *source) {
+        if extensions.steps.escalations(source).iter().any(|it| it.is_per_group) {
             share_in_group(state, cx.records, flush);
         }
         for alert in firing(state, flush) {
@@ -151,7 +181,7 @@ impl Escalator {
             }
         }
         let named = match occasion {
-            Occasion::Flush => extensions.split_step_receivers(source).0,
+            Occasion::Flush => extensions.steps.named(source),
             Occasion::Timer => &overdue,
         };
         let mut channels = Vec::new();
@@ -181,35 +211,31 @@ impl Escalator {
         selections
     }
 
-    /// Restarts the counts of the alerts that a mute covered until `at`. A flush notices only the
-    /// mutes that it falls into.
+    /// Restarts the counts of an alert that a mute covered until `at`.
     pub(super) fn on_unmuted(
         &mut self,
-        state: &StateRef<'_>,
+        state: &mut StateRef<'_>,
         records: &mut OnCallStore,
+        id: AlertId,
         at: Timestamp,
-        was_muted: impl Fn(&Labels) -> bool,
     ) {
         let (now, config) = (state.now, state.config);
-        for (id, group) in state.groups.iter() {
-            let source = &config.tree.route(group.route).receiver;
-            if !config.extensions().escalates(source) {
-                continue;
-            }
-            let members = group.members.iter().map(|id| state.alert(*id));
-            for alert in
-                members.filter(|it| !it.alert.is_resolved(now.wall) && was_muted(&it.alert.labels))
+        let alert = state.alerts.get(id).expect("the caller has seen it");
+        for route in alert.routes.iter().map(|it| config.tree.route(*it)) {
+            let source = &route.receiver;
+            if config.extensions().escalates(source)
+                && !alert.alert.is_resolved(now.wall)
+                && let Some(old) = records.count(source, alert.nflog_hash)
+                && old.since.unwrap_or(old.not_before) < at
+                && let Some(group) = state.groups.find(route, &alert.alert.labels)
             {
-                let old = records.count(source, alert.nflog_hash);
-                if let Some(old) = old.filter(|it| it.since.unwrap_or(it.not_before) < at) {
-                    // If the alert may have ended, its next flush decides whether a count starts.
-                    let is_current = old.since.is_some()
-                        || !alert.restored.is_unconfirmed
-                            && old.end.is_none_or(|it| it.at < old.not_before);
-                    let count = if is_current { old.muted(at).started(at) } else { old.muted(at) };
-                    records.write_count(now.wall, source, alert.nflog_hash, count);
-                    self.timers.set(id, now.instant);
-                }
+                // If the alert may have ended, its next flush decides whether a count starts.
+                let is_current = old.since.is_some()
+                    || !alert.restored.is_unconfirmed
+                        && old.end.is_none_or(|it| it.at < old.not_before);
+                let count = if is_current { old.muted(at).started(at) } else { old.muted(at) };
+                records.write_count(now.wall, source, alert.nflog_hash, count);
+                self.timers.set(group, now.instant);
             }
         }
     }
@@ -229,9 +255,9 @@ impl Escalator {
         }
     }
 
-    /// Checks all groups within a second, so that a burst of changes costs one check.
-    pub(super) fn recheck_soon(&mut self, now: Instant) {
-        self.recheck_at = earliest(self.recheck_at, Some(now + ESCALATION_RECHECK));
+    /// Checks the groups of an alert within a second, so that a burst of changes costs one search.
+    pub(super) fn recheck_soon(&mut self, now: Instant, hash: u64) {
+        self.recheck_alerts(now + ESCALATION_RECHECK, &[hash]);
     }
 }
 
@@ -279,9 +305,7 @@ fn add_channels(
     };
     match occasion {
         Occasion::Flush => {
-            let earlier = cx
-                .log
-                .receivers_among(group_key, config.extensions().split_step_receivers(source).1);
+            let earlier = cx.log.used_channels(config, source, group_key);
             channels.extend(selected.chain(earlier).filter(|it| *it != source).cloned());
         }
         Occasion::Timer => {

@@ -185,7 +185,12 @@ impl Recorder {
                 });
                 continue;
             }
-            silences.silenced_by(labels, cx.now.wall, &mut silence::Scratch::default(), &mut ids);
+            silences.alert_silenced_by(
+                entry,
+                cx.now.wall,
+                &mut silence::Scratch::default(),
+                &mut ids,
+            );
             for silence in ids.iter().filter_map(|id| silences.get(&id.0)) {
                 self.record(cx, SILENCE_MUTED, |json| {
                     json.silence(silence);

@@ -19,7 +19,7 @@ use crate::{
     engine::{
         Input, Output, Work,
         effects::Effects,
-        notification_log::{Change, NotificationLog},
+        notification_log::{Change, NotificationLog, OldRoutes},
         scheduler::BatchSize,
         state::State,
     },
@@ -112,8 +112,9 @@ impl Regroup {
         state.rebuild_inhibitor(&old);
         let changes = (!config.tree.groups_as(&old.tree)).then(|| {
             let before = state.group_states(now, &old);
+            let routes = OldRoutes::new(&old, state.alerts());
             let ended = state.regroup(now, &old, &mut log);
-            state.inherit(now, &old, &mut log, has_peers, &mut fx);
+            state.inherit(now, &routes, &mut log, has_peers, &mut fx);
             let mut changed = state.groups_not_in(now, &before);
             changed.extend(&ended);
             changed.sort_unstable();

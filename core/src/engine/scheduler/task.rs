@@ -3,12 +3,10 @@
 //! Each task keeps a cursor. State that is added between two batches is already up to date, so it
 //! does not matter whether the task visits it.
 
-use alloc::{boxed::Box, collections::BTreeSet, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeSet, sync::Arc};
 use core::ops::Range;
 
-use crate::{
-    cluster::Source, engine::Records, id::WorkId, nflog, on_call::record, silence::Silence,
-};
+use crate::{cluster::Source, engine::Records, id::WorkId, nflog, on_call::record, silence::Ended};
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
@@ -74,7 +72,7 @@ pub(in crate::engine) enum Task {
     /// Flushes the groups with alerts that expired silences had muted.
     Unmute {
         /// The expired silences.
-        ended: Vec<Arc<Silence>>,
+        ended: Box<Ended>,
         /// The index of the next alert to visit.
         next: u32,
     },

@@ -8,7 +8,7 @@ use crate::{
     config::Config,
     engine::{
         effects::Effects,
-        notification_log::{EntryGroups, NotificationLog, is_outside},
+        notification_log::{EntryGroups, NotificationLog, OldRoutes, is_outside},
     },
     event::Event,
     group::{Change, Group, Groups, Next, Placed, Routed},
@@ -234,7 +234,7 @@ impl State {
     pub(in crate::engine) fn inherit(
         &mut self,
         now: Now,
-        old: &Config,
+        old: &OldRoutes<'_>,
         log: &mut NotificationLog,
         has_peers: bool,
         fx: &mut Effects,

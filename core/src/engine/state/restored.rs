@@ -55,7 +55,7 @@ impl StateRef<'_> {
     /// Returns until when the warm-up holds or has held an alert, if it does.
     pub(in crate::engine) fn held_until(&self, alert: &Alert) -> Option<Instant> {
         let is_held = alert.starts_at.at < self.downtime.started_at()
-            && self.config.inhibit_rules.iter().any(|rule| rule.target.matches(&alert.labels));
+            && self.inhibitor.is_target(&alert.labels);
         is_held.then(|| self.downtime.warm_up_ends_for(alert))
     }
 }
@@ -143,6 +143,9 @@ impl State {
         let until =
             silences.iter().map(|it| it.updated_at).fold(stopped_at, Timestamp::max).min(now);
         let fires = |entry: &Entry| !entry.alert.is_resolved(stopped_at);
+        let stale = alerts.iter().filter(|(_, it)| it.restored.stale_at.is_some() && fires(it));
+        let earliest = stale.map(|(_, it)| it.alert.updated_at).fold(until, Timestamp::min);
+        let silences = silences.reaching_back_to(earliest);
         let mut sources =
             inhibitor.query(|id| alerts.get(id).is_some_and(fires), &mut scratch.inhibit);
         let deliveries = deliveries(config, log);

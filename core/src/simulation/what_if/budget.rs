@@ -45,8 +45,7 @@ impl Budget {
         let integrations = |name: &str| config.receiver(name).map_or(0, |it| it.integrations.len());
         let count = |route: &crate::route::Route| {
             let extensions = config.extensions();
-            let named =
-                extensions.split_step_receivers(&route.receiver).0.iter().chain([&route.receiver]);
+            let named = extensions.steps.named(&route.receiver).iter().chain([&route.receiver]);
             // A schedule notifies one of its people at a time.
             let person =
                 |name| extensions.schedules.candidates(name).map(|it| integrations(it)).max();

@@ -1,7 +1,7 @@
 //! Prints how long large operations stall a node's event loop.
 //!
 //! `pauses 1000000` runs every operation with a million alerts; names after the number select the
-//! rows to print. It measures CPU time, so other load on the machine does not count.
+//! rows to print. `pauses teams` runs the events of a large installation instead. It measures CPU time, so other load on the machine does not count.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
@@ -9,21 +9,29 @@ use std::{process::ExitCode, time::Duration};
 
 use campana_counts::pauses::{
     LargeNode, OPERATIONS, Size, Worker, coalesce_heap,
+    installation::{EVENTS, Installation, Shape},
     peers::{JOIN_KINDS, Pair},
 };
 use nix::time::{ClockId, clock_gettime};
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
+    if args == ["teams"] {
+        print_heading();
+        let mut installation = Installation::new(Shape::LARGE, Worker::thread());
+        for event in EVENTS {
+            let mut steps = Vec::new();
+            (event.play)(&mut installation, &mut |step| steps.push(timed(step)));
+            print(event.name, &steps);
+        }
+        return ExitCode::SUCCESS;
+    }
     let Some((Ok(alerts), names)) = args.split_first().map(|(n, rest)| (n.parse(), rest)) else {
-        eprintln!("usage: pauses ALERTS [NAME...]");
+        eprintln!("usage: pauses ALERTS [NAME...] | pauses teams");
         return ExitCode::FAILURE;
     };
     let is_wanted = |name: &str| names.is_empty() || names.iter().any(|it| name.contains(&**it));
-    println!(
-        "{:<20} {:>10} {:>8} {:>10} {:>8}",
-        "operation", "longest ms", "above 5", "all ms", "pieces"
-    );
+    print_heading();
     if OPERATIONS.iter().any(|operation| is_wanted(operation.name)) {
         let mut node = LargeNode::new(Size::of(alerts), Worker::thread());
         for operation in OPERATIONS {
@@ -41,6 +49,13 @@ fn main() -> ExitCode {
         print(name, &steps);
     }
     ExitCode::SUCCESS
+}
+
+fn print_heading() {
+    println!(
+        "{:<20} {:>10} {:>8} {:>10} {:>8}",
+        "operation", "longest ms", "above 5", "all ms", "pieces"
+    );
 }
 
 /// Prints an operation's longest step, the number of steps above 5 ms, and the total time.

@@ -83,7 +83,7 @@ fn expressions_are_indexed_by_their_literals_or_prefix() {
     index.insert(1, &list(&[("a", Op::Regex, "x|y")]));
     index.insert(2, &list(&[("a", Op::Regex, "pre-.*")]));
     index.insert(3, &list(&[("a", Op::Regex, "pre-fix-.+"), ("b", Op::NotEqual, "")]));
-    index.insert(4, &list(&[("a", Op::Regex, ".*z")]));
+    index.insert(4, &list(&[("a", Op::Regex, ".+")]));
     for (value, keys) in [
         ("x", &[1, 4][..]),
         ("y", &[1, 4]),
@@ -101,8 +101,41 @@ fn expressions_are_indexed_by_their_literals_or_prefix() {
     assert_eq!(candidates(&index, &[("a", "x")]), [4]);
 }
 
+#[test]
+fn a_thousand_similar_lists_yield_few_candidates() {
+    let long = "x".repeat(70);
+    for (pattern, value) in [
+        ("host-N.*", "host-500.example"),
+        (".*-N-.*", "app-500-7f9c"),
+        (".*-N", "app-500"),
+        ("app-.*-N", "app-web-500"),
+        ("(dev-|prod-)?team-N(-.*)?", "prod-team-500-db"),
+        ("(?i).*CLUSTER-N.*", "eu-Cluster-500"),
+        ("host-(N|aN).dc[0-9].*", "host-a500.dc1"),
+        ("10.42.N.[0-9]+:.*", "10.42.500.7:9100"),
+        ("[a-z]+-N|db-N-.*", "db-500-a"),
+        (&format!(".*N{long}.*"), &format!("a500{long}")),
+    ] {
+        let mut index = Index::new();
+        for n in 0..1000 {
+            let pattern = pattern.replace('N', &format!("{n:03}"));
+            index.insert(n, &list(&[("env", Op::Equal, "prod"), ("a", Op::Regex, &pattern)]));
+        }
+        let found = candidates(&index, &[("a", value), ("env", "prod")]);
+        assert!(found.contains(&500) && found.len() <= 12, "{pattern}: {found:?}");
+    }
+}
+
+#[test]
+fn equal_lists_are_evaluated_once() {
+    let all = Vec::from_iter((0..100).map(|n| list(&[("a", Op::NotEqual, ["x", "y"][n % 2])])));
+    let (lists, mut keys) = (Lists::from_iter(all.iter().enumerate()), Vec::new());
+    assert_eq!(lists.find(&Labels::from_pairs([("a", "x")]), &mut keys), 2);
+    assert_eq!(keys, Vec::from_iter((1..100).step_by(2)));
+}
+
 const VALUES: [&str; 8] = ["", "x", "xy", "xyz", "y", "é", "Xy", "x\ny"];
-const EXPRESSIONS: [&str; 18] = [
+const EXPRESSIONS: [&str; 25] = [
     "",
     "x",
     "x|y",
@@ -121,6 +154,13 @@ const EXPRESSIONS: [&str; 18] = [
     "x{2}|xyz",
     "(?s)x.*",
     "(?:xy|xyz).*",
+    ".*y.*",
+    ".y.?",
+    "(?i).*Y",
+    "x?(y|é)+.*",
+    ".*z|X.*",
+    "(?s).+y",
+    "[a-z]*yz?",
 ];
 
 fn any_matcher() -> impl Strategy<Value = Matcher> {
@@ -171,7 +211,19 @@ proptest! {
             index.remove(*key, matchers);
         }
         prop_assert!(index.is_empty() && index.always.is_empty() && index.indexed.is_empty());
-        let buckets = (index.values.len(), index.prefixes.len(), index.names.len());
-        prop_assert_eq!(buckets, (0, 0, 0));
+        let buckets = index.values.len() + index.prefixes.len() + index.infixes.len();
+        prop_assert_eq!((buckets, index.names.len()), (0, 0));
+    }
+
+    #[test]
+    fn lists_agree_with_plain_evaluation(
+        all in many((0_usize..16, many(any_matcher(), 0..3).prop_map(Matchers::new)), 0..24),
+        sets in many(any_labels(), 1..12),
+    ) {
+        let lists: Lists = all.iter().map(|(key, list)| (*key, list)).collect();
+        for labels in &sets {
+            let plain = BTreeSet::from_iter(all.iter().filter(|it| it.1.matches(labels)).map(|it| it.0));
+            prop_assert_eq!(lists.matching(labels), Vec::from_iter(plain));
+        }
     }
 }

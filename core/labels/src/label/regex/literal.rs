@@ -17,7 +17,7 @@ pub const REGEX_PREFIX_BYTES_MAX: usize = 256;
 
 /// Maximum nesting depth that is analysed. Simple expressions are shallower, and the analysis is
 /// recursive.
-const DEPTH: u32 = 32;
+pub(super) const DEPTH: u32 = 32;
 
 /// The matching strategy.
 #[derive(Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ fn words_of(items: &[Hir], depth: u32) -> Option<Vec<String>> {
     Some(all)
 }
 
-fn words(hir: &Hir, depth: u32) -> Option<Vec<String>> {
+pub(super) fn words(hir: &Hir, depth: u32) -> Option<Vec<String>> {
     if depth > DEPTH {
         return None;
     }
@@ -145,7 +145,7 @@ fn repeated(rep: &Repetition, depth: u32) -> Option<Vec<String>> {
 }
 
 /// Returns each of `a` followed by each of `b`.
-fn product(a: &[String], b: &[String]) -> Option<Vec<String>> {
+pub(super) fn product(a: &[String], b: &[String]) -> Option<Vec<String>> {
     let bytes = |list: &[String]| list.iter().map(String::len).sum::<usize>();
     within(
         a.len().saturating_mul(b.len()),

@@ -212,7 +212,8 @@ fn fast_paths_are_taken() {
     {
         assert!(!engine(pattern), "{pattern}");
     }
-    for pattern in [".*a", "a|b.*", ".{2,}", "a)|(?:b", "a+", "(?i:a).*"] {
+    assert!(!engine(".*a.b.+"));
+    for pattern in [".*a?", "a|b.*", ".{2,}", "a)|(?:b", "a+", "(?i:a).*"] {
         assert!(engine(pattern), "{pattern}");
     }
 }
@@ -350,6 +351,10 @@ proptest! {
             if let Some(prefix) = regex.prefix() {
                 prop_assert!(!matched || value.starts_with(prefix));
             }
+            let contains = |it: &[u8]| {
+                value.as_bytes().windows(it.len()).any(|part| part.eq_ignore_ascii_case(it))
+            };
+            prop_assert!(!matched || regex.required().all(|it| it.literals().any(contains)));
         }
         prop_assert_eq!(regex.matches_empty(), engine.is_match(""));
     }

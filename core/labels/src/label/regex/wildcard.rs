@@ -1,11 +1,58 @@
 //! Short patterns of literal text and the wildcards `.`, `.*` and `.+`, such as `10.1.2.3:.*`.
 //!
 //! Most silences have this form. It is always valid, and parsing it would be most of the cost of
-//! loading a silence.
+//! loading a silence. Matching it needs no regex engine, which takes 10 kB.
 
-use alloc::{string::String, vec};
+use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
-use super::literal::{Analysis, Plan, REGEX_PREFIX_BYTES_MAX};
+use super::{
+    literal::{Analysis, Plan, REGEX_PREFIX_BYTES_MAX},
+    required::{ANY_CHAR, ANY_TEXT},
+};
+
+/// Maximum bytes of a value that [`is_match`] takes. Its time is the product of both lengths.
+const VALUE_BYTES_MAX: usize = 256;
+
+/// Returns the literal bytes and wildcards of a pattern that [`analyze`] accepts.
+pub(super) fn tokens(pattern: &str) -> Box<[u8]> {
+    let (mut tokens, mut bytes) = (Vec::with_capacity(pattern.len()), pattern.bytes().peekable());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'\\' => tokens.extend(bytes.next()),
+            b'.' if bytes.next_if_eq(&b'*').is_some() => tokens.push(ANY_TEXT),
+            b'.' => tokens.push(ANY_CHAR),
+            b'+' => tokens.push(ANY_TEXT),
+            literal => tokens.push(literal),
+        }
+    }
+    tokens.into()
+}
+
+/// Returns whether [`tokens`] match a whole value. Returns `None` for an unusual value: a long one,
+/// or one with a byte that `.` does not match by itself.
+pub(super) fn is_match(tokens: &[u8], value: &[u8]) -> Option<bool> {
+    if value.len() > VALUE_BYTES_MAX || !value.is_ascii() || value.contains(&b'\n') {
+        return None;
+    }
+    let (mut token, mut at) = (0, 0);
+    // The token after the last `.*`, and where it was tried. An earlier `.*` need not take more,
+    // because the last one can do so instead.
+    let mut retry = None;
+    while let Some(&byte) = value.get(at) {
+        match (tokens.get(token), retry) {
+            (Some(&ANY_TEXT), _) if token + 1 == tokens.len() => return Some(true),
+            (Some(&ANY_TEXT), _) => (token, retry) = (token + 1, Some((token + 1, at))),
+            (Some(&next), _) if next == byte || next == ANY_CHAR => {
+                (token, at) = (token + 1, at + 1)
+            }
+            (_, Some((next, from))) => {
+                (token, at, retry) = (next, from + 1, Some((next, from + 1)))
+            }
+            (_, None) => return Some(false),
+        }
+    }
+    Some(tokens[token..].iter().all(|it| *it == ANY_TEXT))
+}
 
 /// Returns what parsing and analysing the anchored pattern would: its analysis, and the minimum
 /// length of a match in bytes. Returns `None` for a pattern of another form.
@@ -53,7 +100,7 @@ mod tests {
         super::{literal, parse, size},
         *,
     };
-    use crate::label::regex::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX};
+    use crate::label::regex::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX, Regex};
 
     /// Returns whether the pattern has the form, after comparing the result with the parser's.
     fn agrees_with_the_parser(pattern: &str) -> bool {
@@ -83,6 +130,17 @@ mod tests {
         #[test]
         fn the_result_equals_the_parsers(pattern in r"([aü\n]|\.[*+]?|\\\.|[ -~]){0,6}") {
             agrees_with_the_parser(&pattern);
+        }
+
+        #[test]
+        fn matching_equals_the_engines(
+            pattern in r"([ab]|\.[*+]?|\\\.){0,6}",
+            values in prop::collection::vec("[ab.]{0,7}", 8),
+        ) {
+            let engine = Regex::unanchored(&format!("^(?:{pattern})$")).expect("a valid pattern");
+            for value in values.iter().map(String::as_bytes) {
+                prop_assert_eq!(is_match(&tokens(&pattern), value), Some(engine.is_match(value)));
+            }
         }
     }
 }

@@ -32,9 +32,10 @@ impl Sections {
     ) -> Schedules {
         let mut all = core::mem::take(&mut self.settings);
         let targets = options.iter().filter_map(|(name, it)| Some((name, it.on_call.as_ref()?)));
-        for (name, (target, at)) in targets.clone() {
+        all.targets = targets.clone().map(|(name, it)| ((**name).into(), it.0.clone())).collect();
+        all.index_channels();
+        for (_, (target, at)) in targets.clone() {
             problems.extend(use_channel(&mut all, &target.schedule, &target.via, at).err());
-            all.targets.insert((**name).into(), target.clone());
         }
         for (name, at) in &self.handoffs {
             let via = all.schedules[name].handoff_via.clone().unwrap_or_default();
@@ -50,7 +51,10 @@ impl Sections {
         if all.is_empty() {
             return all;
         }
-        let receivers = by_name(main);
+        let receivers = main.receivers_by_name();
+        if !has_cycle(&all, &receivers) {
+            return all;
+        }
         for (name, (_, at)) in targets {
             problems.extend(cycle(&all, &receivers, name).map(|last| {
                 let text = format!(
@@ -73,7 +77,7 @@ impl Sections {
         if self.receivers.is_empty() {
             return found;
         }
-        let receivers = by_name(main);
+        let receivers = main.receivers_by_name();
         let entries = |name: &str| receivers.get(name).map_or(&[][..], |it| &it.entries);
         for (name, at) in &self.receivers {
             if entries(name).is_empty() && all.target(name).is_none() {
@@ -117,10 +121,9 @@ impl Sections {
                 found.push(Warning(at.problem("", text)));
             }
         }
-        for (name, it) in options.iter().filter(|it| it.1.on_call.is_some()) {
-            if let Some((_, at)) = &it.limit
-                && main.receivers.iter().any(|it| it.name == *name && it.entries.is_empty())
-            {
+        for receiver in main.receivers.iter().filter(|it| it.entries.is_empty()) {
+            let own = options.get(&receiver.name).filter(|it| it.on_call.is_some());
+            if let Some((_, at)) = own.and_then(|it| it.limit.as_ref()) {
                 let text = "limit applies only to a receiver's own integrations; move it to the \
                             receivers of the people";
                 found.push(Warning(at.problem("", text)));
@@ -128,10 +131,6 @@ impl Sections {
         }
         found
     }
-}
-
-fn by_name(main: &raw::File) -> Receivers<'_> {
-    main.receivers.iter().map(|it| (&*it.name, it)).collect()
 }
 
 /// Records that the people of a schedule need a channel.
@@ -143,13 +142,52 @@ fn use_channel(
 ) -> Result<(), Problem> {
     let unknown = || at.problem("", OverrideError::UnknownSchedule(schedule.clone()).to_string());
     let schedule = all.schedules.get_mut(schedule).ok_or_else(unknown)?;
-    if !all.people.values().any(|it| it.via.contains_key(via)) {
+    if !all.channels.contains_key(via) {
         let text =
             format!("unknown channel {via:?}; add it to each person's via, or check the spelling");
         return Err(at.problem("", text));
     }
     schedule.channels.insert(via.clone());
     Ok(())
+}
+
+/// A stop on the way of a notification. With the channels in between, the number of edges grows
+/// with `on_call` keys plus people, and not with their product.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stop<'a> {
+    Receiver(&'a str),
+    Channel(&'a str),
+}
+
+/// Returns whether any receiver leads back to itself.
+fn has_cycle(all: &Schedules, receivers: &Receivers<'_>) -> bool {
+    let mut edges: BTreeMap<Stop<'_>, Vec<Stop<'_>>> = BTreeMap::new();
+    for (name, receiver) in receivers {
+        let on_failure = receiver.on_failure.as_ref().map(|it| Stop::Receiver(&it.receiver));
+        let fallback = all.schedule_of(name).map(|it| Stop::Receiver(&it.fallback));
+        let channel = all.target(name).map(|it| Stop::Channel(&it.via));
+        edges.insert(
+            Stop::Receiver(name),
+            [on_failure, fallback, channel].into_iter().flatten().collect(),
+        );
+    }
+    for (name, channel) in &all.channels {
+        edges.insert(
+            Stop::Channel(name),
+            channel.receivers.iter().map(|it| Stop::Receiver(it)).collect(),
+        );
+    }
+    // Removes stops that nothing leads to, until only cycles and their successors remain.
+    let mut incoming: BTreeMap<Stop<'_>, usize> = BTreeMap::new();
+    edges.values().flatten().for_each(|to| *incoming.entry(*to).or_default() += 1);
+    let mut free = Vec::from_iter(edges.keys().copied().filter(|it| !incoming.contains_key(it)));
+    while let Some(stop) = free.pop() {
+        for to in edges.remove(&stop).unwrap_or_default() {
+            let count = incoming.entry(to).and_modify(|it| *it -= 1).or_default();
+            free.extend((*count == 0).then_some(to));
+        }
+    }
+    !edges.is_empty()
 }
 
 /// Returns the last receiver on a path from `start` back to it.

@@ -2,7 +2,6 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
@@ -163,18 +162,12 @@ fn watched<'a>(
     if digest.watched.is_empty() {
         return (key.receiver == failed.name).then_some(failed);
     }
-    digest.watched.binary_search(&key.receiver).ok()?;
+    digest.watched.get(&key.receiver)?;
     // The person may be on call for other teams, or at another level.
     let (config, roster) = (cx.state.config, cx.schedule().roster());
     let is_selected = |at| roster.selected(&failed.name, at).any(|it| *it == key.receiver);
-    let leads_there = |name: &Arc<str>| {
-        *name == failed.name || config.extensions().has_step_to(name, &failed.name)
-    };
     let is_own = is_digest(&key.group_key)
-        || config.tree.iter().any(|route| {
-            let rest = key.group_key.strip_prefix(&*route.key);
-            rest.is_some_and(|it| it.starts_with(':')) && leads_there(&route.receiver)
-        });
+        || config.tree.routes_of(&key.group_key).any(|it| config.can_notify(it, &failed.name));
     let is_on_duty = || is_selected(cx.state.now.wall) || is_selected(pending.since);
     config.receiver(&key.receiver).filter(|_| is_own && is_on_duty())
 }

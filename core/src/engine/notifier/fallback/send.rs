@@ -1,6 +1,11 @@
 //! Keeps the digests up to date, and submits them.
 
-use alloc::{collections::BTreeSet, format, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    sync::Arc,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use super::{CHECK_INTERVAL, Digest, labels_of, overdue::Overdue};
@@ -24,36 +29,53 @@ use crate::{
 /// batched into the next digest.
 pub const FALLBACK_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Maximum digests that one call flushes. A digest that is in use visits all alerts.
+const DIGESTS_PER_CALL: usize = 8;
+
 impl Notifier {
     /// Applies the `on_failure` settings of a configuration.
     pub(in crate::engine) fn configure_fallbacks(&mut self, now: Instant, config: &Config) {
-        let mut old = core::mem::take(&mut self.fallbacks.0);
-        for receiver in config.receivers.iter().filter(|it| it.used) {
-            let Some(on_failure) = &receiver.on_failure else { continue };
-            let old = old.remove(&receiver.name).filter(|old| old.receiver == on_failure.receiver);
+        let old = core::mem::take(&mut self.fallbacks).digests.into_iter();
+        let mut old: BTreeMap<_, _> = old.map(|it| (it.failed.clone(), it)).collect();
+        let used = config.receivers.iter().filter(|it| it.used);
+        let all: BTreeMap<_, _> =
+            used.filter_map(|it| Some((&it.name, it.on_failure.as_ref()?))).collect();
+        let (new, schedules) = (&mut self.fallbacks, &config.extensions().schedules);
+        for (at, (failed, on_failure)) in all.into_iter().enumerate() {
+            let old = old.remove(failed).filter(|old| old.receiver == on_failure.receiver);
             let (members, hashes, forwarded) =
                 old.map(|it| (it.members, it.hashes, it.forwarded)).unwrap_or_default();
-            let reachable =
-                |name| config.extensions().schedules.reachable(name).into_iter().cloned().collect();
             let digest = Digest {
-                channels: reachable(&on_failure.receiver),
-                watched: reachable(&receiver.name),
-                group_key: format!("{PREFIX}{}", labels_of(&receiver.name)).into(),
+                failed: failed.clone(),
+                channels: schedules.reach([&*on_failure.receiver]),
+                watched: schedules.reach([&**failed]),
+                group_key: format!("{PREFIX}{}", labels_of(failed)).into(),
                 receiver: on_failure.receiver.clone(),
                 after: on_failure.after,
-                next_flush: Some(now),
                 quiet_until: now,
                 members,
                 hashes,
                 forwarded,
             };
-            self.fallbacks.0.insert(receiver.name.clone(), digest);
+            new.by_group_key.insert(digest.group_key.clone(), at);
+            new.timers.set(at, now);
+            new.in_use.extend((!digest.members.is_empty()).then_some(at));
+            new.watching.extend((!digest.watched.is_empty()).then_some(at));
+            new.digests.push(digest);
         }
+    }
+
+    /// Returns the keys of the digests that have an entry or pending alerts, each with the receiver
+    /// that it replaces.
+    pub(in crate::engine::notifier) fn digest_keys(&self, cx: &Context<'_>) -> Vec<(&str, Key)> {
+        let all =
+            cx.log.digest_keys().into_iter().filter(|it| cx.state.config.integration(it).is_some());
+        all.filter_map(|key| Some((&**self.replaced_receiver(key)?, key.clone()))).collect()
     }
 
     /// Returns whether a digest has an alert, which must then stay in the store.
     pub(in crate::engine) fn is_in_digest(&self, hash: u64) -> bool {
-        self.fallbacks.0.values().any(|digest| digest.hashes.contains(&hash))
+        self.fallbacks.in_use.iter().any(|at| self.fallbacks.digests[*at].hashes.contains(&hash))
     }
 
     /// Returns the receiver that the digest of a key replaces, if that is still configured.
@@ -61,30 +83,27 @@ impl Notifier {
         let found = self.fallbacks.find(&key.group_key);
         found
             .filter(|(_, digest)| {
-                digest.receiver == key.receiver
-                    || digest.channels.binary_search(&key.receiver).is_ok()
+                digest.receiver == key.receiver || digest.channels.contains(&key.receiver)
             })
             .map(|(name, _)| name)
     }
 
-    /// Flushes the digests that are due. Poll afterwards.
+    /// Flushes the next digests that are due. Poll afterwards.
     pub(in crate::engine) fn flush_digests(&mut self, cx: &mut Context<'_>) {
         let (now, config) = (cx.state.now, cx.state.config);
-        let due = self
-            .fallbacks
-            .0
-            .iter()
-            .filter(|(_, it)| it.next_flush.is_some_and(|at| at <= now.instant));
-        for name in due.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+        let due = core::iter::from_fn(|| self.fallbacks.timers.pop_due(now.instant));
+        for at in sorted(due.take(DIGESTS_PER_CALL).map(|it| it.1).collect()) {
+            let name = self.fallbacks.digests[at].failed.clone();
             let Some(failed) = config.receiver(&name) else { continue };
-            let (digest, roster) = (&self.fallbacks.0[&name], cx.schedule().roster());
+            let (digest, roster) = (&self.fallbacks.digests[at], cx.schedule().roster());
             let current = roster.selected(&digest.receiver, now.wall).chain([&digest.receiver]);
             let current: Vec<_> = current.filter_map(|it| config.receiver(it)).collect();
-            let mut former = cx.log.receivers_among(&digest.group_key, &digest.channels);
+            let mut former =
+                cx.log.receivers_among(&digest.group_key, |it| digest.channels.get(it));
             former.retain(|name| current.iter().all(|it| it.name != **name));
             let former = former.into_iter().filter_map(|it| config.receiver(it));
             let all: Vec<_> = current.iter().copied().chain(former).collect();
-            let group_key = self.update_digest(cx, failed, &current, &all);
+            let group_key = self.update_digest(cx, (at, failed), &current, &all);
             all.iter().for_each(|it| self.submit_digest(cx, &name, &group_key, it));
         }
     }
@@ -129,14 +148,14 @@ impl Notifier {
     fn update_digest(
         &mut self,
         cx: &mut Context<'_>,
-        failed: &Receiver,
+        (at, failed): (usize, &Receiver),
         current: &[&Receiver],
         all: &[&Receiver],
     ) -> Arc<str> {
         let now = cx.state.now;
         let lead = self.lead(cx);
         let first_turn = self.position_due_at(cx, Instant::default()).unwrap_or(now.instant);
-        let digest = self.fallbacks.0.get_mut(&failed.name).expect("it is due");
+        let digest = &mut self.fallbacks.digests[at];
         let [current, keys] = [current, all].map(|receivers| -> Vec<Key> {
             receivers.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect()
         });
@@ -183,7 +202,12 @@ impl Notifier {
         let handoff = cx.schedule().roster().next_selection(&digest.receiver, now.wall);
         let pause =
             handoff.map_or(FALLBACK_INTERVAL, |at| at.since(now.wall).min(FALLBACK_INTERVAL));
-        digest.next_flush = earliest(next_due, is_active.then(|| now.instant + pause));
+        match earliest(next_due, is_active.then(|| now.instant + pause)) {
+            Some(due) => self.fallbacks.timers.set(at, due),
+            None => _ = self.fallbacks.timers.clear(at),
+        }
+        self.fallbacks.in_use.remove(&at);
+        self.fallbacks.in_use.extend((!digest.members.is_empty()).then_some(at));
         digest.group_key.clone()
     }
 }

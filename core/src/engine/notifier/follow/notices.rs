@@ -13,9 +13,7 @@ use core::time::Duration;
 use super::{handoffs, has_ended, hash_of};
 use crate::{
     delivery::{Basis, End, Failure, Finished, Plan},
-    engine::{
-        context::Context, notification_log::alert_keys, notifier::Notifier, submission::side_plan,
-    },
+    engine::{context::Context, notifier::Notifier, submission::side_plan},
     id::{AlertId, DeliveryId},
     label::{Labels, Severity},
     nflog::{Decision, Key, Reason, SkipReason, Value, hashes::has},
@@ -133,12 +131,14 @@ impl Notifier {
     /// Returns the acknowledged alerts that were delivered under each key that wants notices.
     fn informed(&self, cx: &Context<'_>, of: &Acknowledgement) -> BTreeMap<Key, Vec<AlertId>> {
         let (config, mut found) = (cx.state.config, BTreeMap::<Key, Vec<AlertId>>::new());
+        let digests = self.digest_keys(cx);
         for (id, entry) in cx.state.alerts.iter().filter(|it| has(&of.alerts, it.1.nflog_hash)) {
             let hash = entry.nflog_hash;
             if entry.alert.is_resolved(cx.state.now.wall) || has_ended(cx, &of.id, hash) {
                 continue;
             }
-            for key in alert_keys(config, entry).chain(self.fallbacks.keys(config).map(|it| it.1)) {
+            for key in cx.log.alert_keys(config, entry).chain(digests.iter().map(|it| it.1.clone()))
+            {
                 // A person can be faster than the response to the notification.
                 let is_in_flight = self.open.get(&key).is_some_and(|it| it.failed_at.is_none())
                     && cx.log.pending(&key).is_some_and(|it| has(&it.sent, hash));

@@ -8,7 +8,7 @@ use crate::{
     engine::{
         context::Context,
         naming::integration_id_of,
-        notification_log::{Cause, alert_keys, is_same_integration},
+        notification_log::{Cause, is_same_integration, keys_like},
         notifier::{Notifier, Report},
     },
     health::{Check, IntegrationKey},
@@ -114,8 +114,7 @@ impl Notifier {
     ) -> BTreeMap<Key, Vec<u64>> {
         let mut found = BTreeMap::<Key, Vec<u64>>::new();
         for entry in unanswered(cx, id, message).map(|it| cx.state.alert(it)) {
-            let mut keys = Vec::from_iter(alert_keys(cx.state.config, entry));
-            keys.retain(|it| is_same_integration(it, key));
+            let mut keys = Vec::from_iter(keys_like(cx.state.config, entry, key));
             if keys.contains(key) || self.replaced_receiver(key).is_some() {
                 keys = [key.clone()].into();
             }

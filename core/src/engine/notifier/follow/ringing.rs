@@ -7,7 +7,7 @@ use crate::{
     alert::{self, firing::POST_SPREAD},
     engine::{
         context::Context,
-        notification_log::{alert_keys, group_key, is_outside, is_same_integration},
+        notification_log::{group_key, is_outside, is_same_integration, keys_like},
         notifier::{due, limit},
     },
     hash::Fingerprint,
@@ -42,8 +42,7 @@ pub(super) fn stop_if_ended(cx: &mut Context<'_>, id: MessageId, message: &Messa
     }
     let mut by_key = BTreeMap::<_, Vec<u64>>::new();
     for alert in unseen.into_iter().map(|it| cx.state.alert(it)) {
-        let keys =
-            alert_keys(cx.state.config, alert).filter(|it| is_same_integration(it, &message.key));
+        let keys = keys_like(cx.state.config, alert, &message.key);
         keys.for_each(|key| by_key.entry(key).or_default().push(alert.nflog_hash));
     }
     by_key.iter().for_each(|(key, hashes)| cx.log.reopen(cx.state.now.wall, key, hashes));
@@ -92,8 +91,7 @@ fn is_outdated(cx: &Context<'_>, alert: &alert::Entry, message: &Message) -> boo
     let ended = alert.alert.ends_at.at + POST_SPREAD;
     cx.has_peers()
         && ended < message.as_of
-        && alert_keys(cx.state.config, alert)
-            .filter(|it| is_same_integration(it, &message.key))
+        && keys_like(cx.state.config, alert, &message.key)
             .filter_map(|it| cx.log.get(&it).filter(|it| it.fires(alert.nflog_hash)))
             .any(|it| it.last_fired(alert.nflog_hash) > Some(ended))
 }
@@ -139,7 +137,7 @@ fn is_muted(cx: &mut Context<'_>, id: AlertId, message: &Message) -> bool {
     let (config, now) = (cx.state.config, cx.state.now.wall);
     let mut routes =
         Vec::from_iter(cx.state.alert(id).routes.iter().map(|it| config.tree.route(*it)));
-    let is_own = |route: &&Route| config.receivers_of(route).any(|it| *it == message.key.receiver);
+    let is_own = |route: &&Route| config.can_notify(route, &message.key.receiver);
     if routes.iter().any(is_own) {
         routes.retain(is_own);
     }

@@ -1,0 +1,125 @@
+//! The escalations of each receiver, and the other receivers that its groups can notify.
+
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{Escalation, Reach, Schedules};
+use crate::{
+    label::{Labels, index::Lists},
+    map::Map,
+};
+
+/// The steps of a receiver with escalations or an `on_call` key.
+#[derive(Clone, Debug)]
+pub(crate) struct Steps {
+    source: Arc<str>,
+    /// In the order of the file.
+    pub(crate) escalations: Vec<Escalation>,
+    matchers: Lists,
+    /// The other receivers that the steps name.
+    pub(crate) named: Vec<Arc<str>>,
+    /// The receivers with an `on_call` key among the source and the named ones.
+    pub(crate) on_call: Vec<Arc<str>>,
+    /// The receivers that those keys can select.
+    pub(crate) reach: Reach,
+}
+
+impl Steps {
+    fn new(source: &Arc<str>, escalations: Vec<Escalation>, schedules: &Schedules) -> Self {
+        let mut named = Vec::new();
+        for step in escalations.iter().flat_map(|it| &it.steps) {
+            if step.receiver != *source && !named.contains(&step.receiver) {
+                named.push(step.receiver.clone());
+            }
+        }
+        let all = [source].into_iter().chain(&named);
+        let on_call = Vec::from_iter(all.filter(|it| schedules.target(it).is_some()).cloned());
+        Self {
+            source: source.clone(),
+            matchers: escalations.iter().map(|it| &it.matchers).enumerate().collect(),
+            reach: schedules.reach(on_call.iter().map(|it| &**it)),
+            escalations,
+            named,
+            on_call,
+        }
+    }
+
+    /// Returns the escalations that match a label set, in the order of the file.
+    #[inline]
+    pub(crate) fn matching<'a>(
+        &'a self,
+        labels: &'a Labels,
+    ) -> impl Iterator<Item = &'a Escalation> {
+        // Most receivers have one escalation, for which the index would only add an allocation.
+        let (only, indexed) = match &self.escalations[..] {
+            [only] => (Some(only).filter(|it| it.matchers.matches(labels)), Vec::new()),
+            _ => (None, self.matchers.matching(labels)),
+        };
+        only.into_iter().chain(indexed.into_iter().map(|at| &self.escalations[at]))
+    }
+
+    /// Returns a receiver if an `on_call` key can select it, and no step names it.
+    pub(crate) fn selectable(&self, name: &str) -> Option<&Arc<str>> {
+        self.reach.get(name).filter(|it| **it != self.source && !self.named.contains(it))
+    }
+}
+
+/// The [`Steps`] of all receivers that have any.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StepTable {
+    by_source: Map<Arc<str>, Steps>,
+    /// The largest `after` of any step.
+    pub(crate) longest: Duration,
+}
+
+impl StepTable {
+    pub(crate) fn new(all: &[Escalation], schedules: &Schedules) -> Self {
+        let mut own: BTreeMap<_, _> = schedules.targets.keys().map(|it| (it, Vec::new())).collect();
+        all.iter().for_each(|it| own.entry(&it.receiver).or_default().push(it.clone()));
+        let mut by_source = Map::new();
+        for (source, escalations) in own {
+            by_source.insert(source.clone(), Steps::new(source, escalations, schedules));
+        }
+        let longest = all.iter().flat_map(|it| &it.steps).map(|it| it.after).max();
+        Self { by_source, longest: longest.unwrap_or_default() }
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_source.is_empty()
+    }
+
+    #[inline]
+    pub(crate) fn get(&self, source: &str) -> Option<&Steps> {
+        if self.is_empty() { None } else { self.by_source.get(source) }
+    }
+
+    /// Returns the escalations of a receiver.
+    #[inline]
+    pub(crate) fn escalations(&self, source: &str) -> &[Escalation] {
+        self.get(source).map_or(&[], |it| &it.escalations)
+    }
+
+    /// Returns the escalations that follow a notification to `source` of an alert.
+    #[inline]
+    pub(crate) fn matching<'a>(
+        &'a self,
+        source: &str,
+        labels: &'a Labels,
+    ) -> impl Iterator<Item = &'a Escalation> + use<'a> {
+        self.get(source).into_iter().flat_map(|it| it.matching(labels))
+    }
+
+    /// Returns the other receivers that the steps of a receiver name.
+    #[inline]
+    pub(crate) fn named(&self, source: &str) -> &[Arc<str>] {
+        self.get(source).map_or(&[], |it| &it.named)
+    }
+
+    /// Returns whether the groups of `source` can notify a receiver, which may be the same.
+    pub(crate) fn can_notify(&self, source: &str, receiver: &str) -> bool {
+        let has =
+            |it: &Steps| it.named.iter().any(|it| **it == *receiver) || it.reach.contains(receiver);
+        source == receiver || self.get(source).is_some_and(has)
+    }
+}

@@ -1,0 +1,42 @@
+//! Silences that have just ended, and the alerts that they muted.
+
+use alloc::{sync::Arc, vec::Vec};
+
+use super::{Silence, index_matchers};
+use crate::label::{Labels, index::Lists};
+
+/// Maximum silences that are [joined](Ended::join). Indexing them takes a few milliseconds.
+const JOINED_MAX: usize = 2048;
+
+/// Some ended silences, indexed so that all alerts can be checked against them in one pass.
+#[derive(Debug)]
+pub(crate) struct Ended {
+    silences: Vec<Arc<Silence>>,
+    /// `None` until the first lookup.
+    lists: Option<Lists>,
+}
+
+impl Ended {
+    pub(crate) const fn new(silences: Vec<Arc<Silence>>) -> Self {
+        Self { silences, lists: None }
+    }
+
+    /// Takes the silences of `other`, unless they are too many. Returns whether it did.
+    pub(crate) fn join(&mut self, other: &mut Self) -> bool {
+        let fits = self.silences.len() + other.silences.len() <= JOINED_MAX;
+        if fits {
+            self.silences.append(&mut other.silences);
+            self.lists = None;
+        }
+        fits
+    }
+
+    /// Returns the silences that match a label set, and the number of comparisons.
+    pub(crate) fn matching(&mut self, labels: &Labels) -> (Vec<&Silence>, usize) {
+        let all = self.silences.iter().map(|it| &**it);
+        let mut found = Vec::new();
+        let comparisons =
+            self.lists.get_or_insert_with(|| index_matchers(all)).find(labels, &mut found);
+        (found.into_iter().map(|at| &*self.silences[at]).collect(), comparisons)
+    }
+}
