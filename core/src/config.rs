@@ -12,6 +12,7 @@ mod declarations;
 mod documents;
 mod dump;
 pub(crate) mod error;
+mod excerpt;
 mod expand;
 mod extensions;
 pub mod glob;
@@ -275,6 +276,13 @@ impl Config {
             None => text,
         }
     }
+}
+
+/// Returns the position of each receiver by its name.
+fn index_receivers(receivers: &[Receiver]) -> Map<Arc<str>, usize> {
+    let mut indexes = Map::new();
+    receivers.iter().zip(0..).for_each(|(it, at)| _ = indexes.insert(it.name.clone(), at));
+    indexes
 }
 
 /// A receiver and its integrations.

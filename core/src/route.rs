@@ -143,16 +143,16 @@ impl Route {
     }
 }
 
-/// The routing tree of one configuration.
+/// The routing tree of one configuration. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Tree {
     /// In depth-first order; the root is the first.
-    nodes: Vec<Route>,
+    nodes: Arc<[Route]>,
     /// The children of each route that has many. Ids ascend among siblings, so the sorted
     /// candidates of an index are in the order the children are tried.
-    many: Map<RouteId, Index<RouteId>>,
+    many: Arc<Map<RouteId, Index<RouteId>>>,
     /// All routes, sorted by key.
-    by_key: Vec<RouteId>,
+    by_key: Arc<[RouteId]>,
 }
 
 impl Tree {
@@ -185,7 +185,7 @@ impl Tree {
         }
         let mut by_key = Vec::from_iter(nodes.iter().map(|it| it.id));
         by_key.sort_by_key(|id| &nodes[id.0 as usize].key);
-        Self { nodes, many, by_key }
+        Self { nodes: nodes.into(), many: Arc::new(many), by_key: by_key.into() }
     }
 
     /// Returns a route. The id must come from this tree.

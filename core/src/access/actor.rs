@@ -13,6 +13,7 @@ use crate::{
     alert,
     history::audit::AuditRecord,
     label::{Matchers, quote::quote},
+    nflog::hashes::has,
     on_call::Acknowledgement,
 };
 
@@ -130,7 +131,7 @@ impl Actor {
     /// Returns whether an acknowledgement lists an alert that is within the actor's scopes. The
     /// actor may end it for that alert, whatever its matchers.
     pub(crate) fn may_release(&self, it: &Acknowledgement, alert: &alert::Entry) -> bool {
-        it.alerts.binary_search(&alert.nflog_hash).is_ok()
+        has(&it.alerts, alert.nflog_hash)
             && self.scopes(Permission::Acknowledge).any(|it| it.contains(&alert.alert.labels))
     }
 

@@ -82,6 +82,18 @@ impl Extensions {
         *problem = file_problem(alloc::format!("{name}:{problem}"));
     }
 
+    /// Returns the settings for a [fork](super::Config::excerpt), which reads only `steps` of the
+    /// escalations.
+    pub(super) fn excerpt(&self) -> Self {
+        Self {
+            acknowledgements: self.acknowledgements,
+            maintenance_windows: self.maintenance_windows.clone(),
+            schedules: self.schedules.clone(),
+            steps: self.steps.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Returns whether any receiver [escalates](Self::escalates).
     #[inline]
     pub(crate) fn has_steps(&self) -> bool {

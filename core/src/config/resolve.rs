@@ -26,7 +26,6 @@ use crate::{
     inhibit,
     interval::{Intervals, TimeInterval},
     label::{Labels, Matcher, Matchers, Op},
-    map::Map,
     notify::{Integration, Kind},
     route::{Draft, GROUP_INTERVAL, GroupBy, REPEAT_INTERVAL, Tree},
     yaml::{Problem, decode::SourceLocation},
@@ -87,10 +86,8 @@ pub(super) fn resolve(
     }
     let receivers: Vec<Receiver> =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
-    let mut receiver_indexes = Map::new();
-    receivers.iter().zip(0..).for_each(|(it, at)| _ = receiver_indexes.insert(it.name.clone(), at));
     Ok(Config {
-        receiver_indexes,
+        receiver_indexes: super::index_receivers(&receivers),
         original,
         hash: 0,
         resolve_timeout: file.global.resolve_timeout.0,

@@ -131,7 +131,7 @@ pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scr
 }
 
 fn inhibit(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> Decision {
-    if sources.config.inhibit_rules.is_empty() {
+    if sources.inhibitor.rules().is_empty() {
         return Decision::Pass;
     }
     let is_live = |id: AlertId| {

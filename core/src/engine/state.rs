@@ -26,9 +26,10 @@ use crate::{
     },
     cli::Settings,
     config::Config,
-    group::Groups,
+    group::{Group, Groups},
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
+    nflog::hashes::has,
     notify::NotificationAlert,
     rng::{Rng, Seed, Stream},
     route::Route,
@@ -234,6 +235,18 @@ pub(super) struct StateRef<'a> {
 }
 
 impl StateRef<'_> {
+    /// Returns the groups with any of some alerts, each with those alerts. `hashes` are ascending.
+    pub(super) fn groups_with(
+        &self,
+        hashes: &[u64],
+    ) -> impl Iterator<Item = (&Group, Vec<&Entry>)> {
+        self.groups.iter().filter_map(move |(_, group)| {
+            let members = group.members.iter().map(|id| self.alert(*id));
+            let own = Vec::from_iter(members.filter(|it| has(hashes, it.nflog_hash)));
+            (!own.is_empty()).then_some((group, own))
+        })
+    }
+
     /// Runs alerts, ascending, through the muting stages. Time intervals are evaluated at `tick`.
     /// The alerts in `closing` pass even if they are muted.
     #[inline]

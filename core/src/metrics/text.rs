@@ -219,6 +219,10 @@ pub(super) fn number(value: f64, out: &mut String) {
     if value.is_infinite() {
         return out.push_str(if value > 0.0 { "+Inf" } else { "-Inf" });
     }
+    // Most values are small counts, and an integer is formatted ten times as fast.
+    if value < 1e6 && f64::from(value as u32).to_bits() == value.to_bits() {
+        return write!(out, "{}", value as u32).expect(INFALLIBLE);
+    }
     let text = format!("{value:e}");
     let (digits, exponent) = text.split_once('e').expect("this form has an exponent");
     let exponent: i32 = exponent.parse().expect("the exponent is a small number");

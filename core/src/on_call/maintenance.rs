@@ -51,7 +51,7 @@ pub struct Occurrence {
 #[derive(Clone, Debug, Default)]
 pub struct MaintenanceWindows {
     list: Vec<Arc<MaintenanceWindow>>,
-    index: Lists,
+    index: Arc<Lists>,
     /// The grace period of each heartbeat that a window mutes, by the labels of its alert.
     graces: BTreeMap<Vec<u8>, Duration>,
     /// The copies of windows that apply to those alerts, by index and grace period.
@@ -139,7 +139,7 @@ impl MaintenanceWindow {
 
 impl MaintenanceWindows {
     pub(crate) fn new(windows: Vec<MaintenanceWindow>) -> Self {
-        let index = windows.iter().map(|it| &it.matchers).enumerate().collect();
+        let index = windows.iter().map(|it| &it.matchers).enumerate().collect::<Lists>().into();
         Self { list: windows.into_iter().map(Arc::new).collect(), index, ..Self::default() }
     }
 

@@ -67,7 +67,7 @@ impl Steps {
 /// The [`Steps`] of all receivers that have any.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StepTable {
-    by_source: Map<Arc<str>, Steps>,
+    by_source: Arc<Map<Arc<str>, Steps>>,
     /// The largest `after` of any step.
     pub(crate) longest: Duration,
 }
@@ -81,7 +81,7 @@ impl StepTable {
             by_source.insert(source.clone(), Steps::new(source, escalations, schedules));
         }
         let longest = all.iter().flat_map(|it| &it.steps).map(|it| it.after).max();
-        Self { by_source, longest: longest.unwrap_or_default() }
+        Self { by_source: Arc::new(by_source), longest: longest.unwrap_or_default() }
     }
 
     #[inline]

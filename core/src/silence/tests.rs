@@ -5,7 +5,11 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::*;
-use crate::label::{Matcher, Mode, Op};
+use crate::{
+    alert::{Alert, Entry, Store},
+    label::{Matcher, Mode, Op},
+    time::Stamp,
+};
 
 const RETENTION: Duration = Duration::from_secs(1000);
 
@@ -320,6 +324,73 @@ fn thousands_of_silences_are_found_during_compaction() {
     }
 }
 
+/// Returns a stored alert, whose memo is empty.
+fn stored(labels: Labels) -> Entry {
+    let (mut store, at) = (Store::new(0), Stamp::utc(at(0)));
+    let (annotations, generator_url) = (Labels::empty(), Arc::default());
+    let alert = Alert {
+        labels,
+        annotations,
+        generator_url,
+        starts_at: at,
+        ends_at: at,
+        updated_at: at.at,
+        timeout: false,
+    };
+    let ids = store.restore(vec![alert], at.at);
+    store.get(ids[0]).expect("restored").clone()
+}
+
+fn alert_silenced(table: &Table, alert: &Entry, now: Timestamp) -> Vec<Id> {
+    let mut ids = Vec::new();
+    table.alert_silenced_by(alert, now, &mut Scratch::default(), &mut ids);
+    ids
+}
+
+#[test]
+fn an_alert_is_matched_only_against_silences_that_are_new_to_it() {
+    let (mut s, mut alert) = (silences(), stored(Labels::from_pairs([("a", "1")])));
+    let first = s.set(at(0), draft(None, "1", 0, 200), uuid(1)).expect("made").id;
+    s.set(at(0), draft(None, "2", 0, 200), uuid(2)).expect("made");
+    assert_eq!(alert_silenced(&s.table(), &alert, at(1)), core::slice::from_ref(&first));
+    // Labels never change. Doing so reveals which silences are evaluated.
+    alert.alert.labels = Labels::from_pairs([("a", "2")]);
+    s.set(at(1), draft(Some(&first), "1", 0, 300), uuid(3)).expect("extended");
+    assert_eq!(alert_silenced(&s.table(), &alert, at(1)), core::slice::from_ref(&first));
+    let third = s.set(at(1), draft(None, "2", 0, 200), uuid(4)).expect("made").id;
+    assert_eq!(alert_silenced(&s.table(), &alert, at(1)), [first, third]);
+}
+
+#[test]
+fn a_fork_does_not_change_what_the_original_finds() {
+    let (mut s, alert) = (silences(), stored(Labels::from_pairs([("a", "1")])));
+    let mut forks = [s.clone(), silences()];
+    forks[1].set_table(s.table());
+    for fork in &mut forks {
+        fork.set(at(0), draft(None, "1", 0, 200), uuid(1)).expect("made");
+        assert_eq!(alert_silenced(&fork.table(), &alert, at(1)).len(), 1);
+    }
+    s.set(at(0), draft(None, "2", 0, 200), uuid(2)).expect("made");
+    assert_eq!(alert_silenced(&s.table(), &alert, at(1)), []);
+}
+
+#[test]
+fn ended_silences_leave_the_index_and_return_if_the_clock_is_set_back() {
+    let mut s = silences();
+    let ids = [1, 2].map(|n| s.set(at(0), draft(None, "1", 0, 200), uuid(n)).expect("made").id);
+    assert_eq!(s.expire(at(50), &ids[0].0), Ok(true));
+    assert!(!s.table().is_mostly_stale());
+    s.on_ended(at(200), &ids[1]);
+    assert!(s.table().is_mostly_stale());
+    s.sweep(at(200));
+    s.sweep(at(200));
+    assert_eq!(s.table().indexes(), 0);
+    assert_eq!(silenced(&s, "1", at(100)), ids[1..]);
+    s.sweep(at(100));
+    assert!(!s.table().is_before_horizon(at(100)));
+    assert_eq!(silenced(&s, "1", at(100)), ids[1..]);
+}
+
 fn any_silence() -> impl Strategy<Value = Silence> {
     let op = prop_oneof![Just(Op::Equal), Just(Op::NotEqual), Just(Op::Regex), Just(Op::NotRegex)];
     let matcher = ("[ab]", op, "[01]{0,1}|0|1").prop_map(|(n, op, v)| matcher(&n, op, &v));
@@ -394,6 +465,34 @@ proptest! {
             .map(|s| s.id)
             .collect();
         prop_assert_eq!(got, want);
+    }
+
+    /// Readers with older views, and a clock that jumps both ways, share the alerts' memos.
+    #[test]
+    fn memos_agree_with_a_scan(
+        steps in proptest::collection::vec((any_silence(), 0i64..12, 0u8..8, 0usize..64), 1..80),
+        sets in proptest::collection::vec(proptest::collection::vec(("[ab]", "[01]{0,1}"), 0..3), 3),
+    ) {
+        let alerts = Vec::from_iter(sets.into_iter().map(|it| stored(Labels::from_pairs(it))));
+        let (mut s, mut views) = (silences(), Vec::new());
+        for (step, (mut silence, now, action, choice)) in (0..).zip(steps) {
+            silence.updated_at = at(step);
+            // The clock mostly advances.
+            let now = at(if choice % 4 == 0 { now } else { step / 8 });
+            match action {
+                0 => _ = s.sweep(if choice < 8 { at(1008) } else { now }),
+                1 => s.on_ended(now, &silence.id),
+                _ => _ = s.merge(now, silence),
+            }
+            views.push(s.table());
+            for view in [&views[views.len() - 1], &views[choice % views.len()]] {
+                let alert = &alerts[choice % alerts.len()];
+                let active = view.iter().filter(|it| it.state(now) == State::Active);
+                let mut want = Vec::from_iter(active.filter(|it| it.matches(&alert.alert.labels)).map(|it| it.id.clone()));
+                want.sort();
+                prop_assert_eq!(alert_silenced(view, alert, now), want);
+            }
+        }
     }
 
     #[test]

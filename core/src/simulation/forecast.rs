@@ -275,9 +275,12 @@ impl<'a> Subject<'a> {
             dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
             ..simulation_settings(&Settings::default())
         };
-        let mut config = with_logging_integrations((*view.config).clone());
-        // A limit depends on the other groups, which the fork lacks.
-        config.limits.clear();
+        let members = self.groups.iter().flat_map(|it| it.members.iter());
+        let routes = members.filter_map(|id| Some(view.routes(*id, view.alerts.get(id.0)?)));
+        let mut ids = BTreeSet::from_iter(self.groups.iter().map(|it| it.route));
+        routes.for_each(|it| ids.extend(it.iter()));
+        let config = view.config.excerpt(ids.into_iter().map(|id| view.config.tree.route(id)));
+        let config = with_logging_integrations(config);
         let mut node = Engine::fork(&part, Arc::new(settings), Arc::new(config));
         node.adopt_pending(view);
         node

@@ -16,8 +16,6 @@ const PAGE_SIZE: usize = 4;
 pub struct Carrier {
     /// The time, the sender and the words of each SMS.
     pub sent: Vec<(f64, usize, Vec<String>)>,
-    /// The times of polls.
-    pub polls: Vec<f64>,
     /// The replies in the order of their arrival, including future ones.
     inbox: Vec<(f64, Value)>,
     answered: BTreeSet<String>,
@@ -34,7 +32,6 @@ impl Carrier {
             let (_, text) = form.split_once("Body=").expect("an SMS has a body");
             return respond(201, self.send(at, member, text).to_string());
         }
-        self.polls.push(at);
         respond(200, self.read(at, exchange.url.expose()).to_string())
     }
 

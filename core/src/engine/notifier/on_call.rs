@@ -164,35 +164,31 @@ impl Notifier {
             return;
         }
         let mut pages: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
-        let digests = self.digest_keys(cx);
-        for (_, alert) in cx.state.alerts.iter().filter(|(_, it)| has(&hashes, it.nflog_hash)) {
-            let hash = alert.nflog_hash;
-            let is_step = |key: &Key| {
-                let is_first = routes(cx, alert)
-                    .any(|it| it.receiver == key.receiver && group_key(it, alert) == key.group_key);
-                !is_first
-                    || config
-                        .extensions()
-                        .steps
-                        .escalations(&key.receiver)
-                        .iter()
-                        .any(|it| it.steps.iter().any(|step| step.receiver == key.receiver))
-                        && has(cx.log.owed(key), hash)
-                        && cx.log.get(key).is_some_and(|it| it.fires(hash))
-            };
-            let is_pending = |key: &Key| cx.log.is_pending(key, hash);
-            let own =
-                cx.log.alert_keys(config, alert).filter(is_pending).map(|key| (is_step(&key), key));
-            let has_ended = |failed| due::last_page(cx, alert, failed, &(now..now)).is_none();
-            let digests = digests.iter().filter(|it| is_pending(&it.1));
-            let digests = digests.map(|(failed, key)| (has_ended(failed), key.clone()));
-            for (is_step, key) in own.chain(digests) {
+        let mut withdraw = |key: &Key,
+                            alerts: &[&alert::Entry],
+                            is_step: &dyn Fn(&alert::Entry) -> bool| {
+            if cx.log.pending(key).is_none() && cx.log.deferred(key).is_empty() {
+                return;
+            }
+            for alert in alerts.iter().filter(|it| cx.log.is_pending(key, it.nflog_hash)) {
+                let hash = alert.nflog_hash;
                 let is_retry =
-                    || is_acknowledged(cx, hash) && receipts::failed_at(cx, &key, hash).is_some();
-                if has_steps && is_step || is_retry() {
-                    pages.entry(key).or_default().push(hash);
+                    || is_acknowledged(cx, hash) && receipts::failed_at(cx, key, hash).is_some();
+                if has_steps && is_step(alert) || is_retry() {
+                    pages.entry(key.clone()).or_default().push(hash);
                 }
             }
+        };
+        for (group, alerts) in cx.state.groups_with(&hashes) {
+            for key in cx.log.used_keys(config, config.tree.route(group.route), group.key.clone()) {
+                withdraw(&key, &alerts, &|alert| is_step(cx, &key, alert));
+            }
+        }
+        let digests = self.digest_keys(cx);
+        let all = cx.state.alerts.iter().map(|it| it.1).take_while(|_| !digests.is_empty());
+        let alerts = Vec::from_iter(all.filter(|it| has(&hashes, it.nflog_hash)));
+        for (failed, key) in digests {
+            withdraw(&key, &alerts, &|it| due::last_page(cx, it, failed, &(now..now)).is_none());
         }
         pages.into_iter().for_each(|(key, hashes)| self.withdraw_pages(cx, key, &sorted(hashes)));
     }
@@ -207,6 +203,17 @@ impl Notifier {
             && self.failed.remove(&key).is_some();
         self.reports.extend(is_settled.then_some(Report::Settled(key)));
     }
+}
+
+/// Returns whether the pending page of an alert under a key is a step, and not its first.
+fn is_step(cx: &Context<'_>, key: &Key, alert: &alert::Entry) -> bool {
+    let is_first = routes(cx, alert)
+        .any(|it| it.receiver == key.receiver && group_key(it, alert) == key.group_key);
+    let own = cx.state.config.extensions().steps.escalations(&key.receiver);
+    !is_first
+        || own.iter().flat_map(|it| &it.steps).any(|it| it.receiver == key.receiver)
+            && has(cx.log.owed(key), alert.nflog_hash)
+            && cx.log.get(key).is_some_and(|it| it.fires(alert.nflog_hash))
 }
 
 /// Ends the pages that the flush at a start has made due to whoever is on call by then, for alerts

@@ -252,8 +252,8 @@ fn only_a_large_change_of_grouping_needs_a_worker() {
 fn tasks_for_expired_silences_share_a_scan_that_has_not_begun() {
     for (next, count) in [(0, 1), (5, 2)] {
         let mut scheduler = Scheduler::default();
-        scheduler.push(Task::Unmute { ended: Vec::new(), next });
-        scheduler.push(Task::Unmute { ended: Vec::new(), next: 0 });
+        scheduler.push(Task::Unmute { ended: silence::Ended::new(Vec::new()).into(), next });
+        scheduler.push(Task::Unmute { ended: silence::Ended::new(Vec::new()).into(), next: 0 });
         assert_eq!(core::iter::from_fn(|| scheduler.pop()).count(), count);
     }
 }

@@ -353,7 +353,7 @@ impl Writer {
     /// Writes a string without line feeds, folding a long one at single spaces.
     fn folded(&mut self, text: &str, indent: usize, key: bool, write: fn(char, &mut String)) {
         let chars: Vec<char> = text.chars().collect();
-        let mut after_blank = false;
+        let (mut after_blank, mut escaped) = (false, String::new());
         for (i, &c) in chars.iter().enumerate() {
             let inner = i > 0 && i + 1 < chars.len();
             let single = c == ' ' && !after_blank && inner && chars[i + 1] != ' ';
@@ -362,7 +362,7 @@ impl Writer {
                 self.line(indent);
                 continue;
             }
-            let mut escaped = String::new();
+            escaped.clear();
             write(c, &mut escaped);
             self.put(&escaped);
             // Unicode line and paragraph separators are also followed by indentation.

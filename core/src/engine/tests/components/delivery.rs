@@ -381,7 +381,10 @@ fn retry(rig: &mut Rig) {
 /// Processes the end of a silence before the group's next tick. Returns the time of the next flush.
 fn flush_after_silence(rig: &mut Rig, id: &silence::Id) -> Option<Instant> {
     assert!(rig.state.groups().next_at() > Some(rig.now.instant));
-    let ended = [rig.state.silences().table().get(&id.0).expect("stored").clone()];
-    Dispatcher::flush_unmuted(&mut rig.state.lend(rig.now), &ended, 0..2, usize::MAX);
+    let ended = rig.state.silences().table().get(&id.0).expect("stored").clone();
+    let muted = rig.state.alerts().iter().filter(|(_, it)| ended.matches(&it.alert.labels));
+    for alert in Vec::from_iter(muted.map(|it| it.0)) {
+        Dispatcher::new(Arc::default(), true).flush_unmuted(&mut rig.state.lend(rig.now), alert);
+    }
     rig.state.groups().next_at()
 }
