@@ -9,7 +9,7 @@ use std::{
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
 
 /// The number of alerts per POST, as in Prometheus.
-const BATCH: usize = 64;
+pub(super) const BATCH: usize = 64;
 
 /// The start of the label `pod`, which the alert's number follows in eight digits.
 pub(super) const POD_PREFIX: &str = "frontend-7d9c5b8f4-";

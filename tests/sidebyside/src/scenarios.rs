@@ -3,6 +3,7 @@
 mod api;
 mod cluster;
 mod ingest;
+mod large;
 mod notify;
 mod outage;
 mod restart;
@@ -21,11 +22,12 @@ use serde::Deserialize;
 use crate::Subject;
 
 /// All scenarios, in the order of the run and the page.
-pub const SCENARIOS: [Scenario; 7] = [
+pub const SCENARIOS: [Scenario; 8] = [
     steady::SCENARIO,
     ingest::SCENARIO,
     notify::SCENARIO,
     api::SCENARIO,
+    large::SCENARIO,
     restart::SCENARIO,
     outage::SCENARIO,
     cluster::SCENARIO,

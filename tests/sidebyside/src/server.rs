@@ -106,6 +106,12 @@ impl Server {
         Ok(())
     }
 
+    /// Replaces the configuration file and reloads it.
+    pub(crate) fn reload(&self, config: &str) -> Result<(), String> {
+        fs::write(self.directory.path().join("config.yml"), config).map_err(|e| e.to_string())?;
+        self.connect()?.request_ok("POST", "/-/reload", b"").map(drop)
+    }
+
     /// Posts bodies over several concurrent connections and returns the latency of each.
     pub(crate) fn post_all(
         &self,
