@@ -97,7 +97,9 @@ pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
         Kind::Histogram,
         "Time from when a notification was due until it was delivered, in seconds.",
     );
-    for (slot, health) in &all {
+    family.declare();
+    // Ten series for each idle integration would be most of a large installation's scrape.
+    for (slot, health) in all.iter().filter(|(_, health)| health.delays.totals().count > 0) {
         let (integration, receiver) = labels(slot);
         let labels = [("integration", &*integration), ("receiver_name", &*receiver)];
         family.histogram(&labels, &health.delays);

@@ -45,6 +45,8 @@ pub struct Family {
     kind: Kind,
     help: &'static str,
     series: Vec<Series>,
+    /// Whether `# HELP` and `# TYPE` are written without any series.
+    is_declared: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -68,7 +70,7 @@ impl Page {
 
     /// Adds a family and returns it, for adding its series. Each name must be added only once.
     pub fn family(&mut self, name: &'static str, kind: Kind, help: &'static str) -> &mut Family {
-        self.families.push(Family { name, kind, help, series: Vec::new() });
+        self.families.push(Family { name, kind, help, series: Vec::new(), is_declared: false });
         self.families.last_mut().expect("a family was just added")
     }
 
@@ -98,12 +100,13 @@ impl Page {
     }
 
     /// Appends the page: families by name, series by their labels, families without series left
-    /// out. With `names` only these families are written (the `name[]` parameter of a scrape).
+    /// out unless they are declared.
+    /// With `names` only these families are written (the `name[]` parameter of a scrape).
     pub fn write_text(&mut self, names: &[String], out: &mut String) {
         self.families.sort_by_key(|family| family.name);
         for family in &mut self.families {
             let wanted = names.is_empty() || names.iter().any(|name| name == family.name);
-            if wanted && !family.series.is_empty() {
+            if wanted && (family.is_declared || !family.series.is_empty()) {
                 family.series.sort_by(|a, b| a.labels.cmp(&b.labels));
                 family.write(out);
             }
@@ -112,6 +115,11 @@ impl Page {
 }
 
 impl Family {
+    /// Lists the family in a scrape even while it has no series.
+    pub(crate) const fn declare(&mut self) {
+        self.is_declared = true;
+    }
+
     /// Adds a series with a plain number.
     pub fn number(&mut self, labels: &[Label<'_>], value: f64) {
         self.push(labels, Value::Number(value));

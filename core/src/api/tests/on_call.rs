@@ -465,3 +465,18 @@ fn metrics_count_acknowledgements_and_steps() {
     server.acknowledge("instance", "a");
     assert_eq!(read(&mut server), "1 2 0 1 1");
 }
+
+#[test]
+fn an_integration_has_a_delay_histogram_from_its_first_delivery() {
+    let mut server = Server::start();
+    let receivers = |server: &mut Server, name: &str| {
+        let page = server.get("/metrics");
+        let series = page.lines().filter(|it| it.starts_with(name));
+        Vec::from_iter(series.filter_map(|it| Some(String::from(it.rsplit('"').nth(1)?))))
+    };
+    let histogram = "campana_notification_delay_seconds_count";
+    assert_eq!(receivers(&mut server, histogram), ["chat"]);
+    assert_eq!(receivers(&mut server, "campana_receiver_failing"), ["chat", "lead", "phone"]);
+    server.play_until(20);
+    assert_eq!(receivers(&mut server, histogram), ["chat", "phone"]);
+}

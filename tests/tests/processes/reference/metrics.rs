@@ -5,6 +5,8 @@ use std::{
     fs,
     path::Path,
     sync::Arc,
+    thread,
+    time::Duration,
 };
 
 use campana_core::{
@@ -81,12 +83,25 @@ fn the_metrics_page_is_current() {
     check_page("metrics.md", &page);
 }
 
-/// Scrapes a server, for the metrics that the API adds.
+/// Scrapes a server, for the metrics that the API adds. One of them needs a delivery.
 fn scrape_server() -> String {
     let directory = campana_tests::tempdir();
     let flags = flags_for_all_metrics(directory.path());
-    let server = Launcher::new(&built_program("campana"), &directory).gossip().flags(flags).start();
-    server.request("GET", "/metrics", b"").expect("it responds").text()
+    let server = Launcher::new(&built_program("campana"), &directory)
+        .gossip()
+        .flags(flags)
+        .exact_timing()
+        .start();
+    // An alert that is older than `group_wait` is notified at once.
+    let alert = br#"[{"labels": {"alertname": "x"}, "startsAt": "2020-01-01T00:00:00Z"}]"#;
+    assert_eq!(server.request("POST", "/api/v2/alerts", alert).expect("it responds").status, 200);
+    let mut scrapes = (0..600).map(|_| {
+        thread::sleep(Duration::from_millis(100));
+        server.request("GET", "/metrics", b"").expect("it responds").text()
+    });
+    scrapes
+        .find(|page| page.contains("campana_notification_delay_seconds_count"))
+        .expect("the notification is delivered")
 }
 
 /// Returns a scrape in which every metric that needs some event or feature has a series.
