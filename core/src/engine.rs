@@ -897,7 +897,8 @@ impl Engine {
     /// Starts a checkpoint. Returns `false` if one is already in progress.
     fn checkpoint(&mut self) -> bool {
         self.mark_refired(self.now);
-        let Some(journal) = self.storage.begin_checkpoint() else { return false };
+        let (alerts, is_last) = (self.state.alerts(), self.scheduler.is_shutting_down());
+        let Some(journal) = self.storage.begin_checkpoint(alerts, is_last) else { return false };
         self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
 
         let state = self.state_to_save(self.now, journal);

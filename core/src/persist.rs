@@ -17,6 +17,7 @@
 
 pub(crate) mod block;
 mod changes;
+pub(crate) mod delta;
 mod directory;
 mod error;
 mod garbage;

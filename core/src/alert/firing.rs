@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{Alert, Change, Entry, PostedRef};
 use crate::{
     id::AlertId,
+    label::Labels,
     time::{Stamp, Timestamp},
 };
 
@@ -43,7 +44,7 @@ pub(crate) enum Transition {
 }
 
 /// The result of a post.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Update {
     pub(crate) id: AlertId,
     pub(crate) transition: Transition,
@@ -55,6 +56,8 @@ pub(crate) struct Update {
     pub(crate) is_resend: bool,
     /// Whether the generator URL names another sender of the same rule. `change` ignores that.
     pub(crate) has_new_sender: bool,
+    /// The annotations that the post replaced. For `change`, that counts like a later end.
+    pub(crate) old_annotations: Option<Labels>,
 }
 
 /// A stored alert before a post. It has default values for a new one.

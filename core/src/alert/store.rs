@@ -202,6 +202,7 @@ impl Store {
     ) -> Result<Upserted, Rejected> {
         Ok(match self.post(known, posted, times, now)? {
             Update { id, transition: Transition::New, .. } => Upserted::New(id),
+            Update { id, old_annotations: Some(_), .. } => Upserted::Known(id, Change::Life),
             update => Upserted::Known(update.id, update.exact_change()),
         })
     }
@@ -239,6 +240,7 @@ impl Store {
             ends_at: ends_at.at,
             is_resend: false,
             has_new_sender: false,
+            old_annotations: None,
         })
     }
 
@@ -449,9 +451,11 @@ impl Store {
         old.updated_at =
             if is_refired { old.updated_at + Duration::from_nanos(1) } else { old.updated_at }
                 .max(now);
+        let mut old_annotations = None;
         if old.annotations.as_bytes() != posted.annotations {
-            old.annotations = shared_set(posted.annotations, &mut self.last_annotations);
-            change = Change::Life;
+            let new = shared_set(posted.annotations, &mut self.last_annotations);
+            old_annotations = Some(core::mem::replace(&mut old.annotations, new));
+            change = change.max(Change::End);
         }
         let has_new_sender = &*old.generator_url != posted.generator_url;
         if has_new_sender {
@@ -468,6 +472,7 @@ impl Store {
             ends_at: ends_at.at,
             is_resend,
             has_new_sender,
+            old_annotations,
         })
     }
 

@@ -149,7 +149,7 @@ pub(super) enum Observation<'a> {
     SilenceMerged(&'a Id),
     /// A reload changed the integrations of these receivers.
     ReceiversChanged(&'a BTreeSet<Arc<str>>),
-    /// A post changed more than the end of an alert.
+    /// A post changed more than the end and the annotations of an alert.
     Updated {
         update: &'a Update,
         posted: &'a PostedRef<'a>,

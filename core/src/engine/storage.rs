@@ -429,12 +429,12 @@ impl Storage {
     }
 
     /// Starts a checkpoint, unless one is in progress, and returns the first journal file that it
-    /// will not cover.
-    pub(super) fn begin_checkpoint(&mut self) -> Option<u64> {
+    /// will not cover. `is_last` says that the engine is shutting down.
+    pub(super) fn begin_checkpoint(&mut self, alerts: &Store, is_last: bool) -> Option<u64> {
         if !self.schedule.begin() {
             return None;
         }
-        self.covered_to = self.journal.begin_checkpoint();
+        self.covered_to = self.journal.begin_checkpoint_of(alerts, is_last);
         Some(self.covered_to)
     }
 

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 
 use super::{
     lazy_file::{FileReader, ReadError},
-    record::Record,
+    record::AnyRecord,
 };
 use crate::hash::xxh64_seeded;
 
@@ -24,11 +24,19 @@ use crate::hash::xxh64_seeded;
 pub const JOURNAL_SCAN_FACTOR: usize = 64;
 
 const MAGIC: &[u8; 8] = b"campjrnl";
-const VERSION: u32 = 1;
 /// Bytes of the header.
 pub(super) const HEADER: usize = 8 + 4 + 8 + 8 + 8;
 /// Bytes of a block before its records.
 pub(super) const BLOCK: usize = 8 + 4 + 8;
+
+/// The format version of a journal file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Format {
+    /// Every released version reads it.
+    Plain = 1,
+    /// It may also have deltas of annotations.
+    Deltas = 2,
+}
 
 /// The header of a journal file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,10 +71,10 @@ pub(super) struct Block {
 
 impl Header {
     /// Appends the header.
-    pub(super) fn encode(self, out: &mut Vec<u8>) {
+    pub(super) fn encode(self, format: Format, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(MAGIC);
-        out.extend_from_slice(&VERSION.to_le_bytes());
+        out.extend_from_slice(&(format as u32).to_le_bytes());
         out.extend_from_slice(&self.generation.to_le_bytes());
         out.extend_from_slice(&self.follows.to_le_bytes());
         let checksum = xxh64_seeded(&out[start..], 0);
@@ -84,7 +92,7 @@ impl Header {
             return Err(HeaderError::Damaged);
         }
         let version = number(header, 8, 4) as u32;
-        if version != VERSION {
+        if ![Format::Plain as u32, Format::Deltas as u32].contains(&version) {
             return Err(HeaderError::Version(version));
         }
         Ok(Self { generation: number(header, 12, 8), follows: number(header, 20, 8) })
@@ -145,12 +153,12 @@ pub(super) fn search(
 pub(super) fn decode(
     file: &mut FileReader<'_>,
     block: Block,
-    take: &mut dyn FnMut(Record<'static>, usize),
+    take: &mut dyn FnMut(AnyRecord, usize),
 ) -> Result<Option<postcard::Error>, ReadError> {
     let (mut at, mut wanted) = (block.records, 1);
     while at < block.end {
         let bytes = file.peek(at..block.end, wanted)?;
-        match postcard::take_from_bytes(bytes) {
+        match AnyRecord::take(bytes) {
             Ok((record, rest)) => {
                 let size = bytes.len() - rest.len();
                 take(record, size);

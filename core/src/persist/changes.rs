@@ -1,11 +1,15 @@
 //! Alerts that changed since they were last written to the journal.
 //!
 //! Only their IDs are kept, and their state is read when it is written. So many posts of one alert
-//! cost one record, and noting another change costs no allocation.
+//! cost one record, and noting another change costs no allocation. If annotations changed, the
+//! written ones are kept too, as the base of a delta.
 
-use alloc::{collections::VecDeque, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, VecDeque},
+    vec::Vec,
+};
 
-use crate::{alert::Change, id::AlertId};
+use crate::{alert::Change, id::AlertId, label::Labels};
 
 /// The alerts to write.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +23,8 @@ pub(super) struct Changes {
     /// The alerts with a full record in an in-flight append, each with that append's number,
     /// ascending.
     in_flight: VecDeque<(u64, AlertId)>,
+    /// The written annotations of the alerts that have other ones now. Their level is `End`.
+    bases: BTreeMap<AlertId, Labels>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,13 +46,29 @@ impl Changes {
         if *level >= change {
             return false;
         }
-        *level = change;
+        let had_compact = core::mem::replace(level, change) == Change::End;
         match change {
             Change::Nothing => {}
             Change::End => self.compact.push(id),
             Change::Life => self.whole.push(id),
         }
+        if had_compact {
+            self.bases.remove(&id);
+        }
         true
+    }
+
+    /// Notes the annotations that an alert had before the change that was just noted.
+    pub(super) fn note_base(&mut self, id: AlertId, annotations: &Labels) {
+        if self.states[id.0 as usize].level == Change::End {
+            self.bases.entry(id).or_insert_with(|| annotations.clone());
+        }
+    }
+
+    /// Takes the alerts whose annotations changed, each with the written ones.
+    pub(super) fn take_bases(&mut self) -> BTreeMap<AlertId, Labels> {
+        self.bases.keys().for_each(|id| self.states[id.0 as usize].level = Change::Nothing);
+        core::mem::take(&mut self.bases)
     }
 
     /// Takes the alerts that need a full record, for append number `append`.
@@ -61,8 +83,9 @@ impl Changes {
     }
 
     /// Takes the alerts for which a compact record suffices. Call [`take_whole`](Self::take_whole)
-    /// first, so that each alert is written once.
+    /// and [`take_bases`](Self::take_bases) first, so that each alert is written once.
     pub(super) fn take_compact(&mut self, mut write: impl FnMut(AlertId)) {
+        debug_assert!(self.bases.is_empty(), "a renewal alone would lose the new annotations");
         for id in self.compact.drain(..) {
             let level = &mut self.states[id.0 as usize].level;
             if core::mem::replace(level, Change::Nothing) == Change::End {
@@ -78,7 +101,7 @@ impl Changes {
         }
     }
 
-    /// Returns whether a crash would lose more of an alert than a refresh of its end time.
+    /// Returns whether a crash would lose more of an alert than a renewal.
     pub(super) fn is_unwritten(&self, id: AlertId) -> bool {
         let state = self.states.get(id.0 as usize);
         state.is_some_and(|state| state.level == Change::Life || state.appends > 0)

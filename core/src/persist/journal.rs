@@ -8,16 +8,16 @@
 //! An fsync takes milliseconds and a write microseconds. So that requests that only need a write do
 //! not wait for an fsync, a second append may [overtake](Journal::overtake) one that syncs.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     Saved,
-    block::{self, BLOCK, HEADER, Header},
+    block::{self, BLOCK, Format, HEADER, Header},
     changes::Changes,
-    record::{Record, Refreshed},
+    record::{AnnotationDelta, Record, Refreshed},
 };
 use crate::{
     alert::{
@@ -25,6 +25,7 @@ use crate::{
         firing::{RESEND_WRITE_DELAY, Transition, Update},
     },
     id::{AlertId, AppendId, Counter},
+    label::Labels,
     time::{Deadline, Instant, Now, Reason},
 };
 
@@ -48,7 +49,8 @@ pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
 const ROUTINE_BYTES_MAX: usize = 8 << 10;
 
 /// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
-/// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second.
+/// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second. It also
+/// bounds how many replaced annotations are kept as the bases of deltas.
 pub const JOURNAL_REPETITIONS: usize = 4096;
 
 /// Capacity in bytes that the change buffer retains between appends.
@@ -125,7 +127,11 @@ pub struct Journal {
     synced: u64,
     /// The previous file and its length, while it is not known to be fully on disk.
     unsynced: Option<(u64, u64)>,
+    /// The format of the current file.
+    format: Format,
     pending: Vec<u8>,
+    /// Whether `pending` has a record that needs [`Format::Deltas`].
+    has_deltas: bool,
     changes: Changes,
     urgency: Urgency,
     /// When accumulated changes are next written, and written data is synced.
@@ -188,7 +194,9 @@ impl Journal {
             offset: 0,
             synced: 0,
             unsynced: None,
+            format: Format::Deltas,
             pending: Vec::new(),
+            has_deltas: false,
             changes: Changes::default(),
             urgency: Urgency::Later,
             due: None,
@@ -204,11 +212,11 @@ impl Journal {
 
     /// Notes that an alert changed.
     pub fn note_alert(&mut self, now: Instant, id: AlertId, change: Change) {
-        self.note_change(id, change, now + JOURNAL_SYNC_INTERVAL);
+        self.note_change(id, change, None, now + JOURNAL_SYNC_INTERVAL);
     }
 
     /// Notes the post of an alert. A renewal is on disk long before the stored end, so that the
-    /// stored alert never looks expired while it fires.
+    /// stored alert never looks expired while it fires. New annotations go with it.
     #[inline]
     pub(crate) fn note_post(&mut self, now: Now, update: &Update) {
         let delay = if update.is_resend { RESEND_WRITE_DELAY } else { JOURNAL_SYNC_INTERVAL };
@@ -218,12 +226,15 @@ impl Journal {
         }
         let change =
             if self.sync == Some(Sync::Always) { update.exact_change() } else { update.change };
-        self.note_change(update.id, change, Instant::from_nanos(now.instant.as_nanos() + nanos));
+        let due = Instant::from_nanos(now.instant.as_nanos() + nanos);
+        self.note_change(update.id, change, update.old_annotations.as_ref(), due);
     }
 
     #[inline]
-    fn note_change(&mut self, id: AlertId, change: Change, due: Instant) {
+    fn note_change(&mut self, id: AlertId, change: Change, base: Option<&Labels>, due: Instant) {
         let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
+        let needs_whole = base.is_some() && self.format == Format::Plain;
+        let change = if needs_whole { Change::Life } else { change };
         let urgency = match (sync, change) {
             (_, Change::Nothing) => return,
             (Sync::Always, _) => Urgency::Promised,
@@ -231,6 +242,7 @@ impl Journal {
             (_, Change::End) => Urgency::Later,
         };
         self.changes.note(id, change);
+        base.inspect(|base| self.changes.note_base(id, base));
         self.raise_urgency(urgency, due);
     }
 
@@ -457,6 +469,29 @@ impl Journal {
         self.generation
     }
 
+    /// As [`begin_checkpoint`](Self::begin_checkpoint), for a snapshot of these alerts.
+    ///
+    /// The new file continues the checkpoint or, if that is never completed, the old file. So it
+    /// begins with the annotations in which the two differ, and later deltas apply to both. After
+    /// the checkpoint that `is_last` before a shutdown, it has the format of earlier versions.
+    pub(crate) fn begin_checkpoint_of(&mut self, alerts: &Store, is_last: bool) -> u64 {
+        let generation = self.begin_checkpoint();
+        if is_last && !self.has_deltas {
+            self.format = Format::Plain;
+        }
+        if self.is_healthy() {
+            self.encode_annotations(alerts);
+        } else {
+            // Only a completed checkpoint can precede the new file.
+            self.changes.take_bases();
+        }
+        if self.has_deltas {
+            // They must not remain until a shutdown.
+            self.urgency = self.urgency.max(Urgency::Soon);
+        }
+        generation
+    }
+
     /// Handles the result of the checkpoint that covers all files before `covered_to`. Returns the
     /// obsolete files, and whether the journal has recovered from a failure.
     pub fn end_checkpoint(&mut self, covered_to: u64, ok: bool) -> (Vec<String>, bool) {
@@ -539,7 +574,7 @@ impl Journal {
         self.in_flight = None;
         self.overtaking = None;
         self.unsynced = None;
-        self.pending = Vec::new();
+        (self.pending, self.has_deltas) = (Vec::new(), false);
         self.changes.clear();
         self.urgency = Urgency::Later;
         self.due = None;
@@ -553,15 +588,32 @@ impl Journal {
         // An alert that was removed meanwhile had resolved, and all its receivers were notified.
         self.changes.take_whole(self.next, |id| {
             if let Some(entry) = alerts.get(id) {
-                Record::Alert(alloc::borrow::Cow::Borrowed(&entry.alert)).encode(pending);
+                Record::Alert(Cow::Borrowed(&entry.alert)).encode(pending);
             }
         });
         if with_compact {
+            self.encode_annotations(alerts);
             self.changes.take_compact(|id| {
                 if let Some(entry) = alerts.get(id) {
-                    Record::Refreshed(Refreshed::of(entry)).encode(pending);
+                    Record::Refreshed(Refreshed::of(entry)).encode(&mut self.pending);
                 }
             });
+        }
+    }
+
+    /// Encodes the alerts whose annotations changed.
+    fn encode_annotations(&mut self, alerts: &Store) {
+        for (id, base) in self.changes.take_bases() {
+            let Some(entry) = alerts.get(id) else { continue };
+            match self.format {
+                Format::Plain => {
+                    Record::Alert(Cow::Borrowed(&entry.alert)).encode(&mut self.pending)
+                }
+                Format::Deltas => {
+                    AnnotationDelta::new(&base, entry).encode(&mut self.pending);
+                    self.has_deltas = true;
+                }
+            }
         }
     }
 
@@ -572,8 +624,11 @@ impl Journal {
         }
         let mut bytes = Vec::with_capacity(HEADER + BLOCK + self.pending.len());
         if self.offset == 0 {
-            Header { generation: self.generation, follows: self.follows }.encode(&mut bytes);
+            let header = Header { generation: self.generation, follows: self.follows };
+            header.encode(self.format, &mut bytes);
         }
+        let has_deltas = core::mem::take(&mut self.has_deltas);
+        debug_assert!(!has_deltas || self.format == Format::Deltas, "the header says otherwise");
         let at = self.offset + bytes.len() as u64;
         block::encode(&mut bytes, &self.pending, (self.generation, at), self.synced);
         // Release a buffer that a burst has enlarged.

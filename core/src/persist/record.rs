@@ -1,22 +1,25 @@
 //! One change, as the journal holds it.
 //!
 //! Every record is the complete new state of one object, so replaying it twice, or replaying one
-//! that a checkpoint already covers, is harmless. The exception is [`Record::Refreshed`], the
-//! compact form of the most frequent change: a known alert was posted again with a later end time.
+//! that a checkpoint already covers, is harmless. The exceptions are the compact forms of the most
+//! frequent changes: a known alert was posted again with a later end time ([`Record::Refreshed`]),
+//! and perhaps with other annotations ([`AnnotationDelta`]).
 
 use alloc::{borrow::Cow, vec::Vec};
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::delta;
 use crate::{
     alert::{Alert, Entry},
     hash::Fingerprint,
+    label::Labels,
     nflog, silence,
     time::{Stamp, Timestamp},
 };
 
-/// One change. New kinds are added at the end: the order is part of the format.
+/// One change, of the kinds that journal format 1 has. Their order is part of the format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Record<'a> {
     /// An alert as it is now.
@@ -42,6 +45,59 @@ pub struct Refreshed {
     pub ends_at: Stamp,
     /// When it was posted.
     pub updated_at: Timestamp,
+}
+
+/// A record of either journal format.
+#[derive(Debug)]
+pub(super) enum AnyRecord {
+    Plain(Record<'static>),
+    Delta(AnnotationDelta),
+}
+
+/// The new times and annotations of a known alert. Only journal format 2 has this record.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct AnnotationDelta {
+    pub(super) times: Refreshed,
+    /// The CRC-32 of the new annotations, little-endian.
+    checksum: [u8; 4],
+    /// Applies to the annotations that the preceding records leave.
+    delta: Vec<u8>,
+}
+
+impl AnnotationDelta {
+    /// The first byte of the record, which follows those of [`Record`].
+    const TAG: u8 = 5;
+
+    pub(super) fn new(base: &Labels, entry: &Entry) -> Self {
+        let new = &entry.alert.annotations;
+        let delta = delta::encode(base.as_bytes(), new.as_bytes());
+        Self { times: Refreshed::of(entry), checksum: checksum(new), delta }
+    }
+
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        let buffer = core::mem::take(out);
+        *out = postcard::to_extend(&(Self::TAG, self), buffer).expect("plain data encodes");
+    }
+
+    /// Returns the new annotations, or `None` for another base: a checkpoint has the change
+    /// already, or a repair has skipped an earlier record.
+    pub(super) fn apply(&self, base: &Labels) -> Option<Labels> {
+        delta::apply_to_set(base.as_bytes(), &self.delta).filter(|it| checksum(it) == self.checksum)
+    }
+}
+
+fn checksum(annotations: &Labels) -> [u8; 4] {
+    crc32fast::hash(annotations.as_bytes()).to_le_bytes()
+}
+
+impl AnyRecord {
+    /// Decodes the first record, and returns the bytes after it.
+    pub(super) fn take(bytes: &[u8]) -> Result<(Self, &[u8]), postcard::Error> {
+        match bytes.strip_prefix(&[AnnotationDelta::TAG]) {
+            Some(body) => postcard::take_from_bytes(body).map(|(it, rest)| (Self::Delta(it), rest)),
+            None => postcard::take_from_bytes(bytes).map(|(it, rest)| (Self::Plain(it), rest)),
+        }
+    }
 }
 
 /// Identifies a group across restarts: a hash of its route's key, its receiver and its labels.
@@ -138,7 +194,7 @@ impl Record<'_> {
         *out = postcard::to_extend(self, buffer).expect("plain data encodes");
     }
 
-    /// Decodes the concatenated records of a block.
+    /// Decodes concatenated records, as [`encode`](Self::encode) writes them.
     ///
     /// # Errors
     /// The bytes are not valid records.

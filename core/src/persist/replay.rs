@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use super::{
     Saved,
     garbage::{Collection, is_expired, needed_alerts},
-    record::{GroupMark, GroupState, Record, Refreshed},
+    record::{AnnotationDelta, AnyRecord, GroupMark, GroupState, Record, Refreshed},
 };
 use crate::{
     alert::{Alert, fingerprints},
@@ -78,13 +78,10 @@ impl Replay {
     }
 
     /// Applies a record that took `bytes` in the journal.
-    pub(super) fn apply(&mut self, record: Record<'static>, bytes: usize) {
+    pub(super) fn apply(&mut self, record: AnyRecord, bytes: usize) {
         match record {
-            Record::Alert(alert) => self.put_alert(alert.into_owned()),
-            Record::Refreshed(refreshed) => self.refresh(refreshed),
-            Record::Silence(silence) => self.put_silence(silence.into_owned()),
-            Record::Log(key, entry) => self.put_entry(key.into_owned(), entry.into_owned()),
-            Record::Group(mark, state) => self.timers.push((mark, state)),
+            AnyRecord::Plain(record) => self.put(record),
+            AnyRecord::Delta(delta) => self.change_annotations(&delta),
         }
         self.bytes_until_sweep = self.bytes_until_sweep.saturating_sub(bytes);
         if self.bytes_until_sweep == 0 {
@@ -148,6 +145,16 @@ impl Replay {
         }
     }
 
+    fn put(&mut self, record: Record<'static>) {
+        match record {
+            Record::Alert(alert) => self.put_alert(alert.into_owned()),
+            Record::Refreshed(refreshed) => _ = self.refresh(refreshed),
+            Record::Silence(silence) => self.put_silence(silence.into_owned()),
+            Record::Log(key, entry) => self.put_entry(key.into_owned(), entry.into_owned()),
+            Record::Group(mark, state) => self.timers.push((mark, state)),
+        }
+    }
+
     fn put_alert(&mut self, mut alert: Alert) {
         self.posted_at = alert.updated_at;
         let hash = hashes(&alert);
@@ -168,18 +175,29 @@ impl Replay {
         }
     }
 
-    fn refresh(&mut self, refreshed: Refreshed) {
+    /// Returns the index of the alert, if it is known.
+    fn refresh(&mut self, refreshed: Refreshed) -> Option<usize> {
         self.posted_at = refreshed.updated_at;
         let by_hash = index(&mut self.by_hash, &self.alerts);
         let Some(&index) = by_hash.get(&refreshed.alert) else {
             if self.has_dropped_alerts {
                 self.renewed.insert(refreshed.alert.1, refreshed.ends_at.at);
             }
-            return;
+            return None;
         };
         let alert = &mut self.alerts[index];
         alert.ends_at = refreshed.ends_at;
         alert.updated_at = refreshed.updated_at;
+        Some(index)
+    }
+
+    fn change_annotations(&mut self, delta: &AnnotationDelta) {
+        if let Some(index) = self.refresh(delta.times)
+            && let Some(mut annotations) = delta.apply(&self.alerts[index].annotations)
+        {
+            share(&mut annotations, &mut self.last_alert.1);
+            self.alerts[index].annotations = annotations;
+        }
     }
 
     fn put_entry(&mut self, mut key: nflog::Key, entry: nflog::Entry) {

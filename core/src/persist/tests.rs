@@ -118,7 +118,7 @@ fn a_damaged_or_unreadable_checkpoint_is_not_decoded_while_it_is_read() {
 /// Writes a journal file as a node does: block by block, synced up to where `synced` says.
 fn journal(generation: u64, follows: u64, blocks: &[(&[Record<'_>], bool)]) -> Vec<u8> {
     let mut file = Vec::new();
-    block::Header { generation, follows }.encode(&mut file);
+    block::Header { generation, follows }.encode(block::Format::Plain, &mut file);
     let mut synced = 0;
     for (records, sync) in blocks {
         let mut payload = Vec::new();
@@ -316,7 +316,7 @@ fn a_newer_format_is_not_treated_as_corruption() {
         assert!(error.starts_with("campana.checkpoint: written by a newer version"), "{error}");
         assert!(error.contains("in format 3") && !error.contains("--storage.repair"), "{error}");
     }
-    file[8] = 2;
+    file[8] = 3;
     let checksum = crate::hash::xxh64(&file[..block::HEADER - 8]);
     file[block::HEADER - 8..block::HEADER].copy_from_slice(&checksum.to_le_bytes());
     let error = recover(vec![found(FIRST, &file)], true).expect_err("newer");
@@ -428,4 +428,26 @@ fn the_stored_length_of_a_run_is_read() {
     assert_eq!(RunLength::decode(&(GroupMark(2), stored)), Some(run));
     assert_eq!(run.encode(), (GroupMark(2), stored));
     assert_eq!(RunLength::decode(&(GroupMark(3), stored)), None);
+}
+
+/// A server wrote the sample. One alert was posted with four values, and the server was killed.
+#[test]
+fn a_stored_journal_with_deltas_is_read() {
+    let file = include_bytes!("../../testdata/journal/format-2.journal");
+    let steps = Vec::from_iter((0..40).map(|n| format!("Step {n}."))).join(" ");
+    let text = |value| Some(format!("{steps} The value is {value}. {steps}"));
+    let recovered = |file: &[u8], repair| {
+        let alert = recover(vec![found(FIRST, file)], repair).expect("readable").saved.alerts.pop();
+        Some(String::from(alert?.annotations.get("description")?))
+    };
+    assert_eq!((file[8], recovered(file, false)), (2, text(4444)));
+    let mut torn: Vec<_> = (0..=file.len()).map(|end| recovered(&file[..end], false)).collect();
+    torn.dedup();
+    assert_eq!(torn, [None, text(1), text(22), text(333), text(4444)]);
+    // A repair that skips a delta leaves an earlier text, and never a mixture of two.
+    for at in 0..file.len() {
+        let mut damaged = file.to_vec();
+        damaged[at] ^= 1;
+        assert!(torn.contains(&recovered(&damaged, true)), "byte {at}");
+    }
 }

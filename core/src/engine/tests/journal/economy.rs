@@ -65,7 +65,10 @@ fn only_a_routine_resend_is_written_late() {
         (Sync::Mixed, "http://b/prefix/graph?up", "", 240, 60),
         (Sync::Mixed, "http://a/graph?up", "", 600, 1),
         (Sync::Mixed, "http://a/graph?down", "", 240, 0),
-        (Sync::Mixed, "http://a/graph?up", "new", 240, 0),
+        (Sync::Mixed, "http://a/graph?up", "new", 240, 60),
+        (Sync::Mixed, "http://a/graph?up", "new", 600, 1),
+        (Sync::Mixed, "http://a/graph?down", "new", 240, 0),
+        (Sync::Always, "http://a/graph?up", "new", 240, 0),
         (Sync::Always, "http://b/graph?up", "", 240, 0),
     ] {
         let settings = Settings { storage_sync, ..Settings::default() };
@@ -78,6 +81,7 @@ fn only_a_routine_resend_is_written_late() {
             stored(&rig).updated_at == at(30_000).wall
         });
         assert_eq!(written, Some(delay), "{storage_sync:?} {url} {text} {validity}");
+        assert_eq!(stored(&rig).annotations.get("text"), Some(text));
         assert!(delay > 0 || *stored(&rig).generator_url == *url);
     }
 }
@@ -98,11 +102,110 @@ fn the_size_of_the_journal_triggers_a_checkpoint() {
     let (mut rig, mut largest) = (Rig::new(QUIET), 0);
     for value in 0..100 {
         let text = format!("{value:10000}");
-        send(&mut rig, 0, "", &text, 240);
+        // Another generator URL takes a full record.
+        send(&mut rig, 0, &format!("{value}"), &text, 240);
         largest = largest.max(journal_size(&rig));
         if rig.world.journals.is_empty() || value == 99 {
             assert_eq!(stored(&rig).annotations.get("text"), Some(&*text));
         }
     }
     assert!((3 << 20..=4 << 20).contains(&largest), "{largest}");
+}
+
+/// Returns 2 kB of text with a value of varying length in two places.
+fn text_with(value: u64) -> String {
+    let steps = |from: u64| (from..from + 30).map(|n| format!("Step {n}: check {}. ", n * 7919));
+    let [a, b, c] = [0, 30, 60].map(|from| steps(from).collect::<String>());
+    format!("{a}It is {}. {b}It was {value}. {c}", value.pow(value as u32 % 5))
+}
+
+fn stored_text(rig: &Rig) -> String {
+    stored(rig).annotations.get("text").expect("it was posted").into()
+}
+
+#[test]
+fn changing_values_of_two_senders_cost_about_as_much_as_renewals() {
+    let (mut rig, mut before) = (Rig::new(QUIET), 0);
+    for post in 0..14 * 40 {
+        if post == 4 * 40 {
+            before = journal_size(&rig);
+        }
+        rig.until(post * 1500);
+        let url = format!("http://p{}/graph?g0.expr=up", post / 20 % 2);
+        send(&mut rig, post % 20, &url, &text_with(post), 240);
+        // The stored text is the one from a minute ago, or a later one.
+        let (oldest, text) = (post.saturating_sub(40) / 20 * 20, stored_text(&rig));
+        assert!((oldest..=post).step_by(20).any(|it| text_with(it) == text), "{post}");
+    }
+    assert!(rig.world.saved.is_none(), "the journal has not reached its limit");
+    let bytes = journal_size(&rig) - before;
+    assert!(bytes < 10 * 200 * 100, "{bytes} bytes in ten minutes");
+}
+
+#[test]
+fn changed_text_is_recovered_whether_or_not_a_checkpoint_completes() {
+    let mut rig = Rig::new(QUIET);
+    send(&mut rig, 0, "", &text_with(1), 240);
+    rig.until(10_000);
+    send(&mut rig, 0, "", &text_with(2), 240);
+    let old_files = files(&rig.world);
+    rig.engine.checkpoint();
+    rig.until(20_000);
+    send(&mut rig, 0, "", &text_with(3), 240);
+    rig.until(90_000);
+    assert!(rig.world.saved.is_some());
+    assert_eq!(stored_text(&rig), text_with(3));
+    rig.world.saved = None;
+    rig.world.journals.extend(old_files.into_iter().map(|it| (it.name, it.bytes)));
+    assert_eq!(stored_text(&rig), text_with(3));
+}
+
+#[test]
+fn changed_text_is_recovered_after_a_failed_write_and_after_a_crash() {
+    let mut rig = Rig::new(QUIET);
+    send(&mut rig, 0, "", &text_with(1), 240);
+    rig.until(10_000);
+    rig.world.disk_error = Some("full".into());
+    send(&mut rig, 0, "", &text_with(2), 240);
+    rig.until(80_000);
+    send(&mut rig, 0, "", &text_with(3), 240);
+    rig.world.disk_error = None;
+    rig.until(100_000);
+    send(&mut rig, 0, "", &text_with(4), 240);
+    rig.until(170_000);
+    assert_eq!(stored_text(&rig), text_with(4));
+    send(&mut rig, 0, "", &text_with(5), 240);
+    let mut rig = crash(rig, QUIET, 171_000);
+    assert_eq!(stored_text(&rig), text_with(4));
+    send(&mut rig, 0, "", &text_with(6), 240);
+    rig.until(240_000);
+    assert_eq!(stored_text(&rig), text_with(6));
+}
+
+#[test]
+fn a_resolution_is_written_at_once_with_its_text() {
+    let mut rig = Rig::new(QUIET);
+    for (value, validity) in [(1, 240), (2, 240), (3, 0)] {
+        rig.until(value * 10_000);
+        send(&mut rig, 0, "", &text_with(value), validity);
+    }
+    for ms in [30_000, 100_000] {
+        rig.until(ms);
+        assert_eq!((stored_text(&rig), stored(&rig).ends_at.at), (text_with(3), at(30_000).wall));
+    }
+}
+
+#[test]
+fn a_shutdown_leaves_no_file_that_earlier_versions_refuse() {
+    let mut rig = Rig::new(QUIET);
+    for value in 1..=3 {
+        rig.until(value * 50_000);
+        send(&mut rig, 0, "", &text_with(value), 240);
+    }
+    let formats = |rig: &Rig| Vec::from_iter(rig.world.journals.values().map(|it| it[8]));
+    assert_eq!(formats(&rig), [2]);
+    rig.input(Input::Shutdown);
+    rig.until(170_000);
+    assert!(rig.world.stopped && !formats(&rig).contains(&2));
+    assert_eq!(stored_text(&rig), text_with(3));
 }
