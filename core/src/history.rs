@@ -7,6 +7,8 @@
 //! few megabytes. Each file begins with the state at that time and can be read alone. A crash can
 //! tear only the last block; a file that is damaged elsewhere is read up to the damage.
 //!
+//! A changed configuration or long annotation is a delta against an earlier one in the same file.
+//!
 //! ```text
 //! file   "camphist" | version u32 | began i64 (µs) | blocks
 //! block  length u32 | crc-32 u32 | records
@@ -15,6 +17,7 @@
 pub mod audit;
 mod audit_trail;
 pub mod bundle;
+mod chain;
 mod coverage;
 pub(crate) mod detail;
 mod filter;

@@ -38,6 +38,10 @@ pub(super) mod tag {
     pub(in crate::history) const DETAIL: u8 = OTHERS;
     /// A detail that queries skip.
     pub(in crate::history) const REPLAY_DETAIL: u8 = 33;
+    /// The number of a base and a delta, which replace the next string or set. That one is a
+    /// placeholder, so earlier versions report what they cannot read instead of using the base.
+    pub(in crate::history) const TEXT_DELTA: u8 = 34;
+    pub(in crate::history) const SET_DELTA: u8 = 35;
 }
 
 /// A lifecycle event of the process.
@@ -250,7 +254,7 @@ impl<'a> Reader<'a> {
         bytes.iter().rev().fold(0, |number, byte| (number << 8) | u64::from(*byte))
     }
 
-    /// Marks the reader as broken after an unknown record.
+    /// Marks the reader as broken after an unknown or invalid record.
     pub(super) fn bytes_of_unknown(&mut self) {
         self.is_broken = true;
     }

@@ -2,13 +2,16 @@
 //! silences that they refer to.
 
 mod compact;
+mod deltas;
 mod window;
 
 use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec};
 use core::time::Duration;
 
+use self::deltas::Deltas;
 pub(super) use self::window::Window;
 use super::{
+    chain::Chain,
     coverage::{FileSpan, Gap, GapCause, gaps},
     detail::{Detail, Outcome, State},
     filter::AlertFilter,
@@ -155,6 +158,7 @@ struct Tables {
     pairs: Vec<[(usize, usize); 2]>,
     sets: Vec<(usize, usize)>,
     set_pairs: Vec<u32>,
+    deltas: Deltas,
     /// After compaction, the ascending numbers of the strings and of the sets that remain.
     text_numbers: Option<Vec<u32>>,
     set_numbers: Option<Vec<u32>>,
@@ -286,16 +290,32 @@ impl RecordedHistory {
     /// Resolves a string reference.
     pub fn text(&self, text: Text) -> Cow<'_, str> {
         let tables = self.tables.get(text.file as usize);
+        if let Some(chain) = tables.and_then(|tables| tables.deltas.texts.get(&text.number)) {
+            return Cow::Owned(chain.text());
+        }
         match tables.and_then(|tables| tables.text(text.number)) {
             Some((from, to)) => String::from_utf8_lossy(&self.files[text.file as usize][from..to]),
             None => Cow::Borrowed(""),
         }
     }
 
+    /// Returns the text of a configuration in a form that shares memory with its other versions.
+    pub(super) fn chain(&self, text: Text) -> Chain {
+        let tables = self.tables.get(text.file as usize);
+        let chain = tables.and_then(|tables| tables.deltas.texts.get(&text.number));
+        chain.cloned().unwrap_or_else(|| Chain::new(self.text(text).as_bytes()))
+    }
+
     /// Returns the annotations of an alert.
     pub fn annotation_set(&self, words: Text) -> Labels {
+        let (file, number) = (words.file as usize, words.number);
+        if let Some(set) =
+            self.tables.get(file).and_then(|it| it.delta_set(&self.files[file], number))
+        {
+            return set;
+        }
         let mut builder = LabelsBuilder::new();
-        self.each_pair(words.file as usize, words.number, |name, value| {
+        self.each_pair(file, number, |name, value| {
             builder.push(&String::from_utf8_lossy(name), &String::from_utf8_lossy(value));
         });
         builder.finish()
@@ -642,6 +662,18 @@ impl RecordedHistory {
                 EventKind::Clock(reader.signed())
             }
             tag::WHOLE => EventKind::Whole(file as u32),
+            tag @ (tag::TEXT_DELTA | tag::SET_DELTA) => {
+                let mut body = Reader::new(reader.bytes());
+                let (base, delta) = (body.index(), body.bytes());
+                let added = match tag {
+                    tag::TEXT_DELTA => tables.add_text_delta(bytes, base, delta),
+                    _ => tables.add_set_delta(bytes, base, delta),
+                };
+                if added.is_none() || body.is_broken() {
+                    reader.bytes_of_unknown();
+                }
+                return;
+            }
             tag @ tag::OTHERS.. => {
                 let bytes = reader.bytes();
                 let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;

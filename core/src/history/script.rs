@@ -11,6 +11,7 @@ use core::time::Duration;
 pub(crate) use self::responses::Failure;
 use self::responses::Responses;
 use super::{
+    chain::Chain,
     coverage::GapCause,
     detail::{AlertState, Detail, Post, Process, Running, State},
     format::{Lifecycle, Resolution, TICK},
@@ -62,7 +63,10 @@ pub(crate) struct Scripted {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
+    /// Any step but [`Step::Config`].
     Step(Step),
+    /// A reload changed the masked text to this one.
+    Config(Chain),
     /// An alert expires because its sender did not renew it.
     Expire(Alert),
     /// A resolved alert is posted and joins its groups again.
@@ -170,9 +174,9 @@ impl Script {
         for Scripted { at, late, action } in self.steps {
             let mut push = |step| steps.push(TimedStep { at, late, step });
             match action {
-                Action::Step(Step::Config(text)) => {
-                    config.clone_from(&text);
-                    push(Step::Config(text));
+                Action::Config(chain) => {
+                    config = chain.text();
+                    push(Step::Config(config.clone()));
                 }
                 Action::Step(step) => push(step),
                 Action::Expire(alert) | Action::Rejoin(alert) | Action::Annotate(alert) => {
@@ -204,8 +208,13 @@ impl From<ReplayInput> for Script {
             awaits_cluster: false,
             running: None,
         };
-        let scripted =
-            |TimedStep { at, late, step }| Scripted { at, late, action: Action::Step(step) };
+        let scripted = |TimedStep { at, late, step }| {
+            let action = match step {
+                Step::Config(text) => Action::Config(Chain::new(text.as_bytes())),
+                step => Action::Step(step),
+            };
+            Scripted { at, late, action }
+        };
         let steps = core::mem::take(&mut replay_input.steps).into_iter().map(scripted).collect();
         let failures = replay_input.outages.iter().map(Failure::from).collect();
         Self { replay_input, purpose: Purpose::Compare, first, steps, failures }
@@ -462,12 +471,9 @@ impl<'a> Builder<'a> {
             }
             EventKind::Config(_, text) => {
                 let old = core::mem::replace(&mut self.config, text);
-                self.is_same_config = history.text(old) == history.text(text);
-                if self.is_same_config {
-                    Action::Reapply
-                } else {
-                    Action::Step(Step::Config(history.text(text).into_owned()))
-                }
+                let chain = history.chain(text);
+                self.is_same_config = old == text || history.chain(old).has_text_of(&chain);
+                if self.is_same_config { Action::Reapply } else { Action::Config(chain) }
             }
             EventKind::Run(_, _, Lifecycle::Stops) => Action::Step(Step::Stop),
             EventKind::Clock(by) => {

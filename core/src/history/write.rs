@@ -1,9 +1,10 @@
 //! Writes history: records are buffered and periodically taken as a block.
 
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 use core::{ops::Range, time::Duration};
 
 use super::{
+    chain::CHAIN_DELTAS_MAX,
     detail::Detail,
     format::{Change, Lifecycle, Resolution, block, put, put_bytes, put_signed, tag},
     recent::Recent,
@@ -14,10 +15,29 @@ use crate::{
     label::Labels,
     map::Map,
     nflog,
-    persist::{GroupMark, GroupState},
+    persist::{GroupMark, GroupState, delta},
     silence::Silence,
     time::Timestamp,
 };
+
+/// The bytes that a delta must save. Earlier versions cannot read it, so small configurations and
+/// short annotations stay complete.
+const CONFIG_SAVING_MIN: usize = 4096;
+const ANNOTATIONS_SAVING_MIN: usize = 256;
+
+/// The placeholders of deltas. As a configuration, this text is invalid, and the error names its
+/// key. A bundle keeps inhibit rules, so the same holds there.
+const CONFIG_PLACEHOLDER: &str = "inhibit_rules: [{needs_campana_0.4: 1}]";
+const ANNOTATIONS_PLACEHOLDER: (&str, &str) = ("unreadable", "these annotations need campana 0.4");
+
+/// The configuration that was recorded last.
+#[derive(Debug, Default)]
+struct LastConfig {
+    text: String,
+    number: u32,
+    /// The number of deltas between a complete text and this one.
+    deltas: usize,
+}
 
 /// The state of an alert as recorded in the current file.
 #[derive(Clone, Copy, Debug, Default)]
@@ -72,6 +92,11 @@ pub struct Writer {
     /// Recent annotation sets. Label sets need no cache, since each belongs to one alert.
     annotations: Recent,
     texts: Recent,
+    config: LastConfig,
+    /// For the firing alerts whose long annotations have changed: a complete set and its number.
+    bases: Map<u32, (Labels, u32)>,
+    /// The base that was used last. The next alert is often of the same rule, and can share it.
+    last_base: Option<(Labels, u32)>,
     /// The sets that were written last.
     last: [NumberedSet; 2],
     /// A reusable buffer for the pairs of the next set.
@@ -103,6 +128,9 @@ impl Default for Writer {
             pairs: Recent::new(2048),
             annotations: Recent::new(512),
             texts: Recent::new(512),
+            config: LastConfig::default(),
+            bases: Map::default(),
+            last_base: None,
             last: Default::default(),
             spare: Vec::new(),
             alerts: Vec::new(),
@@ -150,9 +178,46 @@ impl Writer {
         }
         let hash = xxh64(annotations.as_bytes());
         if self.alerts[index].words.0 != hash {
-            self.alerts[index].words = (hash, self.annotations(annotations, hash));
+            self.alerts[index].words = (hash, self.changed_annotations(number, annotations, hash));
             self.fire(now, number, false);
         }
+    }
+
+    /// As [`annotations`](Self::annotations), as a delta if the alert has a similar base.
+    fn changed_annotations(&mut self, alert: u32, annotations: &Labels, hash: u64) -> u32 {
+        let packed = annotations.as_bytes();
+        if packed.len() < ANNOTATIONS_SAVING_MIN || self.annotations.get(hash).is_some() {
+            return self.annotations(annotations, hash);
+        }
+        let mut bases = self.bases.get(&alert).into_iter().chain(&self.last_base);
+        let similar = bases.find_map(|base| {
+            let delta = delta::encode(base.0.as_bytes(), packed);
+            let delta_max = (packed.len() - ANNOTATIONS_SAVING_MIN).min(packed.len() / 8);
+            (delta.len() <= delta_max).then(|| (base.clone(), delta))
+        });
+        let (base, number) = match similar {
+            Some((base, delta)) => {
+                self.delta(tag::SET_DELTA, base.1, &delta);
+                let placeholder = Labels::from_pairs([ANNOTATIONS_PLACEHOLDER]);
+                (base, self.new_set(&placeholder, Kind::Annotations))
+            }
+            None => {
+                let number = self.new_set(annotations, Kind::Annotations);
+                ((annotations.clone(), number), number)
+            }
+        };
+        self.annotations.insert(hash, number);
+        self.bases.insert(alert, base.clone());
+        self.last_base = Some(base);
+        number
+    }
+
+    fn delta(&mut self, tag: u8, base: u32, delta: &[u8]) {
+        let mut body = Vec::new();
+        put(&mut body, u64::from(base));
+        put_bytes(&mut body, delta);
+        self.records.push(tag);
+        put_bytes(&mut self.records, &body);
     }
 
     fn fire(&mut self, now: Timestamp, number: u32, is_known: bool) {
@@ -200,6 +265,9 @@ impl Writer {
 
     fn end(&mut self, now: Timestamp, number: u32, ended_at: Timestamp, how: Resolution) {
         self.alerts[number as usize - 1].fires = None;
+        if self.last_base.is_some() {
+            self.bases.remove(&number);
+        }
         self.begin(tag::ENDS, now);
         put(&mut self.records, u64::from(number));
         put_signed(&mut self.records, now.as_micros() - ended_at.as_micros());
@@ -243,10 +311,26 @@ impl Writer {
 
     /// Records a configuration, with its secrets masked.
     pub fn config(&mut self, now: Timestamp, hash: u64, text: &str) {
-        let text = self.text(text);
+        if text != self.config.text {
+            let (number, deltas) = self.changed_config(text);
+            self.config = LastConfig { text: text.into(), number, deltas };
+        }
         self.begin(tag::CONFIG, now);
         self.records.extend_from_slice(&hash.to_le_bytes());
-        put(&mut self.records, u64::from(text));
+        put(&mut self.records, u64::from(self.config.number));
+    }
+
+    /// Writes the text of a configuration. Returns its number, and the length of its delta chain.
+    fn changed_config(&mut self, text: &str) -> (u32, usize) {
+        let LastConfig { number: base, deltas, .. } = self.config;
+        if base > 0 && deltas < CHAIN_DELTAS_MAX {
+            let delta = delta::encode(self.config.text.as_bytes(), text.as_bytes());
+            if delta.len() + CONFIG_SAVING_MIN <= text.len() {
+                self.delta(tag::TEXT_DELTA, base, &delta);
+                return (self.new_text(CONFIG_PLACEHOLDER), deltas + 1);
+            }
+        }
+        (self.text(text), 0)
     }
 
     /// Records that a cluster member joined or left.
@@ -443,10 +527,16 @@ impl Writer {
         if let Some(number) = self.texts.get(hash) {
             return number;
         }
+        let number = self.new_text(text);
+        self.texts.insert(hash, number);
+        number
+    }
+
+    /// Writes a string and returns its number.
+    fn new_text(&mut self, text: &str) -> u32 {
         self.records.push(tag::TEXT);
         put_bytes(&mut self.records, text.as_bytes());
         self.counts.texts += 1;
-        self.texts.insert(hash, self.counts.texts);
         self.counts.texts
     }
 }

@@ -18,6 +18,7 @@ use crate::{
     client::secret::MASK,
     config::shareable,
     engine::group_state,
+    hash::xxh64,
     history::{
         Change, Event, EventKind, GapCause, Lifecycle, NotificationFields, NotificationRecord,
         Record, RecordedHistory, Resolution, TICK, Text, Writer,
@@ -89,8 +90,8 @@ struct Copier<'a> {
     history: &'a RecordedHistory,
     /// The new files, each with the time at which it begins.
     files: Vec<(i64, Writer)>,
-    /// The shareable form of each recorded configuration.
-    configs: BTreeMap<String, String>,
+    /// The number of each recorded configuration, by the hash of its text.
+    configs: BTreeMap<u64, usize>,
     since: Timestamp,
     /// The hashes of the alerts that have events in the excerpt.
     hashes: BTreeSet<u64>,
@@ -246,16 +247,11 @@ impl<'a> Copier<'a> {
     }
 
     fn config(&mut self, now: Timestamp, hash: u64, text: Text) -> Result<(), ReplayError> {
-        let original = self.history.text(text).into_owned();
-        let shared = match self.configs.get(&original) {
-            Some(shared) => shared.clone(),
-            // A replay recognizes a reload by a text that differs.
-            None => {
-                format!("# Configuration {}\n{}", self.configs.len() + 1, shareable(&original)?)
-            }
-        };
+        let (original, next) = (self.history.text(text), self.configs.len() + 1);
+        // A replay recognizes a reload by a text that differs.
+        let number = self.configs.entry(xxh64(original.as_bytes())).or_insert(next);
+        let shared = format!("# Configuration {number}\n{}", shareable(&original)?);
         self.writer().config(now, hash, &shared);
-        self.configs.insert(original, shared);
         Ok(())
     }
 }

@@ -253,12 +253,13 @@ impl Replay {
         match action {
             Action::Step(Step::Alert(alert)) => node.replay_post(*now, alert, times(alert)),
             Action::Step(Step::Silence(silence)) => node.take_silence(*now, silence.clone()),
-            Action::Step(Step::Config(_)) | Action::Reapply | Action::Reloaded(..)
-                if self.fixed.is_some() => {}
+            Action::Config(_) | Action::Reapply | Action::Reloaded(..) if self.fixed.is_some() => {}
             Action::Reapply => node.replay_same_config(*now),
-            Action::Step(Step::Config(text)) => {
-                node.apply(*now, Arc::new(world.adapt(read_recorded_config(text, &self.flags)?)));
+            Action::Config(chain) => {
+                let config = read_recorded_config(&chain.text(), &self.flags)?;
+                node.apply(*now, Arc::new(world.adapt(config)));
             }
+            Action::Step(Step::Config(_)) => unreachable!("a script has it as `Action::Config`"),
             Action::Reloaded(receivers, is_masked) => {
                 node.replay_reload(*now, receivers, *is_masked)
             }

@@ -1,5 +1,7 @@
 //! The history that a run records.
 
+mod deltas;
+
 use super::*;
 use crate::{
     engine::history::HISTORY_FILE_BYTES,

@@ -10,7 +10,9 @@ impl RecordedHistory {
         let (texts, sets) = self.references(file);
         let (mut old, old_bytes) = (take(&mut self.tables[file]), take(&mut self.files[file]));
         old.alerts = Vec::new();
-        let mut new = Tables { details: take(&mut old.details), ..Tables::default() };
+        let (details, deltas) = (take(&mut old.details), take(&mut old.deltas));
+        let mut new = Tables { details, deltas, ..Tables::default() };
+        new.deltas.retain_sets(&sets);
         let mut bytes = Vec::new();
         let mut keep = |part: &[u8]| {
             bytes.extend_from_slice(part);
@@ -55,7 +57,11 @@ impl RecordedHistory {
         }
         for event in self.events_of(file) {
             match event.what {
-                EventKind::Fires { words, .. } => mark(&mut sets, &[words]),
+                EventKind::Fires { words, .. } => {
+                    let delta = tables.deltas.sets.get(&words.number);
+                    let base = Text { number: delta.map_or(words.number, |it| it.0), ..words };
+                    mark(&mut sets, &[words, base]);
+                }
                 EventKind::Told(index) => {
                     let it = &self.told[index as usize];
                     mark(

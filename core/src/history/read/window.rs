@@ -119,13 +119,11 @@ impl RecordedHistory {
         self.derived_bytes += match event.what {
             // A step of the script with its own strings, and an episode in each tally.
             EventKind::Fires { alert, words, .. } if self.keeps_begun => {
-                let tables = &self.tables[words.file as usize];
-                let pairs =
-                    tables.set(words.number).iter().filter_map(|it| tables.pair(bytes, *it));
+                let annotations = self.tables[words.file as usize].set_bytes(bytes, words.number);
                 let url = self.alerts[alert as usize].1;
                 let (from, to) =
                     self.tables[url.file as usize].text(url.number).unwrap_or_default();
-                416 + pairs.flatten().map(<[u8]>::len).sum::<usize>() + to - from
+                416 + annotations + to - from
             }
             EventKind::Ends { .. } if self.keeps_begun => 160,
             _ if self.keeps_begun => 0,
@@ -174,7 +172,7 @@ impl Tables {
     pub(super) fn bytes(&self) -> usize {
         let sets = size_of_val(&*self.sets) + size_of_val(&*self.set_pairs);
         let strings = size_of_val(&*self.texts) + size_of_val(&*self.pairs) * 3 / 2;
-        sets + strings + size_of_val(&*self.alerts)
+        sets + strings + size_of_val(&*self.alerts) + self.deltas.bytes
     }
 }
 

@@ -95,14 +95,15 @@ pub(super) fn compare(script: &Script, candidate: &Config) -> Result<Changes, Re
 
 fn versions(script: &Script) -> Result<Versions, ReplayError> {
     let later = script.steps.iter().filter_map(|step| match &step.action {
-        Action::Step(Step::Config(text)) => Some((step.at, text)),
-        Action::Restart(restart) => Some((step.at, &restart.config)),
+        Action::Config(chain) => Some((step.at, chain.text())),
+        Action::Restart(restart) => Some((step.at, restart.config.clone())),
         _ => None,
     });
     let mut all = Versions::new();
-    let texts = [(script.replay_input.begins, &script.first.config)].into_iter().chain(later);
+    let texts =
+        [(script.replay_input.begins, script.first.config.clone())].into_iter().chain(later);
     for (at, text) in texts.filter(|(_, text)| text.contains("heartbeats")) {
-        let config = read_recorded_config(text, &script.first.flags)?;
+        let config = read_recorded_config(&text, &script.first.flags)?;
         for it in config.extensions().heartbeats.as_slice() {
             all.entry(it.id().encode()).or_default().push((at, it.clone()));
         }
