@@ -14,7 +14,7 @@ use core::{ops::Range, time::Duration};
 
 use crate::{
     alert::Alert,
-    config::Config,
+    config::{Config, split_extensions},
     history::{
         Step, TICK,
         script::{Action, LONG, Script, Scripted},
@@ -102,9 +102,16 @@ fn versions(script: &Script) -> Result<Versions, ReplayError> {
     let mut all = Versions::new();
     let texts =
         [(script.replay_input.begins, script.first.config.clone())].into_iter().chain(later);
+    // Most reloads keep the extensions, and the request that starts a job waits for this.
+    let (mut parsed, mut heartbeats) = (String::new(), Vec::new());
     for (at, text) in texts.filter(|(_, text)| text.contains("heartbeats")) {
-        let config = read_recorded_config(&text, &script.first.flags)?;
-        for it in config.extensions().heartbeats.as_slice() {
+        let Some(extensions) = split_extensions(&text).1 else { continue };
+        if extensions != parsed {
+            let config = read_recorded_config(&text, &script.first.flags)?;
+            heartbeats = config.extensions().heartbeats.as_slice().to_vec();
+            parsed = extensions.into();
+        }
+        for it in &heartbeats {
             all.entry(it.id().encode()).or_default().push((at, it.clone()));
         }
     }
