@@ -200,7 +200,9 @@ mod tests {
         }
 
         #[test]
-        fn no_delta_multiplies_its_base(base in list(any::<u8>(), 0..9), delta in list(0u8..9, 0..12)) {
+        fn no_delta_multiplies_its_base(
+            base in list(any::<u8>(), 0..9), delta in list(0u8..9, 0..12),
+        ) {
             let length = apply(&base, &delta).map(|it| it.len());
             prop_assert_eq!(length, target_len(base.len(), &delta));
             prop_assert!(length <= Some(base.len() + delta.len()));
