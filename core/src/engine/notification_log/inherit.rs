@@ -59,6 +59,9 @@ impl<'a> OldRoutes<'a> {
     }
 }
 
+/// Log entries, by their receivers.
+type ByReceiver<'a> = BTreeMap<&'a str, Vec<(&'a Key, &'a Notified)>>;
+
 /// Owed alerts that no integration can get any more, by their keys and with the reason.
 type Orphans = Vec<(Key, Arc<[NotificationAlert]>, &'static str)>;
 
@@ -310,7 +313,7 @@ impl NotificationLog {
         }
         let steps = &config.extensions().steps;
         // The entries without a group, by labels and receiver.
-        let mut left: BTreeMap<&str, BTreeMap<&str, Vec<(&Key, &Notified)>>> = BTreeMap::new();
+        let mut left: BTreeMap<&str, ByReceiver<'_>> = BTreeMap::new();
         for (key, entry) in groups.without_group(&self.entries) {
             let mut sources = returning.get(&key.group_key).into_iter().flat_map(BTreeMap::keys);
             if !sources.any(|it| steps.can_notify(it, &key.receiver))

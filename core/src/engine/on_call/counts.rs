@@ -13,10 +13,9 @@ use crate::{
         pipeline::Flush,
         state::{Hold, StateRef},
     },
-    label::Matcher,
     nflog::Notified,
     on_call::{
-        OnCallStore,
+        Escalation, OnCallStore,
         escalation::{Count, GroupStart},
         record::ON_CALL_RETENTION,
     },
@@ -172,7 +171,8 @@ pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, fl
     let (now, source) = (state.now.wall, &flush.route.receiver);
     let (schedule, steps) =
         (state.config.step_schedule(records, now), &state.config.extensions().steps);
-    let mut sets = BTreeMap::<Vec<&[Matcher]>, (Timestamp, Vec<_>)>::new();
+    // The escalations of a receiver are in one list, so their addresses have the order of the file.
+    let mut sets = BTreeMap::<Vec<*const Escalation>, (Timestamp, Vec<_>)>::new();
     for entry in flush.alerts.iter().map(|id| state.alert(*id)) {
         let (alert, hash) = (&entry.alert, entry.nflog_hash);
         let Some(count) = records.count(source, hash) else { continue };
@@ -186,7 +186,7 @@ pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, fl
             own < at && flush.tick <= at + flush.route.group_interval + POST_SPREAD
         });
         let shared = steps.matching(source, &alert.labels).filter(|it| it.is_per_group);
-        let matches = Vec::from_iter(shared.map(|it| it.matchers.as_slice()));
+        let matches = Vec::from_iter(shared.map(core::ptr::from_ref));
         if is_unattended && !matches.is_empty() {
             let (earliest, firing) = sets.entry(matches).or_insert((own, Vec::new()));
             *earliest = count.group_start(own).min(*earliest);
