@@ -24,9 +24,11 @@ campana_tests::on_both! {
 const VOLUME: usize = 8 << 20;
 
 impl Test {
-    /// Gives an alert a new annotation of 60 kB, and returns the status.
+    /// Gives an alert a new annotation of 60 kB, and returns the status. Its start moves too,
+    /// because changed text alone is journaled late and as a small delta.
     fn update(&self, value: usize) -> u16 {
-        let body = json!([{"labels": {"alertname": "Busy"},
+        let starts_at = format!("2020-01-01T00:00:00.{:06}Z", 999_999 - value);
+        let body = json!([{"labels": {"alertname": "Busy"}, "startsAt": starts_at,
             "annotations": {"value": format!("{value:60000}")}}]);
         let response =
             self.program.request_once("POST", "/api/v2/alerts", body.to_string().as_bytes());
