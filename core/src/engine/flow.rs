@@ -922,8 +922,8 @@ impl Engine {
         }
     }
 
-    /// Restarts the escalations and flushes the groups of the next alerts that `ended` muted, within
-    /// a budget of comparisons. Returns the first index that was not checked.
+    /// Restarts the escalations and flushes the groups of the next alerts that `ended` muted,
+    /// within a budget of comparisons. Returns the first index that was not checked.
     pub(super) fn unmute_some(&mut self, now: Now, ended: &mut silence::Ended, next: u32) -> u32 {
         let (batch, state) = (self.scheduler.batch_size(), &mut self.state.lend(now));
         let (indexes, mut budget) = (batch.next(next, state.alerts.end()), batch.comparisons());

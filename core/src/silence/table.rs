@@ -187,7 +187,7 @@ impl Table {
         }
     }
 
-    /// As [`find`](Self::find), with the alert's memo. `slots` may include silences that have ended.
+    /// As [`find`](Self::find), with the alert's memo. `slots` may include ended silences.
     fn find_for_alert(&self, alert: &Entry, now: Timestamp, slots: &mut Vec<u32>) {
         let (labels, (version, known)) = (&alert.alert.labels, alert.silence_memo.get());
         // A reader with an older view shares the alert with newer ones.

@@ -488,7 +488,8 @@ proptest! {
             for view in [&views[views.len() - 1], &views[choice % views.len()]] {
                 let alert = &alerts[choice % alerts.len()];
                 let active = view.iter().filter(|it| it.state(now) == State::Active);
-                let mut want = Vec::from_iter(active.filter(|it| it.matches(&alert.alert.labels)).map(|it| it.id.clone()));
+                let matching = active.filter(|it| it.matches(&alert.alert.labels));
+                let mut want = Vec::from_iter(matching.map(|it| it.id.clone()));
                 want.sort();
                 prop_assert_eq!(alert_silenced(view, alert, now), want);
             }

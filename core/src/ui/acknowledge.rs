@@ -157,8 +157,8 @@ fn damaged(cx: Context<'_>, why: &str) -> Markup {
     frame(cx, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
-/// Returns a test of whether a receiver gets an alert: from a route, a step or a schedule, or as the
-/// fallback of those.
+/// Returns a test of whether a receiver gets an alert: from a route, a step or a schedule, or as
+/// the fallback of those.
 fn reaches<'a>(
     cx: Context<'a>,
     is_it: impl Fn(&str) -> bool + 'a,

@@ -166,7 +166,7 @@ impl NotificationLog {
         })
     }
 
-    /// Returns the receivers that the steps of `source` name, and the channels that a group has used.
+    /// Returns the receivers that the steps of `source` name, and the channels that a group used.
     #[inline]
     fn step_receivers<'a>(
         &self,

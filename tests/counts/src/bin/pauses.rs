@@ -1,7 +1,8 @@
 //! Prints how long large operations stall a node's event loop.
 //!
 //! `pauses 1000000` runs every operation with a million alerts; names after the number select the
-//! rows to print. `pauses teams` runs the events of a large installation instead. It measures CPU time, so other load on the machine does not count.
+//! rows to print. `pauses teams` runs the events of a large installation instead. It measures CPU
+//! time, so other load on the machine does not count.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 

@@ -222,7 +222,8 @@ proptest! {
     ) {
         let lists: Lists = all.iter().map(|(key, list)| (*key, list)).collect();
         for labels in &sets {
-            let plain = BTreeSet::from_iter(all.iter().filter(|it| it.1.matches(labels)).map(|it| it.0));
+            let matching = all.iter().filter(|it| it.1.matches(labels));
+            let plain = BTreeSet::from_iter(matching.map(|it| it.0));
             prop_assert_eq!(lists.matching(labels), Vec::from_iter(plain));
         }
     }
