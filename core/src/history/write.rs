@@ -25,6 +25,9 @@ use crate::{
 const CONFIG_SAVING_MIN: usize = 4096;
 const ANNOTATIONS_SAVING_MIN: usize = 256;
 
+/// The capacity that stays allocated after a block, which a large configuration exceeds by far.
+const BUFFER_KEPT_MAX: usize = 1 << 20;
+
 /// The placeholders of deltas. As a configuration, this text is invalid, and the error names its
 /// key. A bundle keeps inhibit rules, so the same holds there.
 const CONFIG_PLACEHOLDER: &str = "inhibit_rules: [{needs_campana_0.4: 1}]";
@@ -152,6 +155,7 @@ impl Writer {
     pub fn take(&mut self) -> Vec<u8> {
         let block = block(&self.records);
         self.records.clear();
+        self.records.shrink_to(BUFFER_KEPT_MAX);
         block
     }
 

@@ -24,10 +24,9 @@ use crate::{
     lanes::Lanes,
     log::Log,
     memory::{self, Consolidator},
-    readers,
     storage::Writer,
     unwind::run_work,
-    validate,
+    validate, worker,
 };
 
 /// A message to the event loop. `R` and `V` are the channels that return a reply and a snapshot.
@@ -311,12 +310,12 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Trace(is_on) => backend.set_tracing(is_on),
             Output::Work(id, work) => {
                 pending.compute_jobs += 1;
-                let reads_history = matches!(work, Work::WhatIf(_) | Work::Part(_));
+                let dedicated = worker::for_work(&work);
                 let job = move || {
                     memory::share_heap();
                     Input::Worked(id, run_work(work))
                 };
-                match reads_history.then(readers::Worker::shared).flatten() {
+                match dedicated {
                     Some(worker) => backend.spawn_disk_io(move || worker.run(job)),
                     None => backend.spawn_compute(job),
                 }

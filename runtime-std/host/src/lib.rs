@@ -41,4 +41,5 @@ pub mod unwind;
 pub mod validate;
 mod volume;
 pub mod web;
+mod worker;
 pub mod zone;

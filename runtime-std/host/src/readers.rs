@@ -1,17 +1,12 @@
 //! The queue of the requests that read history.
 //!
-//! They run one at a time, within the core's memory budget for a query. They share one thread,
-//! also with the steps of a what-if job, because the allocator would keep that much memory for each
-//! thread that had run one.
+//! They run one at a time, within the core's memory budget for a query. They share one thread
+//! with the steps of a what-if job.
 
 use std::{
     io, mem,
     path::Path,
-    sync::{
-        Arc, OnceLock,
-        mpsc::{Sender, channel},
-    },
-    thread,
+    sync::{Arc, mpsc::channel},
     time::Duration,
 };
 
@@ -29,6 +24,7 @@ use crate::{
     quota::Quota,
     response::{self, RESPONSE_CHUNK_BYTES, Rest},
     unwind::catch_panic,
+    worker,
 };
 
 /// Maximum requests that wait or run. Each holds a connection; further ones get status 503.
@@ -43,8 +39,6 @@ const UNSENT_BYTES_MAX: usize = 16 << 20;
 
 /// The memory of the buffers and the compressor of a response that is being sent.
 const SENDING_BYTES: usize = 1 << 20;
-
-type Job = Box<dyn FnOnce() + Send>;
 
 /// Runs the queries that [want history](Query::wants_history).
 pub struct Readers {
@@ -137,39 +131,16 @@ impl Queue {
             drop(slot);
             finish.send(result).ok();
         };
-        Worker::shared()?.0.send(Box::new(job)).ok()?;
+        worker::HISTORY.start()?.queue(job);
         started.recv_timeout(wait).ok()?;
         finished.recv().ok()?
     }
 }
 
-/// The thread that reads history.
-pub(crate) struct Worker(Sender<Job>);
-
-impl Worker {
-    /// Returns the process's worker, unless its thread cannot be started.
-    pub(crate) fn shared() -> Option<&'static Self> {
-        static WORKER: OnceLock<Worker> = OnceLock::new();
-        if WORKER.get().is_none() {
-            let (sender, jobs) = channel::<Job>();
-            let thread = thread::Builder::new().name("campana-history".into());
-            thread.spawn(move || jobs.into_iter().for_each(|job| job())).ok()?;
-            // If another caller was faster, the new thread ends at once.
-            WORKER.set(Self(sender)).ok();
-        }
-        WORKER.get()
-    }
-
-    /// Runs `work` after the queued readers, and waits for its result.
-    pub(crate) fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
-        let (finish, finished) = channel();
-        self.0.send(Box::new(move || drop(finish.send(work())))).ok();
-        finished.recv().expect("every job catches its panics")
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::thread;
+
     use super::*;
 
     #[test]
