@@ -286,14 +286,12 @@ impl Dispatcher {
     }
 
     /// Takes the silences that have expired, among the next `count`, and one silence for each
-    /// maintenance window that has ended. Windows wait for the end of a regrouping, during which
-    /// escalations cannot restart.
+    /// maintenance window that has ended.
     pub(super) fn take_expired(
         &mut self,
         now: Timestamp,
         state: &State,
         count: usize,
-        is_regrouping: bool,
     ) -> Vec<Arc<Silence>> {
         let mut expired = Vec::new();
         for _ in 0..count {
@@ -305,9 +303,7 @@ impl Dispatcher {
                 state.silences().table().get(&id.0).filter(|it| it.ends_at == end).cloned(),
             );
         }
-        if !is_regrouping {
-            self.window_ends.take_ended(now, state.config(), &mut expired);
-        }
+        self.window_ends.take_ended(now, state.config(), &mut expired);
         expired
     }
 

@@ -903,9 +903,8 @@ impl Engine {
     /// Flushes the groups with alerts that were muted by silences or maintenance windows that have
     /// now ended. If very many expire at once, the deadline is "now" until all are done.
     pub(super) fn unmute(&mut self, now: Now) {
-        let (count, is_regrouping) =
-            (self.scheduler.batch_size().items(), self.phase() == Phase::Regrouping);
-        let ended = self.dispatcher.take_expired(now.wall, &self.state, count, is_regrouping);
+        let count = self.scheduler.batch_size().items();
+        let ended = self.dispatcher.take_expired(now.wall, &self.state, count);
         if !ended.is_empty() {
             // After a kill, their alerts must not count as muted at the stop.
             self.note_running(now);
@@ -939,8 +938,8 @@ impl Engine {
             let Some(entry) = state.alerts.get(id).filter(is_affected) else { continue };
             let (matching, comparisons) = ended.matching(&entry.alert.labels);
             budget = budget.saturating_sub(comparisons + matching.len());
-            if !matching.is_empty() {
-                self.on_call.on_unmuted(state, &mut self.records, id, &matching);
+            if matching.len() > 0 {
+                self.on_call.on_unmuted(state, &mut self.records, id, matching);
                 self.dispatcher.flush_unmuted(state, id);
             }
         }

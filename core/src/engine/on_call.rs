@@ -227,15 +227,15 @@ impl OnCall {
     }
 
     /// Restarts the escalations of an alert that these silences muted until they `ended`.
-    pub(super) fn on_unmuted(
+    pub(super) fn on_unmuted<'a>(
         &mut self,
         state: &mut StateRef<'_>,
         records: &mut OnCallStore,
         id: AlertId,
-        ended: &[&Silence],
+        ended: impl Iterator<Item = &'a Silence>,
     ) {
         // A silence that was expired before its start has muted nothing.
-        let ends = ended.iter().filter(|it| it.starts_at < it.ends_at).map(|it| it.ends_at);
+        let ends = ended.filter(|it| it.starts_at < it.ends_at).map(|it| it.ends_at);
         if let Some(at) = ends.max() {
             self.escalator.on_unmuted(state, records, id, at);
         }

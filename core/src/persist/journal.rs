@@ -212,7 +212,7 @@ impl Journal {
 
     /// Notes that an alert changed.
     pub fn note_alert(&mut self, now: Instant, id: AlertId, change: Change) {
-        self.note_change(id, change, None, now + JOURNAL_SYNC_INTERVAL);
+        self.note_change(id, change, now + JOURNAL_SYNC_INTERVAL);
     }
 
     /// Notes the post of an alert. A renewal is on disk long before the stored end, so that the
@@ -227,14 +227,24 @@ impl Journal {
         let change =
             if self.sync == Some(Sync::Always) { update.exact_change() } else { update.change };
         let due = Instant::from_nanos(now.instant.as_nanos() + nanos);
-        self.note_change(update.id, change, update.old_annotations.as_ref(), due);
+        match &update.old_annotations {
+            Some(base) => self.note_text(update.id, change, base, due),
+            None => self.note_change(update.id, change, due),
+        }
     }
 
-    #[inline]
-    fn note_change(&mut self, id: AlertId, change: Change, base: Option<&Labels>, due: Instant) {
+    /// As [`note_change`](Self::note_change), for a post that replaced the annotations `base`.
+    #[inline(never)]
+    fn note_text(&mut self, id: AlertId, change: Change, base: &Labels, due: Instant) {
+        self.note_change(id, if self.format == Format::Plain { Change::Life } else { change }, due);
+        if self.sync.is_some() && self.accepts_changes() {
+            self.changes.note_base(id, base);
+        }
+    }
+
+    #[inline(always)]
+    fn note_change(&mut self, id: AlertId, change: Change, due: Instant) {
         let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
-        let needs_whole = base.is_some() && self.format == Format::Plain;
-        let change = if needs_whole { Change::Life } else { change };
         let urgency = match (sync, change) {
             (_, Change::Nothing) => return,
             (Sync::Always, _) => Urgency::Promised,
@@ -242,7 +252,6 @@ impl Journal {
             (_, Change::End) => Urgency::Later,
         };
         self.changes.note(id, change);
-        base.inspect(|base| self.changes.note_base(id, base));
         self.raise_urgency(urgency, due);
     }
 

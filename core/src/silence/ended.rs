@@ -14,11 +14,13 @@ pub(crate) struct Ended {
     silences: Vec<Arc<Silence>>,
     /// `None` until the first lookup.
     lists: Option<Lists>,
+    /// The result of the last lookup, kept for its capacity.
+    found: Vec<usize>,
 }
 
 impl Ended {
     pub(crate) const fn new(silences: Vec<Arc<Silence>>) -> Self {
-        Self { silences, lists: None }
+        Self { silences, lists: None, found: Vec::new() }
     }
 
     /// Takes the silences of `other`, unless they are too many. Returns whether it did.
@@ -32,11 +34,14 @@ impl Ended {
     }
 
     /// Returns the silences that match a label set, and the number of comparisons.
-    pub(crate) fn matching(&mut self, labels: &Labels) -> (Vec<&Silence>, usize) {
+    pub(crate) fn matching(
+        &mut self,
+        labels: &Labels,
+    ) -> (impl ExactSizeIterator<Item = &Silence> + use<'_>, usize) {
         let all = self.silences.iter().map(|it| &**it);
-        let mut found = Vec::new();
-        let comparisons =
-            self.lists.get_or_insert_with(|| index_matchers(all)).find(labels, &mut found);
-        (found.into_iter().map(|at| &*self.silences[at]).collect(), comparisons)
+        let lists = self.lists.get_or_insert_with(|| index_matchers(all));
+        self.found.clear();
+        let comparisons = lists.find(labels, &mut self.found);
+        (self.found.iter().map(|at| &*self.silences[*at]), comparisons)
     }
 }

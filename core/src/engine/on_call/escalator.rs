@@ -40,10 +40,21 @@ pub(super) struct Escalator {
     timers: Timers<GroupId>,
     /// When groups are to be checked, because steps may have moved.
     recheck_at: Option<Instant>,
-    /// Whether that applies to all groups.
-    rechecks_all: bool,
-    /// Otherwise, it applies to the groups of the alerts with these hashes.
-    moved: BTreeSet<u64>,
+    rechecked: Rechecked,
+}
+
+/// The groups whose steps may have moved.
+#[derive(Debug)]
+enum Rechecked {
+    /// The groups of the alerts with these hashes.
+    Alerts(BTreeSet<u64>),
+    All,
+}
+
+impl Default for Rechecked {
+    fn default() -> Self {
+        Self::Alerts(BTreeSet::new())
+    }
 }
 
 /// Why a group's escalations are evaluated.
@@ -67,14 +78,16 @@ impl Escalator {
     /// Checks all groups at the next timeout.
     pub(super) fn recheck(&mut self, now: Instant, config: &Config) {
         if config.extensions().has_steps() {
-            (self.recheck_at, self.rechecks_all) = (Some(now), true);
+            (self.recheck_at, self.rechecked) = (Some(now), Rechecked::All);
         }
     }
 
     /// Checks the groups of some alerts no later than `at`.
     pub(super) fn recheck_alerts(&mut self, at: Instant, hashes: &[u64]) {
         self.recheck_at = earliest(self.recheck_at, Some(at));
-        self.moved.extend(hashes);
+        if let Rechecked::Alerts(moved) = &mut self.rechecked {
+            moved.extend(hashes);
+        }
     }
 
     /// Takes the next group that may have a step due.
@@ -84,7 +97,7 @@ impl Escalator {
         if now < state.groups.start_at() {
             *self = Self {
                 recheck_at: Some(state.groups.start_at()),
-                rechecks_all: true,
+                rechecked: Rechecked::All,
                 ..Self::default()
             };
             return None;
@@ -104,14 +117,14 @@ impl Escalator {
 
     /// Makes the timers of the groups due whose steps may have moved.
     fn wake_rechecked(&mut self, state: &mut StateRef<'_>) {
-        let (now, config, moved) = (state.now.instant, state.config, take(&mut self.moved));
+        let (now, config) = (state.now.instant, state.config);
         let escalating = |id| {
             Some(config.tree.route(id)).filter(|it| config.extensions().escalates(&it.receiver))
         };
-        if take(&mut self.rechecks_all) {
+        let Rechecked::Alerts(moved) = take(&mut self.rechecked) else {
             let groups = state.groups.iter().filter(|(_, it)| escalating(it.route).is_some());
             return groups.for_each(|(id, _)| self.timers.set(id, now));
-        }
+        };
         let mut groups = BTreeSet::new();
         for (_, alert) in state.alerts.iter().filter(|(_, it)| moved.contains(&it.nflog_hash)) {
             let routes = alert.routes.iter().copied().filter_map(escalating);

@@ -126,7 +126,7 @@ fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
     dispatcher.start(at(0).wall, &state);
     assert_eq!(state.expire_silence(at(10).wall, &id), Ok(true));
     dispatcher.start(at(0).wall, &state);
-    let mut expired = |now| dispatcher.take_expired(at(now).wall, &state, 10, false).len();
+    let mut expired = |now| dispatcher.take_expired(at(now).wall, &state, 10).len();
     assert_eq!([expired(9), expired(10), expired(60)], [0, 1, 0]);
 }
 

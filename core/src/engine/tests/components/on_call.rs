@@ -98,7 +98,7 @@ fn the_end_of_a_maintenance_window_is_reported_once() {
     let mut dispatcher = Dispatcher::new(Arc::default(), true);
     dispatcher.start(at(0).wall, &state);
     let ends = [0, 119, 125, 130].map(|now| {
-        let ended = dispatcher.take_expired(at(now).wall, &state, 10, false);
+        let ended = dispatcher.take_expired(at(now).wall, &state, 10);
         Vec::from_iter(ended.iter().map(|it| it.ends_at))
     });
     assert_eq!(ends, [vec![], vec![], vec![at(120).wall], vec![]]);

@@ -22,7 +22,7 @@ pub struct Shape {
     pub rules: usize,
     /// Active silences, most of them with a regular expression.
     pub silences: usize,
-    /// Alerts, in groups of [`GROUP`].
+    /// Alerts, in groups of `GROUP`.
     pub alerts: usize,
 }
 
