@@ -37,6 +37,7 @@ struct State {
 
 impl Changes {
     /// Notes that an alert changed. Returns whether the change is larger than the one noted before.
+    #[inline(always)]
     pub(super) fn note(&mut self, id: AlertId, change: Change) -> bool {
         let index = id.0 as usize;
         if self.states.len() <= index {
@@ -53,9 +54,15 @@ impl Changes {
             Change::Life => self.whole.push(id),
         }
         if had_compact {
-            self.bases.remove(&id);
+            self.forget_base(id);
         }
         true
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn forget_base(&mut self, id: AlertId) {
+        self.bases.remove(&id);
     }
 
     /// Notes the annotations that an alert had before the change that was just noted.
