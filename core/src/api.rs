@@ -155,7 +155,10 @@ impl Site {
         let body_max = match target.endpoint {
             Endpoint::V2(Operation::PostAlerts) => ALERTS_BODY_MAX,
             Endpoint::V2(
-                Operation::PostSilence | Operation::Forecast | Operation::PostAcknowledgement,
+                Operation::PostSilence
+                | Operation::Forecast
+                | Operation::PostAcknowledgement
+                | Operation::Escalate,
             ) => SILENCE_BODY_MAX,
             Endpoint::V2(Operation::PostSilences) => SILENCES_BODY_MAX,
             Endpoint::V2(Operation::AskWhatIf) | Endpoint::AskWhatIf => ALERTS_BODY_MAX,
@@ -405,6 +408,10 @@ impl Site {
             Operation::PostAcknowledgement => {
                 let draft = decode::acknowledgement(body, self.mode).map_err(refuse)?;
                 return Ok(Next::Request(None, request::Request::Acknowledge(Box::new(draft))));
+            }
+            Operation::Escalate => {
+                let draft = decode::escalation(body, self.mode).map_err(refuse)?;
+                return Ok(Next::Request(None, request::Request::Escalate(Box::new(draft))));
             }
             Operation::ExpireAcknowledgement => {
                 let id = uuid("id", &target.id)?.into();

@@ -569,6 +569,7 @@ impl Engine {
             }
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,
             Request::EndOverride(id) => self.end_override(now, &id)?,
+            Request::Escalate(draft) => self.escalate(now, &draft)?,
             Request::ExpireAcknowledgement(id) => self.expire_acknowledgement(now, &id),
             Request::ExpireSilence(id) => self.expire_silence(now, &id),
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),

@@ -4,9 +4,11 @@
 pub(crate) mod acknowledgement;
 mod acknowledgements;
 mod calendar;
+mod duty;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
 mod maintenance;
+pub(crate) mod manual;
 pub(crate) mod message;
 mod overrides;
 mod reach;
@@ -26,9 +28,11 @@ pub(crate) mod typed_time;
 pub use self::{
     acknowledgement::{Acknowledgement, AcknowledgementDraft, AcknowledgementError},
     acknowledgements::Acknowledgements,
+    duty::Duty,
     escalation::DueStep,
     heartbeat::{BeatError, Heartbeat, HeartbeatStatus, Heartbeats},
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
+    manual::{Escalated, EscalatedStep, EscalationDraft, EscalationError, ManualEscalation},
     overrides::{Override, OverrideDraft, OverrideError, Overrides},
     roster::{Roster, Shift},
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},

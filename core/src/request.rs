@@ -9,7 +9,10 @@ use crate::{
     access::UNCHECKED,
     alert::AlertBatch,
     label::Labels,
-    on_call::{AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft},
+    on_call::{
+        AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
+        EscalationError, OverrideDraft,
+    },
     silence,
     view::compared::WhatIfJob,
 };
@@ -31,6 +34,8 @@ pub enum Request {
     CreateOverride(Box<OverrideDraft>),
     /// Ends the override with this ID.
     EndOverride(Arc<str>),
+    /// Ends the acknowledgements of the matching alerts, and makes their next step due.
+    Escalate(Box<EscalationDraft>),
     /// Ends the acknowledgement with this ID.
     ExpireAcknowledgement(Arc<str>),
     /// Ends a silence.
@@ -73,6 +78,8 @@ pub enum Response {
     BeatAccepted,
     /// What a reload would change, as JSON.
     DryRun(String),
+    /// The new manual escalation.
+    Escalated(Box<Escalated>),
     /// The ID of the new override.
     OverrideCreated(Arc<str>),
     /// The override has ended.
@@ -99,6 +106,9 @@ pub enum RequestError {
     /// A reload would fail with this error.
     #[error("failed to reload config: {0}")]
     DryRun(String),
+    /// The manual escalation was rejected.
+    #[error("{0}")]
+    Escalation(EscalationError),
     /// The request is outside the scopes of its actor.
     #[error("{0}")]
     Forbidden(String),

@@ -7,12 +7,14 @@
 mod access;
 mod acknowledge;
 mod alert;
+mod alert_parts;
 pub(crate) mod alerts;
 pub(crate) mod complete;
 mod conditions;
 mod context;
 mod cover;
 mod filter;
+mod firing;
 mod form;
 pub(crate) mod formatting;
 mod heartbeats;
@@ -22,6 +24,7 @@ mod maintenance;
 mod notified;
 mod on_call;
 pub(crate) mod paging;
+mod people;
 mod problems;
 mod rendered;
 mod row_silence;
@@ -30,14 +33,16 @@ mod seen;
 mod settings;
 pub(crate) mod silences;
 pub(crate) mod status;
+mod subjects;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod warnings;
 mod what_if;
 
 use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
-use core::{fmt, time::Duration};
+use core::fmt;
 
 pub(crate) use self::acknowledge::{
     PATH as ACKNOWLEDGE_PATH, acknowledge_link, parse_matcher_sets,
@@ -51,7 +56,7 @@ pub use self::{
 };
 use crate::{
     access::Actor,
-    history::{HistoryFilter, RecordedHistory, StoredHistory},
+    history::StoredHistory,
     id::AlertId,
     persist::LazyFile,
     time::Timestamp,
@@ -92,7 +97,8 @@ pub enum Page {
     Status(Option<String>),
     /// The user's settings.
     Settings,
-    /// One alert, by its fingerprint.
+    /// One alert, by its fingerprint. If a slash and a time in Unix milliseconds follow, it is the
+    /// firing of that time.
     Why(String),
     /// One alert, with the given number of days of history.
     Days(String, u32),
@@ -223,10 +229,9 @@ impl Page {
 
     /// Returns the earliest time for which the page needs history; `None` if it needs none.
     pub fn wants_history(&self, now: Timestamp, offset: i16) -> Option<Timestamp> {
-        let days = |days: u32| now - Duration::from_secs(u64::from(days) * 86_400);
         match self {
-            Self::Why(_) => Some(days(1)),
-            Self::Days(_, count) => Some(days(*count)),
+            // An alert that is not in memory is searched in all of history.
+            Self::Why(_) | Self::Days(..) => Some(Timestamp::EPOCH),
             Self::Past(choice) => Some(choice.needed_since(now, offset)),
             _ => None,
         }
@@ -299,13 +304,9 @@ impl Page {
             },
             Self::Status(labels) => Rendered::html(200, status::page(cx, labels.as_deref())),
             Self::Settings => Rendered::html(200, settings::page(cx)),
-            Self::Why(fingerprint) => {
-                alert::page(cx, fingerprint, history_of(fingerprint, stored).as_ref(), None)
-            }
-            Self::Days(fingerprint, days) => {
-                alert::page(cx, fingerprint, history_of(fingerprint, stored).as_ref(), Some(*days))
-            }
-            Self::Past(choice) => Rendered::html(200, history::page(cx, choice, stored)),
+            Self::Why(fingerprint) => alert::page(cx, fingerprint, stored, None),
+            Self::Days(fingerprint, days) => alert::page(cx, fingerprint, stored, Some(*days)),
+            Self::Past(choice) => history::page(cx, choice, stored),
             Self::WhatIf(choice) => Rendered::html(200, what_if::page(cx, choice)),
         }
     }
@@ -317,13 +318,6 @@ impl Page {
 #[deprecated(since = "0.2.0", note = "use `View::why` or the API's `explain` endpoint")]
 pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String> {
     crate::view::explain::explain(view, now, fingerprint, None, |_, _| {})
-}
-
-/// Reads the history of one alert.
-fn history_of(fingerprint: &str, stored: &StoredHistory) -> Option<RecordedHistory> {
-    let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
-    let history_filter = HistoryFilter { fingerprint, ..HistoryFilter::default() };
-    (!stored.files.is_empty() && fingerprint.is_some()).then(|| stored.read(&history_filter))
 }
 
 released_names!(ui);

@@ -54,6 +54,7 @@ pub fn play_on_fleet(schedule: &Schedule, traces: bool) -> Result<(Run<'_>, Flee
         attempts: fleet.world.receivers().attempts(schedule, &urls),
         silences: requests.silences,
         acknowledgements: requests.acknowledgements,
+        escalations: requests.escalations,
         replies: replies::logged(&fleet, schedule),
         notices: fleet.world.receivers().notices(),
         substitute: requests.substitute,

@@ -18,6 +18,8 @@ pub struct Run<'a> {
     pub silences: Vec<Receipt>,
     /// The result of each acknowledgement of the schedule.
     pub acknowledgements: Vec<Receipt>,
+    /// The result of each manual escalation of the schedule.
+    pub escalations: Vec<EscalationReceipt>,
     /// The replies that the members have logged.
     pub replies: Vec<Reply>,
     /// The time and the webhook of each SMS that is the notice of an acknowledgement.
@@ -45,6 +47,15 @@ pub struct Receipt {
     pub expired_at: Option<f64>,
     /// Whether its expiry got status 200.
     pub is_expiry_confirmed: bool,
+}
+
+/// The response to a manual escalation.
+#[derive(Clone, Debug, Default)]
+pub struct EscalationReceipt {
+    /// Whether it was requested and not refused.
+    pub may_exist: bool,
+    /// The steps that a response with status 200 lists: an alert's fingerprint and a receiver.
+    pub steps: Vec<(String, String)>,
 }
 
 /// A flush of a group.

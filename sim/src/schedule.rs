@@ -15,7 +15,7 @@ mod webhook;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
-    actions::{Acknowledgement, Alert, Beat, Post, Selector, Silence, Timestamps},
+    actions::{Acknowledgement, Alert, Beat, Escalation, Post, Selector, Silence, Timestamps},
     config::{BEGINS_AT, Config, Layout, Settings},
     faults::{ClockError, Cut, Link, Outage, OutageKind, Partition},
     posts::{Ending, Sender},
@@ -56,6 +56,8 @@ pub struct Schedule {
     pub acknowledgements: Vec<Acknowledgement>,
     /// The times at which the latest accepted acknowledgement is expired.
     pub withdrawals: Vec<f64>,
+    /// The manual escalations.
+    pub escalations: Vec<Escalation>,
     /// The periods in which the polls for receipts and replies fail.
     pub poll_faults: Vec<Span>,
     /// An on-call schedule.
@@ -103,6 +105,8 @@ pub enum Event<'a> {
     Acknowledge(usize, &'a Acknowledgement),
     /// The latest accepted acknowledgement is expired.
     Withdraw,
+    /// The manual escalation with this index is requested.
+    Escalate(usize, &'a Escalation),
     /// A beat arrives.
     Beat(&'a Beat),
     /// A partition begins or ends, or the links recover.
@@ -148,6 +152,9 @@ impl Schedule {
         }
         for (index, it) in self.acknowledgements.iter().enumerate() {
             request(it.member, it.span.from, Event::Acknowledge(index, it));
+        }
+        for (index, it) in self.escalations.iter().enumerate() {
+            request(it.member, it.at, Event::Escalate(index, it));
         }
         events.retain(|(at, _)| *at <= self.end);
         events.sort_by(|a, b| a.0.total_cmp(&b.0));

@@ -5,7 +5,7 @@ use crate::schedule::{Role, Schedule, Webhook};
 /// Removes the item with an index from a schedule. Returns `None` if there is no such item.
 type Removal = fn(&mut Schedule, usize) -> Option<()>;
 
-const REMOVALS: [Removal; 15] = [
+const REMOVALS: [Removal; 16] = [
     |it, index| {
         let mut rules: Vec<usize> = it.posts.iter().map(|post| post.alerts[0].0).collect();
         rules.sort_unstable_by(|a, b| b.cmp(a));
@@ -35,6 +35,7 @@ const REMOVALS: [Removal; 15] = [
     |it, index| remove(&mut it.silences, index),
     |it, index| remove(&mut it.acknowledgements, index),
     |it, index| remove(&mut it.withdrawals, index),
+    |it, index| remove(&mut it.escalations, index),
     |it, index| remove(&mut it.clock_steps, index),
     |it, index| remove(&mut it.full_disks, index),
     |it, index| remove(&mut it.flags, index),

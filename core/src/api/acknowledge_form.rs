@@ -5,13 +5,13 @@ use alloc::{boxed::Box, format, string::String};
 use super::{Head, Response, Site, decode::limit_to_seen, head::parse_query};
 use crate::{
     label::Mode,
-    on_call::AcknowledgementDraft,
+    on_call::{AcknowledgementDraft, EscalationDraft, EscalationError},
     request::{Request, RequestError, RequestResult},
     time::duration::parse_prometheus,
     ui::{self, About},
 };
 
-/// Parses a submitted form, which creates an acknowledgement or expires one.
+/// Parses a submitted form, which creates an acknowledgement, expires one, or escalates.
 pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
     let pairs = parse_query(&String::from_utf8_lossy(body));
     let all = |name| pairs.iter().filter(move |(key, _)| key == name).map(|(_, text)| &**text);
@@ -29,6 +29,9 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
     let fingerprints = all("fingerprints").next_back().map(|it| it.split(','));
     let draft = limit_to_seen(draft, fingerprints, all("seenAt").next_back())
         .map_err(|why| refuse(&why))?;
+    if !last("escalate").is_empty() {
+        return Ok(Request::Escalate(Box::new(EscalationDraft(draft))));
+    }
     Ok(Request::Acknowledge(Box::new(draft)))
 }
 
@@ -36,8 +39,18 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
 /// that any request can get.
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
     let is_late = match result {
-        Ok(_) | Err(RequestError::NotFound) => false,
-        Err(RequestError::NothingToAcknowledge) => true,
+        // The page shows who has escalated meanwhile.
+        Ok(_)
+        | Err(RequestError::NotFound | RequestError::Escalation(EscalationError::Outdated)) => {
+            false
+        }
+        Err(
+            RequestError::NothingToAcknowledge
+            | RequestError::Escalation(EscalationError::NoAlerts),
+        ) => true,
+        Err(RequestError::Escalation(why)) => {
+            return Some(Response::text(400, format!("Nothing was escalated: {why}.\n")));
+        }
         Err(RequestError::Invalid(error)) => return Some(refuse(error)),
         Err(_) => return None,
     };

@@ -14,7 +14,7 @@ mod tests;
 use alloc::{borrow::Cow, format, string::String};
 
 pub(super) use self::{
-    acknowledgement::{acknowledgement, limit_to_seen},
+    acknowledgement::{acknowledgement, escalation, limit_to_seen},
     alerts::alerts,
     overrides::schedule_override,
     silence::{forecast, silence, silences},

@@ -11,7 +11,10 @@ use crate::{
     history::{
         self, Episode, Event, EventKind, FileSpan, HistoryFilter, KINDS, RecordedHistory,
         StoredHistory, bundle, episode_json, gaps_json,
-        on_call::{ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND, IGNORED_REPLY_KIND},
+        on_call::{
+            ACKNOWLEDGEMENT_KIND, AnyEvent, COVERAGE_KIND, ESCALATION_KIND, IGNORED_REPLY_KIND,
+            OVERRIDE_KIND,
+        },
     },
     label::{Regex, quote::quote},
     persist::LazyFile,
@@ -255,8 +258,17 @@ impl HistoryQuery {
             })
         });
         let kinds: Vec<String> = params.all("kind").map(String::from).collect();
-        let known =
-            [&KINDS[..], &[ACKNOWLEDGEMENT_KIND, COVERAGE_KIND, IGNORED_REPLY_KIND]].concat();
+        let known = [
+            &KINDS[..],
+            &[
+                ACKNOWLEDGEMENT_KIND,
+                COVERAGE_KIND,
+                IGNORED_REPLY_KIND,
+                ESCALATION_KIND,
+                OVERRIDE_KIND,
+            ],
+        ]
+        .concat();
         if let Some(kind) = kinds.iter().find(|kind| !known.contains(&kind.as_str())) {
             let known = known.join(", ");
             let text = format!("kind in query must be one of {known}: {}", quote(kind));

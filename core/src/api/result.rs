@@ -10,6 +10,7 @@ use super::{
     route::Endpoint, what_if,
 };
 use crate::{
+    on_call::Escalated,
     request::{RequestError, RequestResult, Response},
     silence::{Id, SetError},
     wire::json::{Escape, Json},
@@ -49,6 +50,7 @@ impl Site {
                 | Response::SilenceExpired,
             ) => api(Http::empty(200)),
             Ok(Response::Acknowledged(id)) => api(created("acknowledgementID", &id)),
+            Ok(Response::Escalated(it)) => api(Http::json(200, escalated(&it))),
             Ok(Response::OverrideCreated(id)) => api(created("overrideID", &id)),
             Ok(Response::SilenceStored(id)) => api(created("silenceID", &id.0)),
             Ok(Response::SilencesImported(all)) => api(Http::json(200, import_results(&all))),
@@ -84,6 +86,22 @@ fn created(key: &'static str, id: &str) -> Http {
     let mut json = Json::new(Escape::Separators);
     json.object(|json| json.text(key, id));
     Http::json(200, json.text)
+}
+
+fn escalated(it: &Escalated) -> String {
+    let mut json = Json::new(Escape::Separators);
+    json.object(|json| {
+        json.text("escalationID", &it.id);
+        json.key("steps");
+        json.list(&it.steps, |json, step| {
+            json.object(|json| {
+                json.text("fingerprint", &step.fingerprint.to_string());
+                json.text("receiver", &step.receiver);
+                step.person.iter().for_each(|it| json.text("person", it));
+            });
+        });
+    });
+    json.text
 }
 
 /// Returns the result of a silence import as JSON: the IDs in request order, and the errors of the

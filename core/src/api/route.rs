@@ -64,6 +64,7 @@ pub(crate) enum Operation {
     PostAcknowledgement,
     Acknowledgement,
     ExpireAcknowledgement,
+    Escalate,
     Explain,
     Health,
     History(Resource),
@@ -119,6 +120,9 @@ const EXPLAIN: &str = "/api/v2/alerts/{fingerprint}/explain";
 /// The paths of acknowledgements (a campana extension).
 const ACKNOWLEDGEMENTS: &str = "/api/v2/acknowledgements";
 const ACKNOWLEDGEMENT: &str = "/api/v2/acknowledgements/{id}";
+
+/// The path of manual escalations (a campana extension).
+const ESCALATIONS: &str = "/api/v2/escalations";
 
 /// The path of the silence import (a campana extension).
 const IMPORT: &str = "/api/v2/silences/import";
@@ -330,6 +334,7 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
                 ("POST", Operation::PostAcknowledgement, Acknowledge),
             ],
         ),
+        ESCALATIONS => (ESCALATIONS, &[("POST", Operation::Escalate, Acknowledge)]),
         SCHEDULES => (SCHEDULES, &[("GET", Operation::Schedules, Read)]),
         OVERRIDES => (
             OVERRIDES,

@@ -17,7 +17,7 @@ use crate::{
     id::CallId,
     label::Matchers,
     nflog::hashes::sorted,
-    on_call::{Acknowledgement, OnCallStore, Override},
+    on_call::{Acknowledgement, EscalationDraft, ManualEscalation, OnCallStore, Override},
     request::{IntegrationTestResult, Request, RequestError, Response},
     silence::{Draft, Silence, Table, wire::OTHERS},
     time::{Instant, Timestamp, rfc3339::utc_millis},
@@ -25,6 +25,7 @@ use crate::{
 
 pub(super) const ACKNOWLEDGE: &str = "acknowledgement.create";
 pub(super) const EXPIRE_ACKNOWLEDGEMENT: &str = "acknowledgement.expire";
+const ESCALATE: &str = "escalation.create";
 pub(super) const OVERRIDE: &str = "override.create";
 pub(super) const END_OVERRIDE: &str = "override.end";
 
@@ -109,6 +110,15 @@ impl Auditor {
                 actor.user().inspect(|user| draft.created_by = Arc::clone(user));
                 self.attempt(now, record, check_acknowledgement(actor, &draft.matcher_sets))?;
             }
+            Request::Escalate(draft) => {
+                let EscalationDraft(draft) = &mut **draft;
+                let sets = &draft.matcher_sets;
+                let mut record = actor.audit(ESCALATE, &describe("", sets));
+                record.set_author(&draft.created_by);
+                actor.user().inspect(|user| draft.created_by = Arc::clone(user));
+                let checked = actor.check_scope(Permission::Acknowledge, "the escalation", sets);
+                self.attempt(now, record, checked)?;
+            }
             Request::ExpireAcknowledgement(id) => {
                 let stored = on_call.acknowledgements().get(id);
                 let object = describe(id, stored.map_or(&[], |it| &it.matcher_sets));
@@ -144,6 +154,7 @@ impl Auditor {
         let results: Vec<Result<&str, String>> = match result {
             Ok(Response::SilenceStored(id)) => [Ok(&*id.0)].into(),
             Ok(Response::Acknowledged(id) | Response::OverrideCreated(id)) => [Ok(&**id)].into(),
+            Ok(Response::Escalated(it)) => [Ok(&*it.id)].into(),
             Ok(Response::SilencesImported(all)) => {
                 all.iter().map(|it| it.as_ref().map(|id| &*id.0).map_err(String::clone)).collect()
             }
@@ -258,6 +269,11 @@ impl Auditor {
         self.record(action, || {
             (describe(&changed.id, &changed.matcher_sets), Some(changed.ends_at))
         });
+    }
+
+    /// Records a manual escalation, if a request with an actor has caused it.
+    pub(super) fn on_escalated(&mut self, new: &ManualEscalation) {
+        self.record(ESCALATE, || (describe(&new.id, &new.matcher_sets), None));
     }
 
     /// Records a change of an override, if a request with an actor has caused it.

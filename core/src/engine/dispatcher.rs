@@ -65,8 +65,8 @@ pub(super) fn select<'a>(
     id: GroupId,
     tick: Timestamp,
 ) -> Flush<'a> {
-    let flush = preview(state, log, config, id, tick);
-    store_mutes(state, id, &flush);
+    let mut flush = preview(state, log, config, id, tick);
+    store_mutes(state, id, &mut flush);
     flush
 }
 
@@ -80,12 +80,12 @@ pub(super) fn select_for_retry(
     let mut flush = preview(state, log, state.config, id, state.now.wall);
     flush.marks.retain(|(_, mark)| *mark == Mark::Suppressed);
     flush.muted_by.take_if(|names| names.is_empty());
-    store_mutes(state, id, &flush);
+    store_mutes(state, id, &mut flush);
     flush.alerts
 }
 
 #[inline]
-fn store_mutes(state: &mut StateRef<'_>, id: GroupId, flush: &Flush<'_>) {
+fn store_mutes(state: &mut StateRef<'_>, id: GroupId, flush: &mut Flush<'_>) {
     state.store_marks(flush);
     if let Some(names) = &flush.muted_by
         && state.groups.get(id).is_some_and(|group| *group.muted_by != **names)

@@ -19,7 +19,7 @@ use super::{
     notification_log::{self, is_outside},
     notifier::{self, Report},
     observation::Observation,
-    on_call::{BeatSource, Selection, acknowledge, evidence},
+    on_call::{BeatSource, Selection, acknowledge, escalate, evidence},
     parts::Parts,
     phase::{Phase, Scope},
     pipeline::Flush,
@@ -45,7 +45,8 @@ use crate::{
     nflog::{self, Notified},
     notify::Integration,
     on_call::{
-        AcknowledgementDraft, AcknowledgementError, BeatError, OverrideDraft,
+        AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
+        OverrideDraft,
         record::{self, Record},
         store::Changed,
     },
@@ -689,9 +690,31 @@ impl Engine {
         Handled::Journaled(result, "the acknowledgement was expired")
     }
 
-    /// Merges a recorded acknowledgement or override, as if a peer had sent it.
+    pub(super) fn escalate(
+        &mut self,
+        now: Now,
+        draft: &EscalationDraft,
+    ) -> Result<Handled, RequestError> {
+        let id = self.state.next_id();
+        let created = escalate::create(&mut self.parts(now).cx, id, draft);
+        let escalate::Created { record, steps, ended } =
+            created.map_err(RequestError::Escalation)?;
+        self.auditor.on_escalated(&record);
+        for it in &ended {
+            self.auditor.on_acknowledgement_changed(access::EXPIRE_ACKNOWLEDGEMENT, it);
+        }
+        let response = Response::Escalated(Box::new(Escalated { id: record.id.clone(), steps }));
+        Ok(Handled::Journaled(Ok(response), "the alerts were escalated"))
+    }
+
+    /// Merges a recorded on-call record, as if a peer had sent it.
     pub(crate) fn replay_record(&mut self, now: Now, record: &(nflog::Key, nflog::Entry)) {
         self.merge_entry(now, record.0.clone(), record.1.clone(), Source::Stream);
+        // History has no counts.
+        let stored = record::Id::decode(&record.0).and_then(|id| self.records.get(&id));
+        if let Some(record::Content::ManualEscalation(it)) = stored.map(|it| it.content.clone()) {
+            escalate::start_counts(&mut self.parts(now).cx, &it);
+        }
         self.drain(now, Scope::Changes);
     }
 

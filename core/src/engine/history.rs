@@ -6,6 +6,7 @@
 
 mod packing;
 mod peer;
+mod reasons;
 pub(crate) mod record;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};

@@ -3,6 +3,7 @@
 
 pub(super) mod acknowledge;
 pub(super) mod counts;
+pub(super) mod escalate;
 mod escalator;
 pub(super) mod evidence;
 mod heartbeats;
@@ -136,6 +137,10 @@ impl OnCall {
                 if config.extensions().has_steps() {
                     self.escalator.recheck_alerts(now.instant, &new.alerts);
                 }
+            }
+            (_, _, Content::ManualEscalation(new)) => {
+                let hashes = Vec::from_iter(new.leads.iter().map(|it| it.0));
+                self.escalator.recheck_alerts(now.instant, &hashes);
             }
             (_, _, Content::Override(_)) => self.escalator.recheck(now.instant, config),
             (Id::AcknowledgedFiring(hash, _), ..) => {

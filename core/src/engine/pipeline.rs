@@ -36,6 +36,10 @@ pub(super) struct Flush<'a> {
     pub(super) muted_by: Option<Vec<Arc<str>>>,
     /// How many alerts each reason muted.
     pub(super) muted: Vec<(Suppressed, usize)>,
+    /// The alerts that the intervals mute.
+    pub(super) outside_hours: Vec<AlertId>,
+    /// The alerts that got the mark of a mute when the result was stored.
+    pub(super) newly_muted: Vec<AlertId>,
 }
 
 impl<'a> Flush<'a> {
@@ -55,6 +59,8 @@ impl<'a> Flush<'a> {
             marks: Vec::new(),
             muted_by: None,
             muted: Vec::new(),
+            outside_hours: Vec::new(),
+            newly_muted: Vec::new(),
         }
     }
 }
@@ -122,7 +128,7 @@ pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scr
             }
             Decision::MuteGroup(reason, names) => {
                 flush.muted.push((reason, flush.alerts.len()));
-                flush.alerts.clear();
+                flush.outside_hours = core::mem::take(&mut flush.alerts);
                 flush.muted_by = Some(names);
             }
         }

@@ -171,7 +171,7 @@ impl Reloader {
         }
         let Some(file) = &settings.config_file else {
             return self.on_main_file(
-                crate::config::default_text().as_bytes().to_vec(),
+                crate::config::built_in(settings.extensions_file.is_some()),
                 settings,
                 fx,
             );

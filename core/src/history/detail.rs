@@ -24,7 +24,7 @@ use crate::{
     alert::{Alert, Restored, firing::Cause},
     label::{Labels, quote::quote},
     nflog::{self, Notified, Value, codec, group_key},
-    on_call::{Acknowledgement, message::IgnoreReason, record::Id},
+    on_call::{Acknowledgement, Duty, message::IgnoreReason, record::Id},
     persist::{GroupMark, GroupState},
     time::Timestamp,
 };
@@ -82,6 +82,28 @@ pub(crate) enum Detail {
     Override(nflog::Key, nflog::Entry),
     /// A reply has acknowledged nothing.
     IgnoredReply(IgnoredReply),
+    /// A manual escalation. The record has its own format number.
+    ManualEscalation(nflog::Key, nflog::Entry),
+    /// The person or the duty behind the notification that follows.
+    Duty(Duty),
+    /// A flush found these alerts muted. Silences have their own records.
+    Muted(MuteCause, Vec<u64>),
+}
+
+/// Why alerts are muted, other than by a silence.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum MuteCause {
+    /// The fingerprint and the subject of the inhibiting alert.
+    Inhibition(u64, String),
+    /// The name of a maintenance window.
+    Window(Arc<str>),
+    /// The time intervals of the route to a receiver.
+    Intervals {
+        receiver: Arc<str>,
+        names: Vec<Arc<str>>,
+        /// Whether they are active intervals that do not apply.
+        is_outside: bool,
+    },
 }
 
 /// A reply that has acknowledged nothing, with the alerts that it may have been about.
@@ -212,6 +234,10 @@ impl Detail {
                 | Self::Acknowledgement(..)
                 | Self::Coverage(_)
                 | Self::IgnoredReply(_)
+                | Self::Override(..)
+                | Self::ManualEscalation(..)
+                | Self::Duty(_)
+                | Self::Muted(..)
         );
         records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
         put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));
@@ -247,7 +273,7 @@ impl State {
                         Id::AcknowledgedFiring(hash, _) | Id::Count(hash, _) => {
                             alerts.contains_key(&hash)
                         }
-                        Id::Override(_) => true,
+                        Id::Override(_) | Id::ManualEscalation(_) => true,
                         _ => Acknowledgement::from_entry(key, entry).is_some_and(|it| {
                             it.alerts.iter().any(|hash| alerts.contains_key(hash))
                         }),

@@ -48,6 +48,11 @@ impl<'a> AlertFilter<'a> {
         Some(Self { matchers, fingerprint: query.fingerprint, absent, pairs, last })
     }
 
+    /// Returns whether it selects one alert, by its fingerprint.
+    pub(super) const fn is_about_one(&self) -> bool {
+        self.fingerprint.is_some()
+    }
+
     /// Starts a new file, which has its own pair numbers.
     pub(super) fn begin_file(&mut self) {
         self.pairs.clear();

@@ -1,18 +1,21 @@
-//! Acknowledgements and overrides in history, whose details hold their notification log records.
+//! Acknowledgements, manual escalations and overrides in history, whose details hold their
+//! notification log records.
 
 use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     Event, HistoryFilter, Record, RecordedHistory,
-    detail::{CoverageChange, Detail, IgnoredReply},
+    detail::{CoverageChange, Detail, IgnoredReply, MuteCause},
     event_json, print,
     search::contains_words,
     time_json,
 };
 use crate::{
     alert::firing::Cause,
+    label::Matchers,
+    nflog,
     on_call::{
-        Acknowledgement, Override,
+        Acknowledgement, ManualEscalation, Override,
         record::{self, Content},
     },
     time::Timestamp,
@@ -27,6 +30,12 @@ pub const COVERAGE_KIND: &str = "acknowledgement-change";
 
 /// The kind of [`IgnoredReplyEvent`]s in queries.
 pub(crate) const IGNORED_REPLY_KIND: &str = "ignored-reply";
+
+/// The kind of [`EscalationEvent`]s in queries.
+pub(crate) const ESCALATION_KIND: &str = "escalation";
+
+/// The kind of [`OverrideEvent`]s in queries.
+pub(crate) const OVERRIDE_KIND: &str = "override";
 
 /// The recorded reason of a notification that delivers a step of an escalation.
 pub const ESCALATION_REASON: &str = "escalation step";
@@ -132,6 +141,62 @@ impl IgnoredReplyEvent {
     }
 }
 
+/// Somebody made the next step of some alerts due, here or on a peer.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct EscalationEvent {
+    /// When this server learned of it.
+    pub at: Timestamp,
+    /// The request.
+    pub escalation: Arc<ManualEscalation>,
+    /// Its alerts that the query selects, by their indexes in [`RecordedHistory::alerts`].
+    pub alerts: Vec<u32>,
+}
+
+impl EscalationEvent {
+    fn write_json(&self, json: &mut Json, history: &RecordedHistory) {
+        let it = &self.escalation;
+        json.object(|json| {
+            time_json(json, "at", self.at);
+            json.text("kind", ESCALATION_KIND);
+            json.text("id", &it.id);
+            json.text("createdBy", &it.created_by);
+            json.text("comment", &it.comment);
+            matchers_json(json, &it.matcher_sets);
+            acknowledged_json(json, history, &self.alerts);
+        });
+    }
+}
+
+/// An override was created or ended, here or on a peer.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OverrideEvent {
+    /// When this server learned of it.
+    pub at: Timestamp,
+    /// The override after the event.
+    pub record: Arc<Override>,
+    /// Whether somebody ended it early.
+    pub is_end: bool,
+}
+
+impl OverrideEvent {
+    fn write_json(&self, json: &mut Json) {
+        let it = &self.record;
+        json.object(|json| {
+            time_json(json, "at", self.at);
+            json.text("kind", OVERRIDE_KIND);
+            json.text("id", &it.id);
+            json.truth("expired", self.is_end);
+            json.text("schedule", &it.schedule);
+            json.text("person", &it.person);
+            json.text("createdBy", &it.created_by);
+            time_json(json, "startsAt", it.starts_at);
+            time_json(json, "endsAt", it.ends_at);
+        });
+    }
+}
+
 /// An event of any kind.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -144,6 +209,10 @@ pub enum AnyEvent {
     Coverage(CoverageEvent),
     /// A reply that has acknowledged nothing.
     IgnoredReply(IgnoredReplyEvent),
+    /// A manual escalation.
+    Escalation(EscalationEvent),
+    /// The creation or the end of an override.
+    Override(OverrideEvent),
 }
 
 impl AnyEvent {
@@ -154,6 +223,8 @@ impl AnyEvent {
             Self::Acknowledgement(event) => event.at,
             Self::Coverage(event) => event.at,
             Self::IgnoredReply(event) => event.at,
+            Self::Escalation(event) => event.at,
+            Self::Override(event) => event.at,
         }
     }
 
@@ -164,6 +235,8 @@ impl AnyEvent {
             Self::Acknowledgement(event) => event,
             Self::Coverage(event) => return event.write_json(json, history),
             Self::IgnoredReply(event) => return event.write_json(json, history),
+            Self::Escalation(event) => return event.write_json(json, history),
+            Self::Override(event) => return event.write_json(json),
         };
         let it = &event.acknowledgement;
         json.object(|json| {
@@ -173,13 +246,21 @@ impl AnyEvent {
             json.truth("expired", event.is_expiry);
             json.text("createdBy", &it.created_by);
             json.text("comment", &it.comment);
-            json.key("matchers");
-            json.list(it.matcher_sets.iter().flatten(), |json, it| json.string(&it.to_string()));
+            matchers_json(json, &it.matcher_sets);
             time_json(json, "startsAt", it.starts_at);
             time_json(json, "endsAt", it.ends_at);
             acknowledged_json(json, history, &event.alerts);
         });
     }
+}
+
+fn matchers_json(json: &mut Json, sets: &[Matchers]) {
+    json.key("matchers");
+    json.list(sets.iter().flatten(), |json, it| json.string(&it.to_string()));
+}
+
+fn decode(key: &nflog::Key, entry: &nflog::Entry) -> Option<Content> {
+    Some(record::Record::decode(&record::Id::decode(key)?, entry).content)
 }
 
 fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32]) {
@@ -262,6 +343,46 @@ impl RecordedHistory {
         events.collect()
     }
 
+    /// As [`acknowledgement_events`](Self::acknowledgement_events), for the manual escalations.
+    pub fn escalation_events(&self, query: &HistoryFilter) -> Vec<EscalationEvent> {
+        let mut by_hash = None;
+        let events = self.details_of(query, ESCALATION_KIND).filter_map(|(at, detail)| {
+            let Detail::ManualEscalation(key, entry) = detail else { return None };
+            let Content::ManualEscalation(it) = decode(key, entry)? else { return None };
+            let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
+            let alerts =
+                Vec::from_iter(it.leads.iter().filter_map(|it| by_hash.get(&it.0).copied()));
+            let has_words = |text: &Arc<str>| contains_words(text, &query.words);
+            let is_selected = !alerts.is_empty()
+                || !query.is_about_some() && (has_words(&it.comment) || has_words(&it.created_by));
+            is_selected.then_some(EscalationEvent { at, escalation: it, alerts })
+        });
+        events.collect()
+    }
+
+    /// As [`acknowledgement_events`](Self::acknowledgement_events), for the overrides. They are
+    /// about no alert, so a query for some has none.
+    pub(crate) fn override_events(&self, query: &HistoryFilter) -> Vec<OverrideEvent> {
+        let events = self.details_of(query, OVERRIDE_KIND).filter_map(|(at, detail)| {
+            let Detail::Override(key, entry) = detail else { return None };
+            let Content::Override(it) = decode(key, entry)? else { return None };
+            let texts = [&it.schedule, &it.person, &it.created_by];
+            let is_selected = !query.is_about_some()
+                && texts.iter().any(|text| contains_words(text, &query.words));
+            let is_end = entry.timestamp > it.created_at;
+            is_selected.then_some(OverrideEvent { at, record: it, is_end })
+        });
+        events.collect()
+    }
+
+    /// Returns when flushes found the alert muted, if the files were read for its fingerprint.
+    pub(crate) fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause)> {
+        self.details().filter_map(|(at, detail)| match detail {
+            Detail::Muted(cause, _) => Some((at, cause)),
+            _ => None,
+        })
+    }
+
     /// Returns the details in the period of a query, if it asks for events of this kind.
     fn details_of(
         &self,
@@ -279,13 +400,15 @@ impl RecordedHistory {
         selected.map(|((index, (labels, _)), _)| (labels.nflog_hash(), index)).collect()
     }
 
-    /// As [`select`](Self::select), with the acknowledgement events.
+    /// As [`select`](Self::select), with the on-call events.
     pub fn select_any(&self, query: &HistoryFilter) -> Vec<AnyEvent> {
         let limit = query.skip.saturating_add(query.limit);
         let mut others: Vec<_> =
             self.acknowledgement_events(query).into_iter().map(AnyEvent::Acknowledgement).collect();
         others.extend(self.coverage_events(query).into_iter().map(AnyEvent::Coverage));
         others.extend(self.ignored_replies(query).into_iter().map(AnyEvent::IgnoredReply));
+        others.extend(self.escalation_events(query).into_iter().map(AnyEvent::Escalation));
+        others.extend(self.override_events(query).into_iter().map(AnyEvent::Override));
         others.sort_by_key(AnyEvent::time);
         let mut others = others.into_iter().peekable();
         let mut all = Vec::new();

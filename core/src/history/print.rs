@@ -63,6 +63,11 @@ pub fn event_json(json: &mut Json, history: &RecordedHistory, event: &Event) {
                 let notification = &history.told[index as usize];
                 json.text("receiver", &history.text(notification.receiver));
                 json.text("integration", &history.text(notification.integration));
+                if let Some(duty) = history.duty(notification) {
+                    duty.person.iter().for_each(|it| json.text("person", it));
+                    duty.selected_by.iter().for_each(|it| json.text("selectedBy", it));
+                    duty.override_by.iter().for_each(|it| json.text("overrideBy", it));
+                }
                 json.text("groupKey", &history.text(notification.group_key));
                 json.truth("delivered", notification.error.is_empty());
                 if notification.is_by_peer() {

@@ -5,7 +5,13 @@ mod compact;
 mod deltas;
 mod window;
 
-use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec};
+use alloc::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    vec::Vec,
+};
 use core::time::Duration;
 
 use self::deltas::Deltas;
@@ -24,6 +30,7 @@ use crate::{
     label::{Labels, LabelsBuilder},
     map::Map,
     nflog,
+    on_call::Duty,
     persist::{GroupMark, GroupState},
     silence::Silence,
     time::Timestamp,
@@ -68,6 +75,8 @@ pub struct NotificationRecord {
     /// The range of its alerts in [`RecordedHistory::notified_alerts`].
     alerts: (u32, u32),
     pub(crate) outcome: Outcome,
+    /// The index of its [duty](RecordedHistory::duty).
+    duty: Option<u32>,
 }
 
 impl NotificationRecord {
@@ -167,6 +176,8 @@ struct Tables {
     details: Vec<(usize, Timestamp, Detail)>,
     /// The outcome of the next notification.
     outcome: Outcome,
+    /// The duty of the next notification.
+    duty: Option<Duty>,
 }
 
 /// An alert of the file that is being read.
@@ -242,6 +253,8 @@ pub struct RecordedHistory {
     /// The events that only change annotations: time, alert and annotations.
     updates: BTreeSet<(i64, u32, u32)>,
     notified_alerts: Vec<(u32, bool)>,
+    /// The distinct duties of notifications, and the index of each.
+    duties: (Vec<Duty>, BTreeMap<Duty, u32>),
     by_labels: Map<u64, u32>,
     /// Whether the initial state of each file is kept; only a replay needs it.
     keeps_begun: bool,
@@ -324,6 +337,29 @@ impl RecordedHistory {
     /// Returns the alerts of a notification, each with whether it was resolved.
     pub fn notified_alerts(&self, notification: &NotificationRecord) -> &[(u32, bool)] {
         &self.notified_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
+    }
+
+    /// Returns the person or the duty behind a notification, if one is recorded.
+    pub fn duty(&self, notification: &NotificationRecord) -> Option<&Duty> {
+        self.duties.0.get(notification.duty? as usize)
+    }
+
+    /// Returns the receiver of a notification, and the `on_call` receiver that selected it.
+    pub fn receivers_of(
+        &self,
+        notification: &NotificationRecord,
+    ) -> impl Iterator<Item = Cow<'_, str>> {
+        let selecting = self.duty(notification).and_then(|it| it.selected_by.as_deref());
+        [self.text(notification.receiver)].into_iter().chain(selecting.map(Cow::Borrowed))
+    }
+
+    fn index_duty(&mut self, duty: Duty) -> u32 {
+        let (all, indexes) = &mut self.duties;
+        *indexes.entry(duty).or_insert_with_key(|duty| {
+            self.variable_bytes += window::decoded_bytes(size_of::<Duty>());
+            all.push(duty.clone());
+            all.len() as u32 - 1
+        })
     }
 
     /// Returns whether an event only changes the annotations of an alert that is firing already.
@@ -447,13 +483,21 @@ impl RecordedHistory {
         self.spans[file].is_damaged = self.problems.len() > known_problems;
     }
 
-    fn detail(&mut self, at: Timestamp, detail: Detail, size: usize) {
+    fn detail(&mut self, at: Timestamp, mut detail: Detail, mut size: usize, is_about_one: bool) {
         let file = self.tables.len() - 1;
         let (span, tables) = (&mut self.spans[file], &mut self.tables[file]);
         match detail {
             Detail::Alive => return,
             Detail::AfterGap => return span.is_after_gap = true,
             Detail::Outcome(outcome) => return tables.outcome = outcome,
+            Detail::Duty(duty) => return tables.duty = Some(duty),
+            // Only the page of a firing needs these, and their lists can be long.
+            Detail::Muted(_, ref mut hashes) => {
+                let own = self.alerts.first().filter(|_| is_about_one).map(|it| it.0.nflog_hash());
+                let Some(own) = own.filter(|it| hashes.contains(it)) else { return };
+                size = size.saturating_sub(size_of_val(&**hashes));
+                *hashes = Vec::from([own]);
+            }
             Detail::Live(until) => return (span.is_live, span.last) = (true, span.last.max(until)),
             Detail::Paused(us) => span.pauses.push((at - Duration::from_micros(us), at)),
             _ => {}
@@ -558,7 +602,7 @@ impl RecordedHistory {
                 let [receiver, integration, group_key, reason, error] =
                     core::array::from_fn(|_| text(reader.index()));
                 let (attempts, took_us) = (reader.index(), reader.number());
-                let outcome = core::mem::take(&mut tables.outcome);
+                let (outcome, duty) = (core::mem::take(&mut tables.outcome), tables.duty.take());
                 let from = self.notified_alerts.len() as u32;
                 for _ in 0..reader.number() {
                     let alert = reader.number();
@@ -573,6 +617,7 @@ impl RecordedHistory {
                 if self.is_skipping || filter.is_some() && alerts.0 == alerts.1 {
                     return;
                 }
+                let duty = duty.map(|it| self.index_duty(it));
                 self.told.push(NotificationRecord {
                     receiver,
                     integration,
@@ -583,6 +628,7 @@ impl RecordedHistory {
                     took_us,
                     alerts,
                     outcome,
+                    duty,
                 });
                 EventKind::Told(self.told.len() as u32 - 1)
             }
@@ -679,7 +725,8 @@ impl RecordedHistory {
                 let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;
                 // A later version may have details that this one does not know.
                 if is_wanted && let Ok(detail) = postcard::from_bytes(bytes) {
-                    self.detail(at(*time), detail, bytes.len());
+                    let is_about_one = filter.as_ref().is_some_and(AlertFilter::is_about_one);
+                    self.detail(at(*time), detail, bytes.len(), is_about_one);
                 }
                 return;
             }

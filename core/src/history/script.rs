@@ -84,7 +84,7 @@ pub(crate) enum Action {
     Reapply,
     /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
     Reloaded(Vec<Arc<str>>, bool),
-    /// As [`Detail::Acknowledgement`] or [`Detail::Override`].
+    /// As [`Detail::Acknowledgement`], [`Detail::ManualEscalation`] or [`Detail::Override`].
     Record(Box<(nflog::Key, nflog::Entry)>),
     /// As [`Detail::BeatGap`]. Only a comparison with other timeouts needs it.
     BeatGap(Box<(nflog::Key, Timestamp, Timestamp)>),
@@ -424,7 +424,10 @@ impl<'a> Builder<'a> {
         // A crash may have lost the record of an acknowledgement or override, which the disk has.
         let mut acknowledgements = restart.saved.nflog.clone();
         acknowledgements.retain(|(key, _)| {
-            matches!(Id::decode(key), Some(Id::Acknowledgement(_) | Id::Override(_)))
+            matches!(
+                Id::decode(key),
+                Some(Id::Acknowledgement(_) | Id::Override(_) | Id::ManualEscalation(_))
+            )
         });
         self.push_now(wall, Action::Restart(Box::new(restart)));
         self.not_before = shifted(wall, self.clock_offset);
@@ -514,9 +517,9 @@ impl<'a> Builder<'a> {
             }
             Detail::Began(at) => return self.began = Some(*at),
             Detail::Reloaded(receivers) => Action::Reloaded(receivers.clone(), self.is_same_config),
-            Detail::Acknowledgement(key, entry) | Detail::Override(key, entry) => {
-                Action::Record((key.clone(), entry.clone()).into())
-            }
+            Detail::Acknowledgement(key, entry)
+            | Detail::ManualEscalation(key, entry)
+            | Detail::Override(key, entry) => Action::Record((key.clone(), entry.clone()).into()),
             Detail::BeatGap(key, from, until) => {
                 Action::BeatGap((key.clone(), *from, *until).into())
             }
@@ -525,6 +528,8 @@ impl<'a> Builder<'a> {
             Detail::Alive
             | Detail::Audit(_)
             | Detail::Coverage(_)
+            | Detail::Duty(_)
+            | Detail::Muted(..)
             | Detail::IgnoredReply(_)
             | Detail::Live(_)
             | Detail::AfterGap

@@ -11,7 +11,10 @@ use super::{
     query::HistoryFilter,
     read::{Event, EventKind, NotificationRecord, RecordedHistory, Text},
 };
-use crate::label::{Labels, contains_ignore_case};
+use crate::{
+    label::{Labels, Regex, contains_ignore_case},
+    time::Timestamp,
+};
 
 /// The kinds of events, by their names in queries.
 pub const KINDS: [&str; 8] =
@@ -79,6 +82,10 @@ impl RecordedHistory {
         self.alerts.iter().map(is_selected).collect()
     }
 
+    fn is_to(&self, notification: &NotificationRecord, pattern: &Regex) -> bool {
+        self.receivers_of(notification).any(|it| pattern.is_match(it.as_bytes()))
+    }
+
     fn is_for(
         &self,
         notification: &NotificationRecord,
@@ -86,7 +93,7 @@ impl RecordedHistory {
         selected: &[bool],
     ) -> bool {
         let receiver = || self.text(notification.receiver);
-        query.receiver.as_ref().is_none_or(|it| it.is_match(receiver().as_bytes()))
+        query.receiver.as_ref().is_none_or(|it| self.is_to(notification, it))
             && (self
                 .notified_alerts(notification)
                 .iter()
@@ -150,16 +157,15 @@ impl RecordedHistory {
     pub fn problems(&self, query: &HistoryFilter) -> Vec<Episode> {
         let selected = self.selected(query);
         let (since, until) = query.span();
-        let mut all = self.episodes(&selected, until);
+        let mut all = self.episodes(&selected, until, |_| {});
         all.retain(|episode| {
             let receivers =
                 || episode.told.iter().map(|notification| &self.told[*notification as usize]);
             episode.ended_at.is_none_or(|ended| ended >= since)
-                && query.receiver.as_ref().is_none_or(|it| {
-                    receivers().any(|notification| {
-                        it.is_match(self.text(notification.receiver).as_bytes())
-                    })
-                })
+                && query
+                    .receiver
+                    .as_ref()
+                    .is_none_or(|it| receivers().any(|notification| self.is_to(notification, it)))
         });
         // In an order that does not depend on which files were read.
         let labels = |episode: &Episode| self.alerts[episode.alert as usize].0.as_bytes();
@@ -172,8 +178,23 @@ impl RecordedHistory {
         selected
     }
 
-    /// Returns the firing episodes of the selected alerts, up to `until`.
-    fn episodes(&self, selected: &[bool], until: i64) -> Vec<Episode> {
+    /// Returns all episodes of files that were read for one alert, oldest first. Each comes with
+    /// the time at which it was recorded, from which on the records are about it.
+    pub(crate) fn episodes_of_one(&self) -> Vec<(Episode, Timestamp)> {
+        let (selected, mut times) = (alloc::vec![true; self.alerts.len()], Vec::new());
+        let mut all = self.episodes(&selected, i64::MAX, |event| times.push(event.time()));
+        self.add_silences(&mut all);
+        all.into_iter().zip(times).collect()
+    }
+
+    /// Returns the firing episodes of the selected alerts up to `until`, and reports the event with
+    /// which each `begins`.
+    fn episodes(
+        &self,
+        selected: &[bool],
+        until: i64,
+        mut begins: impl FnMut(&Event),
+    ) -> Vec<Episode> {
         let mut all: Vec<Episode> = Vec::with_capacity(self.firings);
         // The index of the latest episode of each alert.
         let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
@@ -202,6 +223,7 @@ impl RecordedHistory {
                         // It resolved and fired again in the gap.
                         open.ended_at = Some(last);
                     }
+                    begins(event);
                     latest[alert as usize] = Some(all.len());
                     all.push(Episode {
                         alert,

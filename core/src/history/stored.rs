@@ -54,6 +54,12 @@ impl StoredHistory {
         self.read_last(self.files.len(), query)
     }
 
+    /// As [`read`](Self::read), without the files that ended before a time.
+    pub(crate) fn read_since(&self, since: Timestamp, query: &HistoryFilter) -> RecordedHistory {
+        let until = HistoryFilter { until: Some(since), ..HistoryFilter::default() };
+        self.read_last(self.files.len() - last_of_period(&self.files, &until).unwrap_or(0), query)
+    }
+
     /// As [`read`](Self::read), from the last `count` files.
     pub(crate) fn read_last(&self, count: usize, query: &HistoryFilter) -> RecordedHistory {
         let mut files = &self.files[self.files.len().saturating_sub(count)..];

@@ -149,6 +149,14 @@ impl AcknowledgementDraft {
         self.matcher_sets.iter().any(|set| set.matches(labels))
     }
 
+    /// Returns whether an alert matches, fires now, and was seen by the author.
+    pub(crate) fn selects(&self, entry: &alert::Entry, now: Timestamp) -> bool {
+        self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&entry.fingerprint))
+            && self.seen_at.is_none_or(|at| started_by(entry, at))
+            && !entry.alert.is_resolved(now)
+            && self.matches(&entry.alert.labels)
+    }
+
     /// Creates the acknowledgement for those of `alerts` that match and fire now.
     pub(crate) fn accept<'a>(
         &self,
@@ -169,14 +177,8 @@ impl AcknowledgementDraft {
         if duration.is_zero() || duration > settings.max_duration {
             return Err(AcknowledgementError::Duration(settings.max_duration));
         }
-        let alerts = alerts.filter(|it| {
-            self.fingerprints.as_ref().is_none_or(|seen| seen.contains(&it.fingerprint))
-                && self.seen_at.is_none_or(|at| started_by(it, at))
-        });
         let (mut hashes, mut covers_until) = (Vec::new(), now);
-        for entry in
-            alerts.filter(|it| !it.alert.is_resolved(now) && self.matches(&it.alert.labels))
-        {
+        for entry in alerts.filter(|it| self.selects(it, now)) {
             hashes.push(entry.nflog_hash);
             // The sender's clock may be ahead.
             covers_until = covers_until.max(entry.alert.starts_at.at);
@@ -198,7 +200,7 @@ impl AcknowledgementDraft {
         })
     }
 
-    fn check_texts(&self) -> Result<(), AcknowledgementError> {
+    pub(crate) fn check_texts(&self) -> Result<(), AcknowledgementError> {
         if self.matcher_sets.is_empty() || self.matcher_sets.iter().any(Matchers::is_empty) {
             return Err(AcknowledgementError::NoMatchers);
         }

@@ -15,6 +15,17 @@ const CALENDAR_HORIZON: Duration = Duration::from_secs(180 * 86_400);
 /// Maximum bytes of a line in RFC 5545. A longer one is folded.
 const CALENDAR_LINE_BYTES_MAX: usize = 75;
 
+const UTC_ZONE: [&str; 8] = [
+    "BEGIN:VTIMEZONE",
+    "TZID:UTC",
+    "BEGIN:STANDARD",
+    "DTSTART:19700101T000000",
+    "TZOFFSETFROM:+0000",
+    "TZOFFSETTO:+0000",
+    "END:STANDARD",
+    "END:VTIMEZONE",
+];
+
 impl<'a> Roster<'a> {
     /// Returns the shifts of the next 180 days, or only those of one person, as UTC events.
     pub(crate) fn calendar(
@@ -31,6 +42,10 @@ impl<'a> Roster<'a> {
         line(&format!("X-WR-CALNAME:On call for {}", escape(name)));
         line("REFRESH-INTERVAL;VALUE=DURATION:PT1H");
         line("X-PUBLISHED-TTL:PT1H");
+        // A calendar needs a component, even if it has no shift.
+        for text in UTC_ZONE {
+            line(text);
+        }
         for shift in self.shifts(schedule, now..now + CALENDAR_HORIZON) {
             let person = shift.person.filter(|it| only.is_none_or(|only| **it == *only));
             let (start, end) = (utc(shift.starts_at), utc(shift.ends_at));

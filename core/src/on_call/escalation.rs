@@ -7,7 +7,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::{cmp::Reverse, ops::Range, time::Duration};
 
-use super::{OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep};
+use super::{Duty, OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep};
 use crate::{
     alert::{
         Alert,
@@ -210,13 +210,14 @@ impl<'a> Schedule<'a> {
         let count = (is_on_call || all.peek().is_some()).then(|| self.records.count(source, hash));
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
-        let own = self.start(hash, since);
+        let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
+        let lead = manual.lead(hash, own);
         for escalation in all {
             let since = if escalation.is_per_group { count.group_start(own) } else { own };
             steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));
-            for step in
-                escalation.steps.iter().map(|it| DueStep::new(&it.receiver, since, it.after))
-            {
+            for it in &escalation.steps {
+                let mut step = DueStep::new(&it.receiver, since, it.after);
+                step.due_at = step.due_at - lead;
                 match escalation.repeat {
                     Some(period) => steps.extend(self.rounds(step, period)),
                     None => steps.push(step),
@@ -231,9 +232,44 @@ impl<'a> Schedule<'a> {
             // A late page for the last firing may have shown this one before a flush counted it.
             let began = count.not_before.max(firing::start(alert)).min(since);
             let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
-            steps.insert(0, DueStep { due_at: self.start(hash, began), ..first });
+            // Whoever has ended an acknowledgement by calling for help is not paged by that.
+            let is_call_for_help = manual.since(hash, own).any(|it| it.1.at == own);
+            let due_at = if is_call_for_help { began } else { self.start(hash, began) };
+            steps.insert(0, DueStep { due_at, ..first });
         }
         steps
+    }
+
+    /// Returns the receivers of an alert's next step under some `sources`, and the lead that makes
+    /// it due now. Acknowledgements are taken to end, and a count that does not run to start.
+    pub(crate) fn next_by_hand(
+        &self,
+        sources: impl Iterator<Item = &'a Arc<str>>,
+        hash: u64,
+        alert: &'a Alert,
+    ) -> Option<(Vec<Arc<str>>, Duration)> {
+        let mut ahead = Vec::new();
+        for source in sources {
+            let since = self.records.count(source, hash).and_then(|it| it.since);
+            let start = since.map(|at| self.start(hash, at)).filter(|at| *at <= self.now);
+            let Some(start) = start else {
+                let all = self.configured(source, alert);
+                ahead.extend(all.map(|it| (it.after, it.after, it.receiver.clone())));
+                continue;
+            };
+            let lead = self.records.manual_escalations().lead(hash, start);
+            let steps = self.steps(source, hash, alert).into_iter();
+            for step in steps.filter(|it| !it.is_first() && it.due_at > self.now) {
+                let wait = step.due_at.since(self.now);
+                ahead.push((wait, lead + wait, step.receiver));
+            }
+        }
+        ahead.sort_unstable();
+        let &(wait, lead, _) = ahead.first()?;
+        let mut receivers =
+            Vec::from_iter(ahead.into_iter().filter(|it| it.0 == wait).map(|it| it.2));
+        receivers.dedup();
+        Some((receivers, lead))
     }
 
     /// Returns the first notification of a person while the warm-up delays the count. It is pending
@@ -267,7 +303,7 @@ impl<'a> Schedule<'a> {
         let times = last.into_iter().chain([last.map_or(step.due_at, |at| at + period)]);
         times.map(move |due_at| DueStep {
             due_at,
-            is_repeat: due_at >= step.since + period,
+            is_repeat: due_at > step.due_at || step.after >= period,
             ..step.clone()
         })
     }
@@ -294,6 +330,21 @@ impl<'a> Schedule<'a> {
     /// Returns those with an `on_call` key among `source` and the receivers of its steps.
     pub(crate) fn on_call_receivers(&self, source: &str) -> &'a [Arc<str>] {
         self.escalations.get(source).map_or(&[], |it| &it.on_call)
+    }
+
+    /// Returns why a group of `source` notifies a receiver of alerts that fire since a time. If two
+    /// `on_call` receivers select it, the later one counts for a step.
+    pub(crate) fn duty(
+        &self,
+        (source, receiver): (&str, &str),
+        firing_since: Timestamp,
+        is_step: bool,
+    ) -> Option<Duty> {
+        let (all, firing) = (self.on_call_receivers(source).iter(), firing_since..self.now);
+        match is_step {
+            true => self.roster().duty_of(receiver, all.rev(), firing),
+            false => self.roster().duty_of(receiver, all, firing),
+        }
     }
 
     /// Returns a receiver as the destination of the steps of `source`. Handoffs count if

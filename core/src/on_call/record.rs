@@ -15,7 +15,7 @@ use core::time::Duration;
 use once_cell::race::OnceBox;
 
 use super::{
-    Acknowledgement, Override,
+    Acknowledgement, ManualEscalation, Override,
     acknowledgement::print,
     escalation::{Count, GroupStart},
     heartbeat::Sign,
@@ -38,6 +38,7 @@ const ACKNOWLEDGEMENT_END: &str = "campana/acknowledgement-resolved";
 const COUNT: &str = "campana/escalation";
 const HANDOFF: &str = "campana/handoff";
 const HEARTBEAT: &str = "campana/heartbeat";
+const MANUAL_ESCALATION: &str = "campana/manual-escalation";
 const MESSAGE: &str = "campana/message";
 const NOTICE: &str = "campana/notice";
 const OVERRIDE: &str = "campana/override";
@@ -71,6 +72,7 @@ pub(crate) enum Id {
     /// hash of its destination.
     Notice(u64, Arc<str>),
     Override(Arc<str>),
+    ManualEscalation(Arc<str>),
 }
 
 /// The content of a record.
@@ -82,6 +84,7 @@ pub(crate) enum Content {
     /// Who is on call, or an empty name in a gap, and since when.
     Handoff(Arc<str>, Timestamp),
     Heartbeat(Sign),
+    ManualEscalation(Arc<ManualEscalation>),
     /// `None` once the message is no longer followed.
     Message(Option<Arc<Message>>),
     /// It was done.
@@ -117,6 +120,7 @@ impl Id {
             COUNT => Self::Count(hash()?, name()),
             HANDOFF => Self::Handoff(name()),
             HEARTBEAT => Self::Heartbeat(name(), hash()),
+            MANUAL_ESCALATION => Self::ManualEscalation(name()),
             MESSAGE => Self::Message(MessageId(hash()?)),
             NOTICE => Self::Notice(hash()?, name()),
             OVERRIDE => Self::Override(name()),
@@ -131,6 +135,7 @@ impl Id {
             Self::Count(hash, receiver) => (COUNT, receiver, Some(*hash)),
             Self::Handoff(name) => (HANDOFF, name, None),
             Self::Heartbeat(name, hash) => (HEARTBEAT, name, *hash),
+            Self::ManualEscalation(id) => (MANUAL_ESCALATION, id, None),
             Self::Message(id) => (MESSAGE, &Arc::from("-"), Some(id.0)),
             Self::Notice(hash, id) => (NOTICE, id, Some(*hash)),
             Self::Override(id) => (OVERRIDE, id, None),
@@ -213,6 +218,21 @@ impl Fields {
                     .time("group-since")
                     .and_then(|since| Some(GroupStart { since, own: self.time("group-for")? })),
             }),
+            Id::ManualEscalation(id) => {
+                let alerts = codec::take_numbers(&mut self.0, "alerts");
+                let leads = codec::take_numbers(&mut self.0, "leads");
+                (alerts.len() == leads.len()).then_some(())?;
+                let leads = alerts.into_iter().zip(leads.into_iter().map(Duration::from_nanos));
+                let matchers = self.text("matchers")?;
+                Content::ManualEscalation(Arc::new(ManualEscalation {
+                    id: id.clone(),
+                    matcher_sets: matchers.split('\n').map(set).collect::<Option<_>>()?,
+                    created_by: self.text("author")?.into(),
+                    comment: self.text("comment")?.into(),
+                    at: self.time("at")?,
+                    leads: leads.collect(),
+                }))
+            }
             Id::Message(_) => Content::Message(match self.text("message") {
                 Some(json) => Some(Arc::new(serde_json::from_str(&json).ok()?)),
                 None => None,
@@ -272,6 +292,15 @@ impl Fields {
                 self.put_time("beat", *beat);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
+            Content::ManualEscalation(it) => {
+                self.put_text("matchers", &print(&it.matcher_sets));
+                self.put_text("author", &it.created_by);
+                self.put_text("comment", &it.comment);
+                self.put_time("at", it.at);
+                let nanos = |lead: Duration| u64::try_from(lead.as_nanos()).unwrap_or(u64::MAX);
+                codec::put_numbers(&mut self.0, "alerts", it.leads.iter().map(|it| it.0));
+                codec::put_numbers(&mut self.0, "leads", it.leads.iter().map(|it| nanos(it.1)));
+            }
             Content::Message(Some(it)) => {
                 self.put_text(
                     "message",
@@ -346,6 +375,31 @@ mod tests {
         let id = Id::decode(&key).expect("a known key");
         let record = Record::decode(&id, &entry);
         assert_eq!(record.content, Content::Handoff("ann".into(), Timestamp::from_nanos(7)));
+        assert_eq!((id.encode(), record.encode()), (key, entry));
+    }
+
+    #[test]
+    fn a_manual_escalation_of_format_1_is_read_and_written() {
+        let (group_key, receiver, integration) =
+            ("campana/manual-escalation".into(), "an-id".into(), "-".into());
+        let key = Key { group_key, receiver, integration, index: 0 };
+        let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
+        let text = |it: &str| Value::Str(it.into());
+        let fields = [
+            ("format", Value::Int(1)),
+            ("matchers", text("{team=\"db\"}")),
+            ("author", text("ann")),
+            ("comment", text("help")),
+            ("at", Value::Int(7)),
+            ("alerts", text("0000000000000001000000000000000a")),
+            ("leads", text("00000000000000200000000000000010")),
+        ];
+        entry.receiver_data.extend(fields.map(|(name, value)| (name.into(), value)));
+        let id = Id::decode(&key).expect("a known key");
+        let record = Record::decode(&id, &entry);
+        let Content::ManualEscalation(it) = &record.content else { panic!("{record:?}") };
+        assert_eq!((&*it.created_by, &*it.comment, it.at.as_nanos()), ("ann", "help", 7));
+        assert_eq!(it.leads, [(1, Duration::from_nanos(32)), (10, Duration::from_nanos(16))]);
         assert_eq!((id.encode(), record.encode()), (key, entry));
     }
 }

@@ -178,6 +178,15 @@ impl<'a> Roster<'a> {
         self.next_boundary(schedule, last_other)
     }
 
+    /// Returns the override that determines who is on call.
+    pub(super) fn active_override(
+        &self,
+        schedule: &OnCallSchedule,
+        at: Timestamp,
+    ) -> Option<&'a Override> {
+        if let Source::Override(it) = self.source(schedule, at) { Some(it) } else { None }
+    }
+
     fn source(&self, schedule: &OnCallSchedule, at: Timestamp) -> Source<'a> {
         let active = self.overrides.of(&schedule.name).filter(|it| it.is_active(at));
         let valid = active.filter(|it| self.defect(it).is_none());

@@ -4,8 +4,9 @@ use alloc::{collections::VecDeque, sync::Arc, vec::Vec};
 use core::{cell::RefCell, ops::Range, time::Duration};
 
 use super::{
-    Acknowledgement, Acknowledgements, Override, Overrides,
+    Acknowledgement, Acknowledgements, ManualEscalation, Override, Overrides,
     escalation::Count,
+    manual::ManualEscalations,
     message::{Message, MessageId, Messages},
     record::{Content, Id, ON_CALL_RETENTION, Record},
 };
@@ -29,6 +30,7 @@ pub(crate) struct OnCallStore {
     acknowledgements: Acknowledgements,
     messages: Messages,
     overrides: Overrides,
+    manual: ManualEscalations,
     changes: VecDeque<Changed>,
 }
 
@@ -77,6 +79,7 @@ impl Default for OnCallStore {
             acknowledgements: Acknowledgements::default(),
             messages: Messages::default(),
             overrides: Overrides::default(),
+            manual: ManualEscalations::default(),
             changes: VecDeque::new(),
         }
     }
@@ -135,6 +138,11 @@ impl OnCallStore {
 
     pub(crate) const fn overrides(&self) -> &Overrides {
         &self.overrides
+    }
+
+    #[inline]
+    pub(crate) const fn manual_escalations(&self) -> &ManualEscalations {
+        &self.manual
     }
 
     pub(crate) const fn messages(&self) -> &Messages {
@@ -197,6 +205,18 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
     }
 
+    /// Writes a manual escalation. Without it, its steps would fall due again at their old times,
+    /// so it outlives the `last_step` and the log entries that were written before that.
+    pub(crate) fn write_manual_escalation(
+        &mut self,
+        new: &Arc<ManualEscalation>,
+        last_step: Duration,
+    ) {
+        let (id, expires_at) =
+            (Id::ManualEscalation(new.id.clone()), new.at + last_step + self.retention);
+        self.write(new.at, id, expires_at, Content::ManualEscalation(new.clone()));
+    }
+
     /// Writes an override. All versions expire together, so no peer brings an ended one back.
     pub(crate) fn write_override(&mut self, now: Timestamp, new: Override) {
         let id = Id::Override(new.id.clone());
@@ -250,10 +270,7 @@ impl OnCallStore {
     fn replace(&mut self, id: Id, record: Record, is_shared: bool) {
         let old = self.get(&id).map(|it| it.content.clone());
         self.acknowledgements.insert(&id, &record.content);
-        self.messages.insert(&id, &record.content);
-        if let Content::Override(it) = &record.content {
-            self.overrides.insert(it.clone());
-        }
+        self.index_later(&id, &record.content);
         self.records.put(id.clone(), record, |_, _| true);
         self.changes.push_back(Changed { id, is_shared, old });
     }
@@ -396,16 +413,19 @@ impl OnCallStore {
 
     /// Removes the expired records among about `count` after an ID. Returns where to continue.
     pub(crate) fn sweep(&mut self, now: Timestamp, after: Option<&Id>, count: usize) -> Option<Id> {
-        let index =
-            RefCell::new((&mut self.acknowledgements, &mut self.messages, &mut self.overrides));
-        self.records.retain_some(after, count, |id, record| {
+        let Self { records, acknowledgements, messages, overrides, manual, .. } = self;
+        let index = RefCell::new((acknowledgements, messages, overrides, manual));
+        records.retain_some(after, count, |id, record| {
             let stays = record.expires_at > now;
             if !stays {
-                index.borrow_mut().0.remove(id);
-                if let Id::Override(id) = id {
-                    index.borrow_mut().2.remove(id);
+                let (acknowledgements, messages, overrides, manual) = &mut *index.borrow_mut();
+                acknowledgements.remove(id);
+                messages.insert(id, &Content::Message(None));
+                match id {
+                    Id::Override(id) => overrides.remove(id),
+                    Id::ManualEscalation(id) => manual.remove(id),
+                    _ => {}
                 }
-                index.borrow_mut().1.insert(id, &Content::Message(None));
             }
             stays
         })
@@ -416,11 +436,18 @@ impl OnCallStore {
         for (id, record) in self.records.iter().take_while(|it| !matches!(it.0, Id::Count(..))) {
             self.acknowledgements.insert(id, &record.content);
         }
-        for (id, record) in self.records.iter_from(&Id::Message(MessageId(0))) {
-            self.messages.insert(id, &record.content);
-            if let Content::Override(it) = &record.content {
-                self.overrides.insert(it.clone());
-            }
+        for (id, record) in self.records.clone().iter_from(&Id::Message(MessageId(0))) {
+            self.index_later(id, &record.content);
+        }
+    }
+
+    /// Indexes a record of a kind from [`Id::Message`] on, and ignores any other.
+    fn index_later(&mut self, id: &Id, content: &Content) {
+        self.messages.insert(id, content);
+        match content {
+            Content::Override(it) => self.overrides.insert(it.clone()),
+            Content::ManualEscalation(it) => self.manual.insert(it),
+            _ => {}
         }
     }
 }

@@ -140,7 +140,8 @@ impl<'a> Copier<'a> {
 
     fn detail(&mut self, now: Timestamp, detail: &Detail) {
         let mut detail = detail.clone();
-        if let Detail::Acknowledgement(_, entry) = &mut detail {
+        if let Detail::Acknowledgement(_, entry) | Detail::ManualEscalation(_, entry) = &mut detail
+        {
             clean_record(entry);
         }
         if let Detail::State(state) = &mut detail {

@@ -1,5 +1,5 @@
-//! The page that acknowledges alerts. Links in notifications lead to it, so opening it changes
-//! nothing: it shows the alerts and a plain form.
+//! The page that acknowledges or escalates alerts. Links in notifications lead to it, so opening it
+//! changes nothing: it shows the alerts and a plain form.
 
 mod sent;
 
@@ -16,21 +16,23 @@ use maud::{Markup, html};
 
 use super::{
     access,
+    alert_parts::firing_link,
     conditions::write_set,
     context::{About, Context, link},
     cover::cover,
-    formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, linked, long, plural, severity_of, short},
-    layout::{self, Head, Tab, severity_icon},
-    on_call,
+    formatting::{ANNOTATION_TEXT_MAX, and, linked, long, of_total, plural, short},
+    layout::{self, Head, Tab},
+    notified, on_call,
     paging::PREVIEW_ALERTS_MAX,
-    problems::{headline, short_name, worst_first},
-    seen,
+    people,
+    problems::headline,
+    seen, subjects,
 };
 use crate::{
     access::Permission,
     alert::Entry,
     id::AlertId,
-    label::{Labels, Matcher, Matchers, Mode, parse},
+    label::{Matcher, Matchers, Mode, parse},
     on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
     template::{LinkStamp, ShortLink},
     time::duration::format_prometheus,
@@ -45,6 +47,9 @@ const LATE: &str = "late";
 
 /// The durations that the form offers besides the configured one, in hours.
 const HOURS: [u64; 4] = [1, 4, 24, 72];
+
+/// The maximum number of manual escalations that the page lists.
+const ESCALATIONS_MAX: usize = 3;
 
 /// The decoded query of the page.
 type Query = [(String, String)];
@@ -216,6 +221,9 @@ fn page_with_note(
                     Check the list of all alerts."
                 }
             }
+            @if cx.has_history {
+                p { a.btn.main href=(history_link(cx, query, &resolved)) { "See what happened" } }
+            }
         };
         return frame(cx, &main);
     }
@@ -233,9 +241,10 @@ fn page_with_note(
     let outside = firing.len() - allowed.len();
     let is_open = cx.may(Permission::Acknowledge)
         && allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
+    let next = next_by_hand(cx, ids, &allowed);
     let main = html! {
         @if query.iter().any(|(name, _)| name == LATE) {
-            p.error role="alert" { "Nothing was acknowledged: the alerts had resolved. These fire now." }
+            p.error role="alert" { "Nothing was acknowledged or escalated: the alerts had resolved. These fire now." }
         }
         @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
@@ -247,9 +256,12 @@ fn page_with_note(
             }
         }
         (acknowledgements(cx, &firing, &action))
+        (manual_escalations(cx, &firing))
         div.split {
             div { (list(cx, &firing, ids)) }
-            @if is_open { div { (form(cx, filter, &allowed, &action)) } }
+            @if is_open || next.is_some() {
+                div { (form(cx, filter, &allowed, &action, (is_open, next))) }
+            }
         }
     };
     frame(cx, &main)
@@ -293,34 +305,74 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
     }
 }
 
+/// Returns the link to the past firings that the page's query is about.
+fn history_link(cx: Context<'_>, query: &Query, resolved: &[&Entry]) -> String {
+    let alert = query.iter().rfind(|it| it.0 == "alert").map(|it| &it.1);
+    let alert = alert.filter(|it| u64::from_str_radix(it, 16).is_ok());
+    if let [one] = resolved {
+        return firing_link(cx, one.fingerprint, one.alert.ends_at.at);
+    } else if let Some(fingerprint) = alert {
+        return cx.link(&format!("/alerts/{fingerprint}"), &[]);
+    }
+    let kept = query.iter().filter(|it| ["link", LinkStamp::PARAMETER, "filter"].contains(&&*it.0));
+    let pairs = kept.map(|(name, it)| (&**name, &**it));
+    cx.link("/history", &Vec::from_iter(pairs.chain([("range", "week"), ("view", "firings")])))
+}
+
+/// Says who has escalated the firings of some alerts, and why.
+fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
+    let mut all = BTreeMap::<_, (_, usize)>::new();
+    for entry in firing {
+        for it in cx.view.manual_escalations(entry, entry.alert.starts_at.at) {
+            all.entry((it.at, &it.id)).or_insert((it, 0)).1 += 1;
+        }
+    }
+    html! { @for (it, count) in all.values().rev().take(ESCALATIONS_MAX) {
+        p.card role="status" { span {
+            "Escalated by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.at))
+            @if let Some(part) = of_total(*count, firing.len()) { " for " (part) " alerts" }
+            @if it.comment.is_empty() { "." } @else {
+                ": “" bdi { (linked(&short(&it.comment, ANNOTATION_TEXT_MAX))) } "”"
+            }
+        } }
+    } }
+}
+
+/// Returns the label of the button that escalates the `allowed` alerts, if any has a next step.
+fn next_by_hand(cx: Context<'_>, ids: &[AlertId], allowed: &[&Entry]) -> Option<String> {
+    if cx.view.config.extensions().escalations.is_empty() || !cx.may(Permission::Acknowledge) {
+        return None;
+    }
+    let hashes = BTreeSet::from_iter(allowed.iter().map(|it| it.nflog_hash));
+    let entries = ids.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
+    let entries = entries.filter(|it| hashes.contains(&it.1.nflog_hash));
+    let next = entries.map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
+    let next = Vec::from_iter(next.filter(|it| !it.is_empty()));
+    let receivers = BTreeSet::from_iter(next.iter().flatten());
+    let names = BTreeSet::from_iter(receivers.iter().map(|it| people::paged_by(cx, it, cx.now)));
+    let part = of_total(next.len(), allowed.len()).map(|it| it + " ").unwrap_or_default();
+    (!next.is_empty()).then(|| format!("Escalate {part}now to {}", and(&Vec::from_iter(names))))
+}
+
 fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
+    let more = |entry: &Entry| {
+        html! {
+            @if cx.view.acknowledgement(entry, cx.now).is_some() { " · acknowledged" }
+            @if let Some((_, text)) = headline(&entry.alert.annotations) { " · " bdi { (short(text, 200)) } }
+        }
+    };
+    let fires =
+        |id: &AlertId| cx.view.alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(cx.now));
+    let ids = Vec::from_iter(ids.iter().copied().filter(fires));
+    let receivers =
+        cx.view.config.extensions().has_steps().then(|| notified::receiver_statuses(cx, &[&ids]));
+    let holder = receivers.and_then(|it| people::holder(cx, ids.iter().copied(), &it[0]));
     html! {
         section.card aria-labelledby="covered" {
             h2 #covered { (plural(firing.len(), "firing alert")) }
-            ul.hitlist {
-                @for entry in worst_first(firing.to_vec()).iter().take(PREVIEW_ALERTS_MAX) {
-                    @let labels = &entry.alert.labels;
-                    @let name = labels.get("alertname").unwrap_or("no name");
-                    @let own = short_name(labels, &Labels::from_pairs([("alertname", name)]));
-                    li {
-                        (severity_icon(severity_of(labels)))
-                        span {
-                            a href=(cx.link(&format!("/alerts/{}", entry.fingerprint), &[])) {
-                                b { bdi { (short(name, CHIP_TEXT_MAX)) } }
-                            }
-                            @if let Some((_, text)) = headline(&entry.alert.annotations) {
-                                " " bdi { (short(text, 200)) }
-                            }
-                            small {
-                                bdi { (short(&own, 80)) } " · " (cx.age(entry.alert.starts_at.at))
-                                @if cx.view.acknowledgement(entry, cx.now).is_some() { " · acknowledged" }
-                            }
-                        }
-                    }
-                }
-            }
-            (layout::and_more(firing.len().saturating_sub(PREVIEW_ALERTS_MAX), "alert"))
-            @if let Some(step) = cx.view.next_step(ids, cx.now) {
+            (subjects::list(cx, firing, more))
+            @if let Some(holder) = holder { p.holder { (holder) } }
+            @if let Some(step) = cx.view.next_step(&ids, cx.now) {
                 p { "Next: " (on_call::step(cx, &step)) "." }
             }
         }
@@ -328,8 +380,15 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
 }
 
 /// Renders the form, with the matcher sets that select exactly the alerts in `firing`. The script
-/// reads them from `data-covers`.
-fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) -> Markup {
+/// reads them from `data-covers`. It can acknowledge if it `is_open`, and `escalate` is the label
+/// of its other button.
+fn form(
+    cx: Context<'_>,
+    filter: &[Matcher],
+    firing: &[&Entry],
+    action: &str,
+    (is_open, escalate): (bool, Option<String>),
+) -> Markup {
     let shown: BTreeSet<u64> = firing.iter().map(|it| it.nflog_hash).collect();
     let others = cx.view.alerts.iter().map(|(_, entry)| entry);
     let others =
@@ -353,7 +412,7 @@ fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) ->
     let durations: BTreeSet<_> =
         hours.filter(|it| *it <= settings.max_duration).chain([settings.duration]).collect();
     html! {
-        form.card #acknowledge method="post" action=(action) data-covers=(json.text) {
+        form.card #acknowledge method="post" action=(action) data-covers=[is_open.then_some(json.text)] {
             @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
             input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
             input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));
@@ -368,18 +427,26 @@ fn form(cx: Context<'_>, filter: &[Matcher], firing: &[&Entry], action: &str) ->
                 input.in #comment name="comment" autocomplete="off"
                     maxlength=(ACKNOWLEDGEMENT_TEXT_BYTES_MAX);
             }
-            div.field {
-                label for="duration" { "For" }
-                select.in #duration name="duration" {
-                    @for it in durations {
-                        option value=(format_prometheus(it)) selected[it == settings.duration] {
-                            (long(it))
+            @if is_open {
+                div.field {
+                    label for="duration" { "For" }
+                    select.in #duration name="duration" {
+                        @for it in durations {
+                            option value=(format_prometheus(it)) selected[it == settings.duration] {
+                                (long(it))
+                            }
                         }
                     }
                 }
+                div.acts {
+                    button.main type="submit" { "Acknowledge " (plural(firing.len(), "alert")) }
+                }
+                p.soft { "Stops repeats and escalation. New alerts and resolutions are still sent." }
             }
-            div.acts { button.main type="submit" { "Acknowledge " (plural(firing.len(), "alert")) } }
-            p.soft { "Stops repeats and escalation. New alerts and resolutions are still sent." }
+            @if let Some(label) = escalate {
+                div.acts { button.escalate type="submit" name="escalate" value="now" { bdi { (label) } } }
+                p.soft { "Ends any acknowledgement, and sends the next step without its wait." }
+            }
         }
     }
 }

@@ -14,72 +14,70 @@ use maud::{Markup, html};
 
 use super::{
     acknowledge,
+    alert_parts::{annotations, crumbs, firing_link, labels, last_days, title_of},
     context::Context,
+    firing,
     formatting::{
-        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, and, brief, equals, exact,
-        external_link, is_link, linked, long, plural, severity_of, short,
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, and, brief, equals, external_link, is_link, linked,
+        long, muting_intervals, severity_of, short,
     },
-    layout::{self, Head, Tab, icon, labelled_icon, severity_icon},
+    layout::{self, Head, Tab, icon, severity_icon},
     maintenance,
     notified::{self, DeliveryStatus},
     on_call::{self, Acknowledged},
-    problems::{headline, short_name},
+    people,
+    problems::headline,
     rendered::Rendered,
+    timeline::{self, Records, Step},
     warnings,
 };
 use crate::{
     access::phone::mask_error,
-    alert::{Alert, Entry},
+    alert::Entry,
     decision_log::WAITING,
     group::Group,
     health::IntegrationKey,
-    history::{EventKind, HistoryFilter, RecordedHistory, Resolution},
+    history::{HistoryFilter, RecordedHistory, StoredHistory},
     id::AlertId,
     label::Labels,
+    on_call::Duty,
     route::{GroupBy, Route},
-    silence::Silence,
-    time::{Stamp, Timestamp},
+    template::subject_of,
+    time::Timestamp,
     view::{
         explanation::Explanation,
         forecast::{FORECAST_HORIZON, FORECAST_ITEMS_MAX, Forecast, STEP_REASON},
     },
 };
 
-/// The maximum number of history steps in the timeline. The history page shows older ones.
+/// The maximum number of history steps in the timeline. The page of a firing has more.
 const STEPS_MAX: usize = 40;
 
 /// The maximum number of receivers whose next notification the timeline shows.
 const RECEIVERS_MAX: usize = 4;
 
-/// One step of the timeline.
-struct Step {
-    at: Timestamp,
-    icon: &'static str,
-    class: &'static str,
-    /// The bold part.
-    what: String,
-    more: String,
-    /// The expandable error details.
-    detail: Option<String>,
-}
-
-impl Step {
-    fn new(at: Timestamp, icon: &'static str, what: String, more: String) -> Self {
-        Self { at, icon, class: "", what, more, detail: None }
-    }
-}
-
-/// Renders the page. `days` is the number of days of history to show, if requested.
+/// Renders the page of a current alert, or else of a firing in history. `path` is a fingerprint,
+/// which a slash and a time in Unix milliseconds may follow. `days` is the number of days of history
+/// to show, if requested.
 pub(super) fn page(
     cx: Context<'_>,
-    fingerprint: &str,
-    history: Option<&RecordedHistory>,
+    path: &str,
+    stored: &StoredHistory,
     days: Option<u32>,
 ) -> Rendered {
-    match cx.view.why(cx.now, fingerprint) {
-        Some(why) => Rendered::html(200, current_alert(cx, &why, history, days)),
-        None => from_history(cx, fingerprint, history, days),
+    let timed = path.split_once('/').and_then(|(fingerprint, at)| {
+        let nanos = at.parse::<i64>().ok().filter(|it| *it >= 0)?.checked_mul(1_000_000)?;
+        Some((fingerprint, Timestamp::from_nanos(nanos)))
+    });
+    if let Some((fingerprint, at)) = timed {
+        return firing::page(cx, stored, fingerprint, Some(at));
     }
+    let Some(why) = cx.view.why(cx.now, path) else { return firing::page(cx, stored, path, None) };
+    let since = cx.now - Duration::from_secs(u64::from(days.unwrap_or(1)) * 86_400);
+    let query =
+        HistoryFilter { fingerprint: Some(why.entry.fingerprint.0), ..HistoryFilter::default() };
+    let history = (!stored.files.is_empty()).then(|| stored.read_since(since, &query));
+    Rendered::html(200, current_alert(cx, &why, history.as_ref(), days))
 }
 
 fn current_alert(
@@ -111,7 +109,7 @@ fn current_alert(
                 p.text { bdi { (linked(more)) } }
             }
         }
-        (actions(cx, why.entry, &print, &ack))
+        (actions(cx, (id, why.entry), &print, &ack))
         div.split {
             div {
                 section.card aria-labelledby="told" {
@@ -120,7 +118,16 @@ fn current_alert(
                 }
                 section.card aria-labelledby="what" {
                     h2 #what { "Timeline" }
-                    (timeline(cx, steps, true))
+                    (timeline::show(cx, &steps))
+                    @if cx.has_history {
+                        @let at = alert.ends_at.at.min(cx.now);
+                        p { a href=(firing_link(cx, why.entry.fingerprint, at)) {
+                            "The full record of this firing"
+                        } }
+                    } @else {
+                        p.soft { "History is disabled, so only recent events since the server \
+                            started are shown." }
+                    }
                 }
             }
             div {
@@ -132,31 +139,6 @@ fn current_alert(
         }
     };
     layout::frame(cx, Head::new(Tab::Alerts, &short(&title, 80)), &main)
-}
-
-fn title_of(labels: &Labels, annotations: &Labels) -> String {
-    match headline(annotations) {
-        Some((_, text)) => text.trim().to_owned(),
-        None => labels.get("alertname").unwrap_or("Unnamed alert").to_owned(),
-    }
-}
-
-fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
-    let name = labels.get("alertname").unwrap_or("no name");
-    let filter = equals("alertname", labels.get("alertname").unwrap_or_default());
-    html! {
-        p.soft {
-            a href=(cx.link("/", &[])) { "Alerts" } " / "
-            @if filter.len() <= CHIP_LINK_MAX {
-                a href=(cx.link("/", &[("filter", &filter), ("state", "all")])) {
-                    bdi { (short(name, CHIP_TEXT_MAX)) }
-                }
-            } @else { bdi { (short(name, CHIP_TEXT_MAX)) } }
-            " / " bdi {
-                (short(&short_name(labels, &Labels::from_pairs([("alertname", name)])), 80))
-            }
-        }
-    }
 }
 
 /// Summarizes the alert's status in a sentence.
@@ -200,13 +182,13 @@ fn status_line(
         @if let Some(source) = source {
             "Inhibited by "
             a href=(cx.link(&format!("/alerts/{}", source.fingerprint), &[])) {
-                bdi { (short(source.alert.labels.get("alertname").unwrap_or("another alert"), 80)) }
+                bdi { (subject_of(&source.alert.labels)) }
             }
             ", so no notifications are sent. "
         }
         @if is_muted {
-            "Notifications are currently muted by "
-            (and(&muted.into_iter().cloned().collect::<Vec<_>>())) ". "
+            "Notifications are currently muted "
+            (muting_intervals(&Vec::from_iter(muted.into_iter().cloned()))) ". "
         }
         @match (ack.first, ack.mark) {
             (Some(it), _) => {
@@ -218,7 +200,13 @@ fn status_line(
                 " at " (cx.time(mark.silence.starts_at))
                 " in an earlier version, which does not stop notifications."
             },
-            (None, None) => "Not acknowledged.",
+            (None, None) => {
+                "Not acknowledged."
+                @let receivers = notified::receiver_statuses(cx, &[&[id]]);
+                @if let Some(holder) = people::holder(cx, [id].into_iter(), &receivers[0]) {
+                    " " span.holder { (holder) } "."
+                }
+            },
         }
         @if let Some(step) = cx.view.next_step(&[id], cx.now) {
             " Next: " (on_call::step(cx, &step)) "."
@@ -227,7 +215,12 @@ fn status_line(
 }
 
 /// Renders the action buttons. The most common next action is highlighted.
-fn actions(cx: Context<'_>, entry: &Entry, print: &str, ack: &Acknowledged<'_>) -> Markup {
+fn actions(
+    cx: Context<'_>,
+    (id, entry): (AlertId, &Entry),
+    print: &str,
+    ack: &Acknowledged<'_>,
+) -> Markup {
     let alert = &entry.alert;
     let runbook = alert.annotations.get("runbook_url").filter(|it| is_link(it));
     let graph = Some(&*alert.generator_url).filter(|it| is_link(it));
@@ -240,6 +233,7 @@ fn actions(cx: Context<'_>, entry: &Entry, print: &str, ack: &Acknowledged<'_>) 
             @if !is_over {
                 @let link = cx.link(acknowledge::PATH, &[("alert", print)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
+                (on_call::escalate_link(cx, &[id], &link))
                 button.only-script type="button" data-hush=(print) { "Silence 1h" }
                 a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
             }
@@ -281,13 +275,14 @@ fn receiver_list(
 ) -> Markup {
     let mut lines = Vec::new();
     for (group, muted, receiver) in receivers(cx, why) {
+        let duty = cx.view.duty((group, receiver), why.entry, cx.now);
         let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
             if *receiver == cx.view.config.tree.route(group.route).receiver
                 && cx.view.config.discards(receiver)
             {
-                lines.push((receiver, "to", "hush", html! { "has no integrations" }));
+                lines.push((receiver, duty, "to", "hush", html! { "has no integrations" }));
             } else if let Some(text) = coming_step(cx, (id, why.entry), receiver) {
-                lines.push((receiver, "to", "wait", text));
+                lines.push((receiver, duty, "to", "wait", text));
             }
             continue;
         };
@@ -320,7 +315,7 @@ fn receiver_list(
                 None => ("to", "hush", html! { "not notified, and no notification is forecast" }),
             },
             DeliveryStatus::Muted(_) => {
-                ("to", "hush", html! { "not notified: currently muted by " (muted.join(", ")) })
+                ("to", "hush", html! { "not notified: currently muted " (muting_intervals(muted)) })
             }
             DeliveryStatus::Notified(at) => (
                 "to",
@@ -333,8 +328,14 @@ fn receiver_list(
                 },
             ),
         };
-        lines.push((receiver, class, icon, text));
+        lines.push((receiver, duty, class, icon, text));
     }
+    // The line of a channel stands for the `on_call` receiver that selects it.
+    let selecting =
+        Vec::from_iter(lines.iter().filter_map(|it| it.1.as_ref()?.selected_by.clone()));
+    let has_integrations =
+        |name| cx.view.config.receiver(name).is_some_and(|it| !it.integrations.is_empty());
+    lines.retain(|it| !selecting.contains(it.0) || has_integrations(it.0));
     html! {
         @if lines.is_empty() {
             p { @if why.entry.alert.is_resolved(cx.now) {
@@ -342,14 +343,33 @@ fn receiver_list(
             } @else { "The alert is not in any notification group." } }
         }
         ul.know {
-            @for (receiver, class, name, text) in &lines {
+            @for (receiver, duty, class, name, text) in &lines {
+                @let reasons = reasons(cx, (id, why.entry), receiver, duty.as_ref());
                 li {
-                    span class=(*class) { (icon(name)) bdi { (short(receiver, 60)) } }
-                    span { (text) }
+                    span class=(*class) { (icon(name)) bdi { (people::name(receiver, duty.as_ref())) } }
+                    span { (text) @if !reasons.is_empty() { small { bdi { (reasons.join(", ")) } } } }
                 }
             }
         }
     }
+}
+
+/// Says why a receiver gets an alert, unless simply by its route.
+fn reasons(
+    cx: Context<'_>,
+    (id, entry): (AlertId, &Entry),
+    receiver: &str,
+    duty: Option<&Duty>,
+) -> Vec<String> {
+    let steps = cx.view.steps_to(receiver, (id, entry), cx.now);
+    let step = steps.iter().rfind(|it| it.due_at <= cx.now).or(steps.first());
+    let mut all = Vec::from_iter(step.and_then(|it| people::step_reason(cx, entry, it)));
+    if let Some(duty) = duty {
+        all.extend(people::takeover(duty, entry.alert.starts_at.at, &|at| cx.clock(at)));
+        all.extend(duty.selected_by.iter().map(|it| format!("selected by {}", short(it, 60))));
+        all.extend(duty.person.iter().map(|_| format!("via {}", short(receiver, 60))));
+    }
+    all
 }
 
 /// Returns the next notification of each receiver, and where the forecast ends if that is early.
@@ -363,11 +383,12 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
             (_, STEP_REASON) => STEP_REASON,
             _ => "notification",
         };
+        let who = people::paged_by(cx, &Arc::from(&*item.receiver), item.at);
         let text = match (item.failure(cx.view).is_some(), item.at <= cx.now.max(cx.view.at.wall)) {
-            (true, true) => format!("{}: the {kind} is being retried", item.receiver),
-            (true, false) => format!("{}: next attempt of the {kind}", item.receiver),
-            (false, true) => format!("{}: the {kind} is in progress", item.receiver),
-            (false, false) => format!("{}: {kind}, if nothing changes", item.receiver),
+            (true, true) => format!("{who}: the {kind} is being retried"),
+            (true, false) => format!("{who}: next attempt of the {kind}"),
+            (false, true) => format!("{who}: the {kind} is in progress"),
+            (false, false) => format!("{who}: {kind}, if nothing changes"),
         };
         steps.push(next(item.at.max(cx.now), text));
     }
@@ -414,9 +435,8 @@ fn steps(
         }
     }
     steps.push(Step { class: "now", ..Step::new(cx.now, "dot", String::new(), "Now".to_owned()) });
-    let known = history
-        .map(|history| history_steps(cx, history, &why.entry.alert.labels))
-        .unwrap_or_default();
+    let known =
+        history.map(|it| history_steps(cx, it, &why.entry.alert.labels)).unwrap_or_default();
     let mut seen = BTreeSet::new();
     for (record, word, detail) in cx.view.decisions(why) {
         let integration = record.what.integration();
@@ -436,12 +456,24 @@ fn steps(
     }
     if known.is_empty() {
         let alert = &why.entry.alert;
-        steps.push(fired(alert.starts_at.at, &alert.labels));
+        steps.push(timeline::fired(alert.starts_at.at, &alert.labels));
     }
     steps.extend(acknowledgement_steps(cx, why.entry));
+    let manual = cx.view.manual_escalations(why.entry, why.entry.alert.starts_at.at);
+    steps.extend(manual.iter().rev().take(STEPS_MAX / 2).map(|it| timeline::escalated(it)));
     steps.extend(known);
     steps.sort_by_key(|step| (core::cmp::Reverse(step.at), step.class != "next"));
     steps
+}
+
+/// Returns the last steps of an alert from history.
+fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) -> Vec<Step> {
+    let period = Timestamp::EPOCH..Timestamp::MAX;
+    let records = Records { cx, history, labels, period, clock: &|at| cx.clock(at) };
+    let mut steps = records.steps();
+    steps.extend(steps.first().map(|it| records.gaps(it.at, cx.now)).unwrap_or_default());
+    steps.sort_by_key(|it| it.at);
+    steps.split_off(steps.len().saturating_sub(STEPS_MAX))
 }
 
 /// Returns when the latest acknowledgements of an alert were made, and when they expired.
@@ -459,274 +491,9 @@ fn acknowledgement_steps(cx: Context<'_>, entry: &Entry) -> Vec<Step> {
                 String::new(),
             ));
         }
-        let what = format!("Acknowledged by {}", short(&it.created_by, 60));
-        let comment = Some(short(&it.comment, 200)).filter(|it| !it.is_empty());
-        let more = comment.map(|it| format!(": “{it}”")).unwrap_or_default();
-        steps.push(Step::new(it.starts_at, "ok", what, more));
+        steps.push(timeline::acknowledged(it));
     }
     steps
-}
-
-fn fired(at: Timestamp, labels: &Labels) -> Step {
-    let class = severity_of(labels);
-    let class = if class == "other" { "" } else { class };
-    let icon = if class.is_empty() { "other" } else { class };
-    Step { class, ..Step::new(at, icon, "Started firing".to_owned(), String::new()) }
-}
-
-/// Builds the timeline steps of an alert from history.
-fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) -> Vec<Step> {
-    let at = Timestamp::from_micros;
-    let mut steps: Vec<Step> = Vec::new();
-    let is_it = |id: u32| history.alerts[id as usize].0 == *labels;
-    for event in &history.events {
-        let now = at(event.at);
-        match event.what {
-            EventKind::Fires { alert, starts_at, is_known: false, .. }
-                if is_it(alert) && !history.is_update(event) =>
-            {
-                steps.push(fired(at(starts_at).min(now), labels));
-            }
-            EventKind::Ends { alert, ended_at, how }
-                if is_it(alert) && how != Resolution::Again =>
-            {
-                let more = match how {
-                    Resolution::Silent => ": its sender stopped refreshing it".to_owned(),
-                    _ => String::new(),
-                };
-                steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
-            }
-            EventKind::Told(index) => {
-                let sent = &history.told[index as usize];
-                let Some((_, has_ended)) =
-                    history.notified_alerts(sent).iter().find(|(id, _)| is_it(*id))
-                else {
-                    continue;
-                };
-                let receiver = history.text(sent.receiver);
-                let error = history.text(sent.error);
-                let error = mask_error(cx.actor, &error);
-                if !error.is_empty() {
-                    let what = format!("Delivery to {receiver} failed");
-                    // Consecutive failures are merged into one step.
-                    if let Some(last) = steps.last_mut().filter(|last| last.what == what) {
-                        last.at = now;
-                        last.more = " repeatedly".to_owned();
-                        last.detail = Some(error.into_owned());
-                        continue;
-                    }
-                    let detail = Some(error.into_owned());
-                    steps.push(Step {
-                        class: "critical",
-                        detail,
-                        ..Step::new(now, "bad", what, String::new())
-                    });
-                    continue;
-                }
-                let all = history.notified_alerts(sent).len();
-                let more = match (has_ended, &*history.text(sent.reason), all) {
-                    (true, ..) if sent.is_by_peer() => " of the resolution by a peer".to_owned(),
-                    (true, ..) => " of the resolution".to_owned(),
-                    _ if sent.is_by_peer() => " by a peer".to_owned(),
-                    (_, "repeat interval elapsed", _) => " again (repeat_interval)".to_owned(),
-                    (_, _, 1) if sent.attempts == 1 => " on the first attempt".to_owned(),
-                    (_, _, 1) => format!(" after {} attempts", sent.attempts),
-                    (_, _, count) => format!(" of {} in one notification", plural(count, "alert")),
-                };
-                steps.push(Step::new(now, "ok", format!("{receiver} was notified"), more));
-            }
-            EventKind::Silence(index, false) => {
-                let silence = &history.silences[index as usize];
-                if silence.matches(labels) && !notified::is_ack(silence) {
-                    steps.push(silenced(cx, now, silence));
-                } else if let Some(who) = acknowledged_by(silence, labels) {
-                    steps.push(Step::new(
-                        now,
-                        "ok",
-                        format!("Acknowledged by {who}"),
-                        String::new(),
-                    ));
-                }
-            }
-            _ => {}
-        }
-    }
-    // The acknowledgement itself gives the step for its timeout.
-    let changes = history.coverage_events(&HistoryFilter::default()).into_iter();
-    for it in changes.filter(|it| !it.is_timeout() && it.alerts.iter().copied().any(is_it)) {
-        let what = format!("The acknowledgement of {}", short(&it.created_by, 60));
-        let index = steps.partition_point(|step| step.at <= it.at);
-        steps.insert(index, Step::new(it.at, "info", what, format!(" {}", it.reason().1)));
-    }
-    let replies = history.ignored_replies(&HistoryFilter::default()).into_iter();
-    for it in replies.filter(|it| it.alerts.iter().copied().any(is_it)) {
-        let what = format!("A reply from {} acknowledged nothing", short(it.author(), 60));
-        let index = steps.partition_point(|step| step.at <= it.at);
-        steps.insert(index, Step::new(it.at, "info", what, format!(": {}", it.reason().1)));
-    }
-    let gaps = steps.first().map(|first| history.gaps(first.at, cx.now)).unwrap_or_default();
-    for gap in gaps {
-        let more = format!(" until {}: {}", cx.clock(gap.until), gap.cause.describe());
-        let index = steps.iter().position(|step| step.at > gap.from).unwrap_or(steps.len());
-        steps.insert(index, Step::new(gap.from, "info", "No history".to_owned(), more));
-    }
-    let from = steps.len().saturating_sub(STEPS_MAX);
-    steps.split_off(from)
-}
-
-/// Returns who acknowledged an alert, if `silence` is a new acknowledgement that matches it.
-fn acknowledged_by(silence: &Silence, labels: &Labels) -> Option<String> {
-    let set = silence.matcher_sets.first().filter(|_| notified::is_ack(silence))?;
-    let (own, others): (Vec<_>, Vec<_>) = set.iter().partition(|it| it.name() == "campana_on_it");
-    let is_set = silence.ends_at > silence.updated_at;
-    (is_set && others.iter().all(|it| it.matches(labels)))
-        .then(|| own.first().map(|it| it.value().to_owned()))?
-}
-
-fn silenced(cx: Context<'_>, now: Timestamp, silence: &Silence) -> Step {
-    let who = short(&silence.created_by, 60);
-    if silence.ends_at <= now {
-        return Step::new(now, "ring", "A silence expired".to_owned(), String::new());
-    }
-    let mut more = format!(" until {}", cx.clock(silence.ends_at));
-    if !silence.comment.is_empty() {
-        more += &format!(": “{}”", short(&silence.comment, 200));
-    }
-    Step::new(now, "hush", format!("Silenced by {who}"), more)
-}
-
-fn timeline(cx: Context<'_>, steps: Vec<Step>, is_current: bool) -> Markup {
-    html! {
-        ol.steps {
-            @for step in &steps {
-                li class=[(!step.class.is_empty()).then_some(step.class)] {
-                    (cx.time(step.at)) (icon(step.icon))
-                    div {
-                        @if !step.what.is_empty() { b { bdi { (step.what) } } }
-                        bdi { (step.more) }
-                        @if let Some(detail) = &step.detail {
-                            details { summary { "Error details" } code { (short(detail, 1000)) } }
-                        }
-                    }
-                }
-            }
-        }
-        @if is_current && !cx.has_history {
-            p.soft { "History is disabled, so only recent events since the server started are \
-                shown." }
-        }
-    }
-}
-
-fn labels(cx: Context<'_>, labels: &Labels) -> Markup {
-    html! {
-        section.card aria-labelledby="labels" {
-            h2 #labels { "Labels" }
-            dl.facts {
-                @for (name, value) in labels.iter() {
-                    @let filter = equals(name, value);
-                    dt { bdi { (name) } }
-                    dd {
-                        @if filter.len() <= CHIP_LINK_MAX {
-                            a href=(cx.link("/", &[("filter", &filter)])) { bdi { (value) } }
-                        } @else { bdi { (value) } }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn annotations(annotations: &Labels) -> Markup {
-    html! {
-        @if !annotations.is_empty() {
-            section.card aria-labelledby="notes" {
-                h2 #notes { "Annotations" }
-                dl.facts {
-                    @for (name, value) in annotations.iter() {
-                        dt { bdi { (name) } } dd { bdi { (linked(value)) } }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// Names the period that ends now: `Last 24 hours`, `Last 7 days`.
-fn last(days: u32) -> String {
-    if days == 1 { "Last 24 hours".to_owned() } else { format!("Last {days} days") }
-}
-
-/// Shows when the alert fired in recent days. The script loads this section after the page.
-fn last_days(
-    cx: Context<'_>,
-    print: &str,
-    labels: &Labels,
-    history: Option<&RecordedHistory>,
-    days: Option<u32>,
-) -> Markup {
-    let link = cx.link(&format!("/alerts/{print}"), &[("days", "7")]);
-    let filter = all_equal(labels);
-    html! {
-        @if cx.has_history {
-            section.card #days aria-labelledby="before" {
-                h2 #before { (last(days.unwrap_or(7))) }
-                @if let Some(history) = history { (super::history::problem_list(history)) }
-                @match history.zip(days) {
-                    None => p { a href=(link) data-days { "Show when it fired" } },
-                    Some((history, days)) => (week(cx, history, days)),
-                }
-                @if filter.len() <= CHIP_LINK_MAX {
-                    p {
-                        small {
-                            a
-                                href=(cx.link("/history", &[("filter", &filter), ("range", "week")])) {
-                                "History"
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn week(cx: Context<'_>, history: &RecordedHistory, days: u32) -> Markup {
-    let span = Duration::from_secs(u64::from(days) * 86_400);
-    let from = cx.now - span;
-    let history_filter =
-        HistoryFilter { since: from, limit: usize::MAX, ..HistoryFilter::default() };
-    let at = Timestamp::from_micros;
-    let fired: Vec<(Timestamp, Timestamp)> = history
-        .problems(&history_filter)
-        .iter()
-        .map(|it| (at(it.starts_at), it.ended_at.map_or(cx.now, at)))
-        .collect();
-    let position = |at: Timestamp| at.since(from).as_secs_f64() / span.as_secs_f64() * 100.0;
-    let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
-    let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
-    let text = match fired.len() {
-        0 => "History has no record of this alert firing in this period.".to_owned(),
-        1 => format!("Fired once, for {}.", long(all)),
-        count => format!("Fired {count} times, for {} on average.", long(mean)),
-    };
-    html! {
-        figure {
-            svg.t.week role="img" aria-label=(text) {
-                rect.night width="100%" height="20" {}
-                @for (begin, end) in fired.iter().take(500) {
-                    @let x = position((*begin).max(from));
-                    rect.crit x=(format!("{x:.2}%"))
-                        width=(format!("{:.2}%", (position(*end) - x).max(0.8)))
-                        height="20" {}
-                }
-                text x="0" y="36" { (brief(span)) " ago" }
-                text x="100%" y="36" text-anchor="end" { "now" }
-            }
-        }
-        p { small { (text) } }
-        (super::history::gap_list(cx, &history.gaps(from, cx.now)))
-    }
 }
 
 /// Describes how a route groups alerts.
@@ -793,82 +560,4 @@ fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
         here = route.parent.map(|id| cx.view.config.tree.route(id));
     }
     all
-}
-
-/// Renders an alert that is no longer in memory from history, or a 404 page.
-fn from_history(
-    cx: Context<'_>,
-    fingerprint: &str,
-    history: Option<&RecordedHistory>,
-    days: Option<u32>,
-) -> Rendered {
-    let wanted = u64::from_str_radix(fingerprint, 16).ok();
-    let found = history.and_then(|history| {
-        let all = history.alerts.iter().zip(0..);
-        let mut same = all.filter(|((labels, _), _)| Some(labels.fingerprint().0) == wanted);
-        same.next().map(|((labels, _), id)| (history, labels, id))
-    });
-    let Some((history, known, id)) = found else {
-        let main = html! {
-            h1 { "Alert not found" }
-            p { "There is no alert " code { (fingerprint) } " now"
-                @if cx.has_history {
-                    ", and none in the history of the " (last(days.unwrap_or(1)).to_lowercase())
-                }
-                "." }
-            @if let Some(history) = history { (super::history::problem_list(history)) }
-            @if cx.has_history && days.is_none() {
-                p { a href=(cx.link(&format!("/alerts/{fingerprint}"), &[("days", "14")])) {
-                    "Search the last 14 days"
-                } }
-            }
-            p { a href=(cx.link("/", &[])) { "All alerts" } }
-        };
-        return Rendered::html(
-            404,
-            layout::frame(cx, Head::new(Tab::Alerts, "Alert not found"), &main),
-        );
-    };
-    let history_filter = HistoryFilter { limit: 1, ..HistoryFilter::default() };
-    let problem = history.problems(&history_filter).into_iter().find(|it| it.alert == id);
-    let at = Timestamp::from_micros;
-    let words = problem.as_ref().map_or_else(Labels::empty, |it| history.annotation_set(it.words));
-    let over = Alert {
-        labels: known.clone(),
-        annotations: words,
-        generator_url: "".into(),
-        starts_at: Stamp::utc(problem.as_ref().map_or(cx.now, |it| at(it.starts_at))),
-        ends_at: Stamp::utc(problem.as_ref().and_then(|it| it.ended_at).map_or(cx.now, at)),
-        updated_at: cx.now,
-        timeout: false,
-    };
-    let title = title_of(&over.labels, &over.annotations);
-    let mut steps = history_steps(cx, history, known);
-    steps.sort_by_key(|step| core::cmp::Reverse(step.at));
-    let main = html! {
-        (crumbs(cx, known))
-        div.lead {
-            h1 { bdi { (short(&title, ANNOTATION_TEXT_MAX)) } }
-            p.verdict { (labelled_icon("ok", "resolved")) span {
-                "Resolved at " (cx.time(over.ends_at.at)) " after "
-                (long(over.ends_at.at.since(over.starts_at.at)))
-                span.soft title=(exact(over.starts_at.at)) { ". Shown from history." }
-            } }
-        }
-        div.split {
-            div {
-                section.card aria-labelledby="what" {
-                    h2 #what { "Timeline" }
-                    (timeline(cx, steps, false))
-                }
-            }
-            div {
-                (labels(cx, known))
-                (annotations(&over.annotations))
-                (last_days(cx, fingerprint, known, Some(history), days))
-                (routing(cx, known))
-            }
-        }
-    };
-    Rendered::html(200, layout::frame(cx, Head::new(Tab::Alerts, &short(&title, 80)), &main))
 }

@@ -2,6 +2,7 @@
 
 use alloc::{
     borrow::ToOwned,
+    collections::BTreeSet,
     format,
     string::{String, ToString as _},
     vec::Vec,
@@ -15,24 +16,26 @@ use super::{
     filter::Filters,
     formatting::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
-        plural, short,
+        of_total, plural, short,
     },
-    layout::{self, Head, Tab, errors, icon, keep, severity_icon},
+    layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
     notified::{self, Ack, ReceiverStatus},
-    on_call::Acknowledged,
+    on_call::{Acknowledged, escalate_link},
     paging::{PAGE_ALERTS_MAX, Part},
+    people,
     problems::{
         Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
-        location_labels, short_name,
     },
     row_silence::{RowSilence, Search},
-    warnings,
+    subjects, warnings,
 };
 use crate::{
     alert::Entry,
+    id::AlertId,
     label::{Labels, Regex},
     notify::data::quote_meta,
+    template::subjects_of,
     time::Timestamp,
     view::{AlertFilter, Scratch},
 };
@@ -87,7 +90,7 @@ const ORDERS: [(Order, &str, &str); 3] = [
 
 impl Choice {
     /// Parses the query parameters, including the spellings of existing links.
-    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
+    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, mut filters: Vec<String>) -> Self {
         let flag = |name: &str, default: bool| {
             last(name).map_or(default, |value| !value.eq_ignore_ascii_case("false"))
         };
@@ -111,6 +114,8 @@ impl Choice {
             flag("muted", false),
         ];
         let state = last("state");
+        let answered = state.as_ref().filter(|it| it.ends_with("acknowledged"));
+        filters.extend(answered.map(|it| format!("@state={it}")));
         let tab = TABS.iter().find(|(_, word, _)| Some(*word) == state.as_deref());
         let states = match (tab, flags) {
             (Some((states, ..)), _) => *states,
@@ -251,6 +256,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     }
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
+    filters.identify(cx.user());
     let (receiver, receiver_error) = match &*choice.receiver {
         "" => (None, None),
         text => match Regex::anchored(text) {
@@ -280,6 +286,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
             }
         }
         (tabs(&data, &gathered))
+        (shortcuts(&data))
         (list(&data, &mut gathered))
     };
     let head = Head {
@@ -420,6 +427,29 @@ fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
     }
 }
 
+/// Renders the links that add or remove the filters of a responder.
+fn shortcuts(data: &ListData<'_>) -> Markup {
+    let ListData { cx, choice, filters, .. } = data;
+    let own = [choice.view_pairs(), choice.state_pairs()].concat();
+    let toggle = |filter: &str, label: &str| {
+        let at = filters.shown.iter().position(|it| it == filter);
+        let more = at.is_none().then_some(("filter", filter));
+        html! {
+            a.btn href=(data.link_of(&own, at, more.as_slice())) aria-current=[at.map(|_| "true")] {
+                (label)
+            }
+        }
+    };
+    html! { @if !cx.view.alerts.is_empty() {
+        nav.pickone #shortcuts aria-label="Responder filters" {
+            (toggle("@state=unacknowledged", "Unacknowledged"))
+            @if cx.user().is_some() { (toggle("@mine", "Mine")) } @else {
+                button.only-script type="button" data-mine { "Mine" }
+            }
+        }
+    } }
+}
+
 fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
     let ListData { cx, choice, .. } = data;
     if !choice.open.is_empty() {
@@ -489,14 +519,12 @@ fn rows_of(
     problems: &mut [Problem<'_>],
     is_open: bool,
 ) -> Vec<(usize, Markup)> {
-    let alerts: Vec<&[crate::id::AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
+    let alerts: Vec<&[AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
     let to = notified::receiver_statuses(data.cx, &alerts);
     let shared: Vec<Labels> = problems.iter().map(|it| it.shared(data.cx.view)).collect();
-    let heads: Vec<Markup> = problems
-        .iter()
-        .zip(&to)
-        .zip(&shared)
-        .map(|((problem, to), shared)| summary(data, problem, to, shared))
+    let subjects = row_subjects(data.cx, problems, &shared);
+    let heads: Vec<Markup> = (problems.iter().zip(&to).zip(shared.iter().zip(&subjects)))
+        .map(|((problem, to), (shared, subject))| summary(data, problem, to, shared, subject))
         .collect();
     let silences = data.silences(problems);
     let controls: Vec<Controls> = (problems.iter().zip(&shared).zip(&silences))
@@ -517,9 +545,7 @@ fn rows_of(
         let room = problem.alerts.len().min(most).min(alerts_left);
         problem.sort(data.cx.view, room);
         let mut shown = Vec::new();
-        for id in &problem.alerts[..room] {
-            let Some(entry) = data.cx.view.alerts.get(id.0) else { continue };
-            let line = line(data, entry, shared);
+        for line in lines(data, problem, &problem.alerts[..room], shared) {
             if line.0.len() > bytes_left {
                 // The remaining alerts are behind a link, so that the list has no gaps.
                 alerts_left = shown.len();
@@ -558,14 +584,11 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
     problem.sort(data.cx.view, part.end());
     let to = notified::receiver_statuses(data.cx, &[&problem.alerts]);
     let shared = problem.shared(data.cx.view);
-    let head = summary(data, problem, &to[0], &shared);
-    let lines = html! {
-        @for id in part.of(&problem.alerts) {
-            @if let Some(entry) = data.cx.view.alerts.get(id.0) {
-                (line(data, entry, &shared))
-            }
-        }
-    };
+    let subjects =
+        row_subjects(data.cx, core::slice::from_ref(problem), core::slice::from_ref(&shared));
+    let head = summary(data, problem, &to[0], &shared, &subjects[0]);
+    let lines =
+        html! { @for it in lines(data, problem, part.of(&problem.alerts), &shared) { (it) } };
     let id = problem.id(data.cx.view);
     let silences = data.silences(core::slice::from_ref(problem));
     let controls = controls(data, problem, &shared, &silences[0]);
@@ -626,6 +649,7 @@ fn controls(
     let buttons = html! {
         @if let Some(runbook) = runbook { (external_link(runbook, &html! { "Runbook" }, "btn")) }
         (data.acknowledged(problem).buttons(cx, &alerts, &acknowledge, false))
+        (escalate_link(cx, &problem.alerts, &acknowledge))
         // If the matchers are too long for a URL, the alert is silenced from its own page.
         @if let Some(pair) = prefill {
             a.btn href=(cx.link("/silences/new", &[pair])) { "Silence…" }
@@ -650,65 +674,91 @@ fn name(data: &ListData<'_>, problem: &Problem<'_>, shared: &Labels) -> String {
     }
 }
 
+/// Returns the subject of each row. `shared` has the labels that the alerts of each row share.
+fn row_subjects(cx: Context<'_>, problems: &[Problem<'_>], shared: &[Labels]) -> Vec<String> {
+    let common = problems.iter().zip(shared).map(|(problem, shared)| {
+        let worst = cx.view.alerts.get(problem.worst.0).map_or(shared, |it| &it.alert.labels);
+        subjects::common(shared, worst, &problem.labels)
+    });
+    subjects::of_rows(&Vec::from_iter(&Vec::from_iter(common)))
+}
+
 fn summary(
     data: &ListData<'_>,
     problem: &Problem<'_>,
     to: &[ReceiverStatus],
     shared: &Labels,
+    subject: &str,
 ) -> Markup {
     let cx = data.cx;
-    let worst = cx.view.alerts.get(problem.worst.0);
-    let text = worst.and_then(|entry| headline(&entry.alert.annotations));
+    let text_of = |id: &AlertId| Some(headline(&cx.view.alerts.get(id.0)?.alert.annotations)?.1);
+    let text = text_of(&problem.worst);
     let count = problem.alerts.len();
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
+    let holder = people::holder(cx, [problem.worst].iter().chain(&problem.alerts).copied(), to);
+    let next = cx.view.next_step(&problem.alerts, cx.now);
     html! {
         summary {
             (severity_icon(SEVERITIES[problem.rank]))
             span.what {
-                span {
+                span.title {
                     span.name { bdi { (name(data, problem, shared)) } }
+                    @if !subject.is_empty() { " " bdi.subject { (subject) } }
                     @if count > 1 { span.tag { (count) " " span.word { "alerts" } } }
                     @if let Some(route) = group { span.tag { "for " bdi { (route.receiver) } } }
                 }
-                @if let Some((_, text)) = text {
-                    span.sum { bdi { (short(text.trim(), 200)) } }
+                @if let Some(first) = text {
+                    span.sum {
+                        @if problem.alerts.iter().any(|id| text_of(id) != text) {
+                            span.soft { "Such as: " }
+                        }
+                        bdi { (short(first.trim(), 200)) }
+                    }
                 }
-                (data.acknowledged(problem).line(cx, &problem.alerts))
-            }
-            span.where {
-                @for (name, value) in location_labels(cx.view, shared, 2) {
-                    span { i { (short(name, 40)) } " " bdi { (short(value, 60)) } }
-                }
+                (data.acknowledged(problem).line(cx, holder, next.as_ref()))
             }
             span.tos {
-                @match worst.filter(|_| data.choice.states != States::Firing) {
-                    Some(entry) => (suppression(data, entry, to)),
-                    None => (notified::show(cx, to)),
-                }
+                @if problem.suppressed != (0, 0) { (suppression(cx, problem)) }
+                @if problem.suppressed.0 + problem.suppressed.1 < count { (notified::show(cx, to)) }
             }
             (age(cx, problem.since))
         }
     }
 }
 
-/// Shows why an alert is suppressed or, if it is not, which receivers were notified.
-fn suppression(data: &ListData<'_>, entry: &Entry, to: &[ReceiverStatus]) -> Markup {
-    let cx = data.cx;
-    let muting = cx.view.muting(entry, cx.now, &mut Scratch::default());
-    let silence = muting.silenced_by.first().and_then(|id| cx.view.silences.get(&id.0));
-    let source = muting.inhibited_by.and_then(|id| cx.view.alerts.get(id.0));
+/// Shows how many alerts of a row are suppressed. It names a cause only if that applies to them all.
+fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
+    let ((silenced, inhibited), total) = (problem.suppressed, problem.alerts.len());
+    let (entries, mut scratch) = (cx.entries(&problem.alerts), Scratch::default());
+    let examined = entries.iter().take(PAGE_ALERTS_MAX);
+    let mutings = Vec::from_iter(examined.map(|it| cx.view.muting(it, cx.now, &mut scratch)));
+    let covers = |matches: &dyn Fn(&Labels) -> bool| {
+        entries.iter().filter(|it| matches(&it.alert.labels)).count() >= silenced
+    };
+    let silence = mutings.iter().find_map(|it| cx.view.silences.get(&it.silenced_by.first()?.0));
+    let window = mutings.iter().find_map(|it| maintenance::muting(cx, it));
+    let sources = mutings.iter().filter_map(|it| cx.view.alerts.get(it.inhibited_by?.0));
+    let sources = BTreeSet::from_iter(sources.map(|it| subjects::name_of(&it.alert.labels)));
+    let source = sources.first().filter(|_| sources.len() == 1 && total <= PAGE_ALERTS_MAX);
+    let part = |count| of_total(count, total).map(|it| it + " ").unwrap_or_default();
     html! {
-        @if let Some(silence) = silence {
+        @if let Some(silence) = silence.filter(|it| covers(&|labels| it.matches(labels))) {
             span.to title=(short(&silence.comment, 200)) {
-                (icon("hush")) "by " bdi { (short(&silence.created_by, 40)) }
+                (labelled_icon("hush", "silenced"))
+                (part(silenced)) "by " bdi { (short(&silence.created_by, 40)) }
             }
             span.to { "until " (cx.time(silence.ends_at)) }
-        } @else if let Some(window) = maintenance::muting(cx, &muting) {
+        } @else if let Some(window) = window.filter(|it| {
+            silenced == total && covers(&|labels| it.matchers.matches(labels))
+        }) {
             (maintenance::brief(cx, window))
-        } @else if let Some(source) = source {
-            span.to { "inhibited by" }
-            span.to { bdi { (source.alert.labels.get("alertname").unwrap_or("another alert")) } }
-        } @else { (notified::show(cx, to)) }
+        } @else if silenced > 0 {
+            span.to { (icon("hush")) (part(silenced)) "silenced" }
+        }
+        @if inhibited > 0 {
+            span.to { (part(inhibited)) "inhibited" @if source.is_some() { " by" } }
+            @if let Some(name) = source { span.to { bdi { (name) } } }
+        }
     }
 }
 
@@ -716,16 +766,29 @@ fn age(cx: Context<'_>, since: Timestamp) -> Markup {
     html! { span.age { b { (cx.age(since)) } (cx.brief_time(since)) } }
 }
 
-/// Shows one alert of a problem.
-fn line(data: &ListData<'_>, entry: &Entry, shared: &Labels) -> Markup {
-    let cx = data.cx;
+/// Shows some alerts of a problem, without the labels that they all have.
+fn lines(
+    data: &ListData<'_>,
+    problem: &Problem<'_>,
+    ids: &[AlertId],
+    shared: &Labels,
+) -> Vec<Markup> {
+    let (entries, is_alone) = (data.cx.entries(ids), problem.alerts.len() == 1);
+    let labels = Vec::from_iter(entries.iter().map(|it| &it.alert.labels));
+    let omitted = |name: &str| shared.get(name).is_some() && (!is_alone || name == "alertname");
+    let subjects = subjects_of(&labels, &omitted);
+    entries.iter().zip(subjects).map(|(entry, subject)| line(data.cx, entry, subject)).collect()
+}
+
+fn line(cx: Context<'_>, entry: &Entry, subject: String) -> Markup {
     let alert = &entry.alert;
+    let subject = if subject.is_empty() { subjects::name_of(&alert.labels) } else { subject };
     let print = entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
     html! {
         li data-alert=(print) {
             a href=(cx.link(&format!("/alerts/{print}"), &[])) {
-                bdi { (short(&short_name(&alert.labels, shared), CHIP_TEXT_MAX)) }
+                bdi { (subject) }
             }
             span { @if let Some((_, text)) = text { bdi { (short(text, ANNOTATION_TEXT_MAX)) } } }
             button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }

@@ -13,7 +13,7 @@ use thiserror::Error;
 use crate::{
     id::AlertId,
     label::{
-        Labels, Matcher, Mode, contains_ignore_case, lookalike,
+        Labels, Matcher, Mode, Op, contains_ignore_case, lookalike,
         parse::{self, ParseError},
     },
     time::{
@@ -46,6 +46,10 @@ enum AtFilter {
     State { is: bool, state: String },
     /// `@receiver=team`, with a matcher for the name.
     Receiver(Matcher),
+    /// `@person=eli`
+    Person { is: bool, name: String },
+    /// `@mine`, until the user is [known](Filters::identify).
+    Mine,
     /// `@fingerprint=...`
     Fingerprint(Matcher),
 }
@@ -66,8 +70,14 @@ enum FilterError {
     Empty,
     #[error("unknown state; valid states are {}", STATES.join(", "))]
     UnknownState,
-    #[error("unknown filter @{0}; valid filters are @age, @state, @receiver and @fingerprint")]
+    #[error(
+        "unknown filter @{0}; valid filters are @age, @state, @person, @mine, @receiver and @fingerprint"
+    )]
     UnknownName(String),
+    #[error("expected a name, such as @person=ann")]
+    PersonPattern,
+    #[error("you are not signed in; use the button Mine, or @person=NAME")]
+    Anonymous,
 }
 
 impl Filters {
@@ -156,6 +166,20 @@ impl Filters {
         self.errors.extend(one.errors);
     }
 
+    /// Makes `@mine` select the alerts of the signed-in user. Without one, it is an error.
+    pub(super) fn identify(&mut self, user: Option<&str>) {
+        let Some(at) = self.at_filters.iter().position(|it| matches!(it, AtFilter::Mine)) else {
+            return;
+        };
+        if let Some(name) = user {
+            self.at_filters[at] = AtFilter::Person { is: true, name: name.into() };
+        } else {
+            self.at_filters.remove(at);
+            self.shown.retain(|it| it != "@mine");
+            self.errors.push(("@mine".into(), FilterError::Anonymous.to_string()));
+        }
+    }
+
     /// Returns whether every search word occurs in an alert's labels or annotations.
     pub(super) fn finds(&self, labels: &Labels, annotations: &Labels) -> bool {
         self.words.iter().all(|word| holds(labels, word) || holds(annotations, word))
@@ -194,6 +218,8 @@ impl Filters {
                         "suppressed" => seen.is_muted() || muted,
                         "silenced" => seen.is_silenced,
                         "inhibited" => seen.is_inhibited,
+                        "acknowledged" => view.acknowledgement(entry, now).is_some(),
+                        "unacknowledged" => view.acknowledgement(entry, now).is_none(),
                         _ => muted,
                     };
                     holds == *is
@@ -206,6 +232,8 @@ impl Filters {
                     });
                     receivers.any(|receiver| matcher.matches_value(receiver.as_bytes()))
                 }
+                AtFilter::Person { is, name } => view.belongs_to(name, id, entry, now) == *is,
+                AtFilter::Mine => false,
                 AtFilter::Fingerprint(matcher) => {
                     matcher.matches_value(entry.fingerprint.to_string().as_bytes())
                 }
@@ -235,14 +263,15 @@ fn tokens(typed: &str) -> Vec<&str> {
     all
 }
 
-/// Converts `state=silenced` or `receiver=team` to an `@` filter if the value is a known state or
-/// receiver. Otherwise it is a label matcher.
+/// Converts `state=silenced`, `person=eli` or `receiver=team` to an `@` filter if the value is
+/// known. Otherwise it is a label matcher.
 fn as_at_filter(view: &View, text: &str) -> Option<String> {
     let at = text.find(['=', '!'])?;
     let (name, rest) = text.split_at(at);
     let value = rest.trim_start_matches(['=', '!', '~']).trim_end_matches(',').trim_matches('"');
     let is_known = match name {
         "state" => STATES.contains(&value),
+        "person" => view.config.extensions().schedules.person(value).is_some(),
         "receiver" => view.config.receivers.iter().any(|receiver| *receiver.name == *value),
         _ => false,
     };
@@ -255,7 +284,8 @@ fn holds(texts: &Labels, word: &str) -> bool {
 }
 
 /// The valid values of `@state`.
-const STATES: [&str; 5] = ["active", "suppressed", "silenced", "inhibited", "muted"];
+const STATES: [&str; 7] =
+    ["active", "suppressed", "silenced", "inhibited", "muted", "acknowledged", "unacknowledged"];
 
 /// Parses matchers leniently, because existing links may omit braces or have trailing commas.
 fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, FilterError> {
@@ -282,12 +312,20 @@ fn parse_at_filter(text: &str) -> Result<AtFilter, FilterError> {
         let than = duration::parse_prometheus(span.trim()).map_err(FilterError::Age)?;
         return Ok(AtFilter::Age { older, than });
     }
+    if text == "mine" {
+        return Ok(AtFilter::Mine);
+    }
     // The names after `@` are valid label names, so the matcher parser can read them.
     let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
         return Err(FilterError::Empty);
     };
     match matcher.name() {
         "receiver" => Ok(AtFilter::Receiver(matcher)),
+        "person" if matches!(matcher.op(), Op::Equal | Op::NotEqual) => Ok(AtFilter::Person {
+            is: matcher.op().is_positive(),
+            name: matcher.value().to_owned(),
+        }),
+        "person" => Err(FilterError::PersonPattern),
         "fingerprint" => Ok(AtFilter::Fingerprint(matcher)),
         "state" if STATES.contains(&matcher.value()) => Ok(AtFilter::State {
             is: matcher.op().is_positive(),

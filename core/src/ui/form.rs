@@ -19,10 +19,9 @@ use super::{
     formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, datetime_local, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
     notified,
-    paging::PREVIEW_ALERTS_MAX,
-    problems::{GroupingLabels, short_name, worst_first},
+    problems::GroupingLabels,
     rendered::Rendered,
-    seen,
+    seen, subjects,
 };
 use crate::{
     access::Permission,
@@ -521,7 +520,6 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             && cx.view.acknowledgement(entry, cx.now).is_none()
     });
     let unacked = unacked.count();
-    let shown = worst_first(affected.to_vec());
     let count = affected.len();
     html! {
         section.card aria-live="polite" aria-labelledby="hit" {
@@ -532,30 +530,7 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             @if count == 0 && is_now {
                 p.soft { "It also applies to matching alerts that fire later." }
             }
-            ul.hitlist {
-                @for entry in shown.iter().take(PREVIEW_ALERTS_MAX) {
-                    @let labels = &entry.alert.labels;
-                    @let name = labels.get("alertname").unwrap_or("no name");
-                    li {
-                        (severity_icon(severity_of(labels)))
-                        span {
-                            a href=(cx.link(&format!("/alerts/{}", entry.fingerprint), &[])) {
-                                b { bdi { (short(name, CHIP_TEXT_MAX)) } }
-                            }
-                            small {
-                                bdi {
-                                    (short(&short_name(
-                                        labels,
-                                        &Labels::from_pairs([("alertname", name)]),
-                                    ), 80))
-                                }
-                                " · " (cx.age(entry.alert.starts_at.at))
-                            }
-                        }
-                    }
-                }
-            }
-            (layout::and_more(count.saturating_sub(PREVIEW_ALERTS_MAX), "alert"))
+            (subjects::list(cx, affected, |_| html! {}))
             p.soft #before hidden {}
             @if is_now && count > MANY_ALERTS {
                 p.warnline {

@@ -225,6 +225,21 @@ pub(super) fn grouped(number: usize) -> String {
     out
 }
 
+/// Returns `2 of 5`, unless the count is the total.
+pub(super) fn of_total(count: usize, total: usize) -> Option<String> {
+    (count < total).then(|| format!("{} of {}", grouped(count), grouped(total)))
+}
+
+/// Says how time intervals mute a route. An active interval that does not apply has the prefix
+/// `not`.
+pub(super) fn muting_intervals(names: &[String]) -> String {
+    let outside =
+        Vec::from_iter(names.iter().filter_map(|it| Some(it.strip_prefix("not ")?.into())));
+    let inside = Vec::from_iter(names.iter().filter(|it| !it.starts_with("not ")).cloned());
+    let parts = [("outside", outside), ("by", inside)].into_iter().filter(|it| !it.1.is_empty());
+    and(&Vec::from_iter(parts.map(|(word, names)| format!("{word} {}", and(&names)))))
+}
+
 /// Joins names: `a`, `a and b`, `a, b and c`.
 pub(super) fn and(names: &[String]) -> String {
     match names {

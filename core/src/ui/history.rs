@@ -1,6 +1,7 @@
 //! The history page: alerts and notifications over time, and the noise report.
 
 mod chart;
+mod firings;
 pub(crate) mod lanes;
 mod noise;
 
@@ -11,13 +12,16 @@ use maud::{Markup, html};
 
 use self::{chart::SHAPES, lanes::Selection};
 use super::{
+    alert_parts::{gap_list, problem_list},
     context::{Context, filters},
     filter::Filters,
     formatting::{CHIP_TEXT_MAX, datetime_local, grouped, short},
     layout::{self, Head, Tab, errors, icon, keep},
+    rendered::Rendered,
 };
 use crate::{
-    history::{Gap, HistoryFilter, RecordedHistory, StoredHistory},
+    history::{HistoryFilter, StoredHistory},
+    template::LinkStamp,
     time::{
         Timestamp,
         civil::{Civil, date_of, day_number},
@@ -26,9 +30,6 @@ use crate::{
     view::noise::needed_since,
 };
 
-/// The maximum number of gaps that a page lists.
-const GAPS_MAX: usize = 5;
-
 /// The query parameters of the history page.
 #[derive(Clone, Debug)]
 pub struct Choice {
@@ -36,6 +37,8 @@ pub struct Choice {
     typed: String,
     range: Range,
     receiver: String,
+    /// Set if single firings are listed.
+    firings: Option<firings::Choice>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -46,6 +49,8 @@ enum Range {
     Week,
     /// A custom range, as the values of two `datetime-local` inputs.
     Own(String, String),
+    /// The minutes around the notification of an acknowledge link.
+    Around(Timestamp),
 }
 
 /// The preset ranges.
@@ -61,13 +66,16 @@ impl Choice {
         let word = last("range").unwrap_or_default();
         let known = RANGES.iter().find(|(_, name, _)| *name == word);
         let own = last("from").filter(|from| !from.is_empty()).zip(last("to"));
-        let range = match (known, own) {
-            (Some((range, ..)), _) => range.clone(),
-            (None, Some((from, to))) => Range::Own(from, to),
-            (None, None) => Range::Day,
+        let stamp = last(LinkStamp::PARAMETER).and_then(|it| LinkStamp::parse(&it));
+        let range = match (stamp, known, own) {
+            (Some(stamp), ..) => Range::Around(stamp.sent_at),
+            (_, Some((range, ..)), _) => range.clone(),
+            (_, None, Some((from, to))) => Range::Own(from, to),
+            (_, None, None) => Range::Day,
         };
         let typed = last("q").unwrap_or_default();
-        Self { filters, typed, range, receiver: last("receiver").unwrap_or_default() }
+        let receiver = last("receiver").unwrap_or_default();
+        Self { filters, typed, range, receiver, firings: firings::Choice::read(last) }
     }
 
     /// Returns the selected period for a user whose UTC offset is `offset` minutes.
@@ -75,6 +83,10 @@ impl Choice {
         match &self.range {
             Range::Day => (now - Duration::from_secs(86_400), now),
             Range::Week => (now - Duration::from_secs(7 * 86_400), now),
+            Range::Around(at) => {
+                let until = (*at + Duration::from_secs(2)).min(now);
+                (until - Duration::from_secs(600), until)
+            }
             Range::Night => {
                 let here = Civil::at(now, offset);
                 let today = day_number(here.year, here.month, here.day);
@@ -132,7 +144,7 @@ impl Choice {
 }
 
 /// Renders the page.
-pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Markup {
+pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Rendered {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
     if !cx.has_history {
@@ -143,7 +155,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
                 " or " code { "--history.size-max" } " is 0."
             }
         };
-        return layout::frame(cx, Head::new(Tab::History, "History"), &main);
+        return Rendered::html(200, layout::frame(cx, Head::new(Tab::History, "History"), &main));
     }
     let (since, until) = choice.span(cx.now, cx.offset);
     let history_filter = HistoryFilter {
@@ -153,6 +165,16 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         limit: usize::MAX,
         ..HistoryFilter::default()
     };
+    let own = [choice.pairs(&filters, &words), choice.range_pairs()].concat();
+    if let Some(list) = &choice.firings {
+        return firings::page(
+            cx,
+            list,
+            stored,
+            (&history_filter, &filters, &choice.receiver),
+            &own,
+        );
+    }
     let history = stored.read(&history_filter);
     let selection = Selection::new(&history, &history_filter, &filters, &choice.receiver);
     let (lanes, totals) = (selection.lanes(cx), selection.totals(cx));
@@ -161,7 +183,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         Range::Night => "Last night",
         Range::Day => "The last 24 hours",
         Range::Week => "The last 7 days",
-        Range::Own(..) => "History",
+        Range::Own(..) | Range::Around(_) => "History",
     };
     let main = html! {
         div.line {
@@ -188,31 +210,12 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
                 div.empty { p { b { "No alert is recorded in this period." } } }
             }
         } @else {
-            (chart::chart(cx, &lanes, &gaps, (since, until)))
             (key(cx, choice, &filters, &words, &lanes.receivers))
+            (chart::chart(cx, &lanes, &gaps, (since, until), &own))
         }
         (noise::section(cx, &selection.report(cx), &choice.receiver))
     };
-    layout::frame(cx, Head::new(Tab::History, title), &main)
-}
-
-/// Lists the reasons why some history was not read.
-pub(super) fn problem_list(history: &RecordedHistory) -> Markup {
-    html! { @for problem in &history.problems { p.error role="alert" { (problem) } } }
-}
-
-/// Lists the latest of the periods without history.
-pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Markup {
-    let earlier = gaps.len().saturating_sub(GAPS_MAX);
-    html! {
-        @for gap in &gaps[earlier..] {
-            p.soft {
-                "No history from " (cx.time(gap.from)) " to " (cx.time(gap.until)) ": "
-                (gap.cause.describe()) "."
-            }
-        }
-        (layout::and_more(earlier, "gap"))
-    }
+    Rendered::html(200, layout::frame(cx, Head::new(Tab::History, title), &main))
 }
 
 fn ranges(

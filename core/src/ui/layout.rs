@@ -118,6 +118,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" data-prefix=(cx.about.prefix) data-now=(utc_millis(cx.now))
+            data-offset=(cx.offset)
             data-history[cx.has_history] data-user=[cx.user()] {
             head {
                 meta charset="utf-8";
@@ -180,7 +181,7 @@ fn footer(cx: Context<'_>) -> Markup {
                 "Shortcuts " kbd { "?" }
             }
             a href="https://prometheus.io/docs/alerting/latest/alertmanager/"
-                rel="noopener noreferrer" target="_blank" { "Documentation" }
+                rel="noopener noreferrer" target="_blank" { "Alertmanager documentation" }
             span { "campana " (cx.about.build.version) }
         }
     }

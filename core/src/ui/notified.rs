@@ -5,13 +5,19 @@ use alloc::{string::String, sync::Arc, vec::Vec};
 
 use maud::{Markup, html};
 
-use super::{context::Context, formatting::short, layout::labelled_icon};
+use super::{
+    context::Context,
+    formatting::{muting_intervals, of_total, short},
+    layout::labelled_icon,
+};
 use crate::{
     alert::Alert,
     group::Group,
     health::{IntegrationKey, State},
     id::AlertId,
     label::{Matcher, Op},
+    nflog::hashes::sorted,
+    on_call::Duty,
     silence::{Silence, State as Phase},
     time::Timestamp,
     view::View,
@@ -27,7 +33,7 @@ pub(super) enum DeliveryStatus {
     Pending(Timestamp),
     /// The receiver was notified at this time.
     Notified(Timestamp),
-    /// The time interval with this name mutes the receiver.
+    /// Time intervals mute the receiver; holds their description.
     Muted(String),
 }
 
@@ -36,6 +42,10 @@ pub(super) enum DeliveryStatus {
 pub(super) struct ReceiverStatus {
     pub(super) receiver: Arc<str>,
     pub(super) status: DeliveryStatus,
+    pub(super) duty: Option<Duty>,
+    /// How many of the problem's alerts the receiver has got, and how many there are.
+    pub(super) notified: usize,
+    pub(super) total: usize,
 }
 
 /// Returns the receivers and their status for each row of alerts. Visits every group once, and
@@ -51,7 +61,8 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
             row_numbers[at] = row;
         }
     }
-    let mut found: Vec<Vec<ReceiverStatus>> = rows.iter().map(|_| Vec::new()).collect();
+    // Each status comes with the alerts that the receiver has got, possibly in several groups.
+    let mut found: Vec<Vec<(ReceiverStatus, Vec<u64>)>> = rows.iter().map(|_| Vec::new()).collect();
     for (_, group) in cx.view.groups.iter() {
         let mut met: Vec<(u32, Vec<AlertId>)> = Vec::new();
         for id in group.members.iter() {
@@ -66,21 +77,37 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
         }
         for (row, alerts) in met {
             for receiver in cx.view.group_receivers(group, cx.now) {
-                let Some(status) = delivery_status(cx, (group, receiver), &alerts) else {
+                let Some((status, got)) = examine(cx, (group, receiver), &alerts) else {
                     continue;
                 };
                 let all = &mut found[row as usize - 1];
-                match all.iter_mut().find(|to| to.receiver == *receiver) {
-                    None => all.push(ReceiverStatus { receiver: receiver.clone(), status }),
-                    Some(to) => merge(&mut to.status, status),
+                if let Some((to, known)) = all.iter_mut().find(|it| it.0.receiver == *receiver) {
+                    merge(&mut to.status, status);
+                    known.extend(got);
+                    continue;
                 }
+                let first = cx.view.alerts.get(alerts[0].0);
+                let duty = first.and_then(|it| cx.view.duty((group, receiver), it, cx.now));
+                let (receiver, total) = (receiver.clone(), rows[row as usize - 1].len());
+                all.push((ReceiverStatus { receiver, status, duty, notified: 0, total }, got));
             }
         }
     }
-    for all in &mut found {
-        all.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| a.receiver.cmp(&b.receiver)));
-    }
-    found
+    let finish = |all: Vec<(ReceiverStatus, Vec<u64>)>| {
+        let counted =
+            all.into_iter().map(|(to, got)| ReceiverStatus { notified: sorted(got).len(), ..to });
+        let mut all = Vec::from_iter(counted);
+        all.sort_by(|a, b| {
+            match (&a.status, &b.status) {
+                // The last one is most likely to have the alerts now.
+                (DeliveryStatus::Notified(a), DeliveryStatus::Notified(b)) => b.cmp(a),
+                (a, b) => a.cmp(b),
+            }
+            .then_with(|| a.receiver.cmp(&b.receiver))
+        });
+        all
+    };
+    found.into_iter().map(finish).collect()
 }
 
 /// Merges a receiver's status across groups. Unless it is failing, one notified group is enough.
@@ -100,9 +127,18 @@ fn merge(known: &mut DeliveryStatus, other: DeliveryStatus) {
 /// has no integrations, or is that of a step which is neither delivered nor due.
 pub(super) fn delivery_status(
     cx: Context<'_>,
-    (group, receiver): (&Group, &Arc<str>),
+    to: (&Group, &Arc<str>),
     alerts: &[AlertId],
 ) -> Option<DeliveryStatus> {
+    examine(cx, to, alerts).map(|it| it.0)
+}
+
+/// As [`delivery_status`], with the hashes of the alerts that the receiver has got.
+fn examine(
+    cx: Context<'_>,
+    (group, receiver): (&Group, &Arc<str>),
+    alerts: &[AlertId],
+) -> Option<(DeliveryStatus, Vec<u64>)> {
     let view = cx.view;
     let route = view.config.tree.route(group.route);
     let entries = view.receiver_log(&group.key, receiver);
@@ -111,13 +147,13 @@ pub(super) fn delivery_status(
     }
     let hashes: Vec<u64> =
         alerts.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect();
-    let (mut last, mut fails) = (None, None);
+    let (mut last, mut fails, mut got) = (None, None, Vec::new());
     for (integration, entry) in entries {
-        let knows = |entry: &&crate::nflog::Notified| {
-            hashes.iter().any(|hash| entry.firing.binary_search(hash).is_ok())
-        };
-        if let Some(entry) = entry.filter(knows) {
-            last = last.max(Some(entry.timestamp));
+        let known = got.len();
+        got.extend(hashes.iter().filter(|hash| entry.is_some_and(|it| it.fires(**hash))));
+        let own = entry.zip(got.get(known)).map(|(it, hash)| it.sent_at(*hash));
+        last = last.max(own);
+        if got.len() - known == hashes.len() {
             continue;
         }
         let slot = IntegrationKey { receiver: receiver.clone(), integration };
@@ -137,22 +173,23 @@ pub(super) fn delivery_status(
     if is_step && last.is_none() && !alerts.iter().any(has_due_step) {
         return None;
     }
-    if let Some(since) = fails {
-        return Some(DeliveryStatus::Failing(since));
-    }
-    if let Some(at) = last {
-        return Some(DeliveryStatus::Notified(at));
-    }
-    if let Some(interval) = view.muted_by(group, cx.now).first() {
-        return Some(DeliveryStatus::Muted(String::from(&**interval)));
-    }
-    Some(DeliveryStatus::Pending(if is_step { cx.now } else { view.wall_at(group.next_flush) }))
+    let muted = || Some(view.intervals_muting(group.route, cx.now)).filter(|it| !it.is_empty());
+    let status = (fails.map(DeliveryStatus::Failing))
+        .or(last.map(DeliveryStatus::Notified))
+        .or_else(|| muted().map(|it| DeliveryStatus::Muted(muting_intervals(&it))));
+    let due = if is_step { cx.now } else { view.wall_at(group.next_flush) };
+    Some((status.unwrap_or(DeliveryStatus::Pending(due)), got))
 }
 
 impl ReceiverStatus {
+    /// Returns the name of the receiver's person, or else its own.
+    fn name(&self) -> &str {
+        self.duty.as_ref().and_then(|it| it.person.as_deref()).unwrap_or(&self.receiver)
+    }
+
     /// Renders the receiver with an icon for its status.
     pub(super) fn show(&self, cx: Context<'_>) -> Markup {
-        let name = short(&self.receiver, 60);
+        let name = short(self.name(), 60);
         let (class, icon, meaning, more) = match &self.status {
             DeliveryStatus::Failing(since) => {
                 ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
@@ -160,11 +197,14 @@ impl ReceiverStatus {
             DeliveryStatus::Pending(at) => {
                 ("to", "wait", "will be notified".into(), Some(cx.wait(*at)))
             }
-            DeliveryStatus::Notified(at) => {
-                ("to", "ok", alloc::format!("notified {} ago", cx.age(*at)), None)
-            }
+            DeliveryStatus::Notified(at) => (
+                "to",
+                "ok",
+                alloc::format!("notified {} ago", cx.age(*at)),
+                of_total(self.notified, self.total),
+            ),
             DeliveryStatus::Muted(interval) => {
-                ("to", "hush", alloc::format!("muted by {interval}"), Some("muted".into()))
+                ("to", "hush", alloc::format!("muted {interval}"), Some("muted".into()))
             }
         };
         html! {
@@ -183,7 +223,7 @@ pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     html! {
         @for to in all.iter().take(room) { (to.show(cx)) }
         @if rest > 0 {
-            @let names: Vec<&str> = all[room..].iter().map(|to| &*to.receiver).collect();
+            @let names: Vec<&str> = all[room..].iter().map(ReceiverStatus::name).collect();
             span.to title=(names.join(", ")) { "and " (rest) " more" }
         }
         @if all.is_empty() { span.to { "not notified" } }

@@ -7,12 +7,13 @@ use maud::{Markup, html};
 
 use super::{
     context::{Context, encode},
-    formatting::{grouped, short},
+    formatting::{grouped, plural, short},
     notified::Ack,
     paging::PAGE_ALERTS_MAX,
-    seen,
+    people, seen,
 };
 use crate::{
+    access::Permission,
     alert::Entry,
     id::AlertId,
     label::Labels,
@@ -26,14 +27,16 @@ pub(super) struct Acknowledged<'a> {
     /// The mark of version 0.2, which stops no notification.
     pub(super) mark: Option<Ack<'a>>,
     ids: BTreeSet<&'a str>,
+    /// The authors of the acknowledgements that end last for an alert.
+    authors: BTreeSet<&'a str>,
     covered: usize,
     total: usize,
 }
 
 impl<'a> Acknowledged<'a> {
     pub(super) fn of(cx: Context<'a>, alerts: &[AlertId], mark: Option<Ack<'a>>) -> Self {
-        let mut found =
-            Self { first: None, mark, ids: BTreeSet::new(), covered: 0, total: alerts.len() };
+        let (ids, authors) = Default::default();
+        let mut found = Self { first: None, mark, ids, authors, covered: 0, total: alerts.len() };
         let all = cx.view.acknowledgements();
         if all.is_empty() {
             return found;
@@ -41,32 +44,41 @@ impl<'a> Acknowledged<'a> {
         for entry in alerts.iter().filter_map(|id| cx.view.alerts.get(id.0)) {
             let Some(own) = cx.view.acknowledgement(entry, cx.now) else { continue };
             found.covered += 1;
+            found.authors.insert(&own.created_by);
             found.first = found.first.filter(|it| it.ends_at <= own.ends_at).or(Some(own));
             found.ids.extend(all.all_active(entry.nflog_hash, cx.now).map(|it| &*it.id));
         }
         found
     }
 
-    /// Renders the line of a row that says who acknowledged it, and who is notified next.
-    pub(super) fn line(&self, cx: Context<'_>, alerts: &[AlertId]) -> Markup {
-        let next = cx.view.next_step(alerts, cx.now);
+    /// Renders the line of a row that says who has its alerts, and who is notified next.
+    pub(super) fn line(
+        &self,
+        cx: Context<'_>,
+        holder: Option<Markup>,
+        next: Option<&DueStep>,
+    ) -> Markup {
         html! {
-            @if self.first.is_some() || self.mark.is_some() || next.is_some() {
+            @if self.first.is_some() || self.mark.is_some() || holder.is_some() || next.is_some() {
                 span.call {
+                    @if let Some(holder) = holder { span.holder { (holder) } }
                     @if let Some(it) = self.first {
                         span.by title=(short(&it.comment, 200)) {
                             @if self.covered < self.total {
                                 (grouped(self.covered)) " of " (grouped(self.total)) " "
                             }
                             "acknowledged by " bdi { (short(&it.created_by, 40)) }
-                            " until " (cx.time(it.ends_at))
+                            @match self.authors.len() {
+                                1 => { " until " (cx.time(it.ends_at)) },
+                                count => { " and " (plural(count - 1, "other")) },
+                            }
                         }
                     } @else if let Some(mark) = self.mark {
                         span.by title=(format!("{} ago", cx.age(mark.silence.starts_at))) {
                             "acknowledged by " bdi { (short(mark.who, 40)) }
                         }
                     }
-                    @if let Some(next) = &next { span { "next: " (step(cx, next)) } }
+                    @if let Some(next) = next { span { "next: " (step(cx, next)) } }
                 }
             }
         }
@@ -128,9 +140,26 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
     }
 }
 
-/// Names the receiver and the time of a step.
+/// Names whom a step pages, and when.
 pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
-    html! { bdi { (short(&step.receiver, 60)) } " at " (cx.time(step.due_at)) }
+    html! { bdi { (people::paged_by(cx, &step.receiver, step.due_at)) } " at " (cx.time(step.due_at)) }
+}
+
+/// Renders a link to the form that escalates some alerts, if they have a next step. For one alert,
+/// it names who would be paged.
+pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> Markup {
+    let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
+    let mut next =
+        entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
+    let next = next.find(|it| !it.is_empty()).filter(|_| cx.may(Permission::Acknowledge));
+    html! { @if let Some(next) = next {
+        a.btn.escalate href=(format!("{link}#acknowledge")) {
+            @match (alerts, &*next) {
+                ([_], [one]) => span { "Escalate to " bdi { (people::paged_by(cx, one, cx.now)) } "…" },
+                _ => "Escalate…",
+            }
+        }
+    } }
 }
 
 /// Returns the steps that follow a notification to `source` of an alert with these labels.

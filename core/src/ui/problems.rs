@@ -4,7 +4,6 @@
 //! detail, because a page shows a few dozen out of possibly tens of thousands.
 
 use alloc::{
-    borrow::ToOwned as _,
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -111,6 +110,8 @@ pub(super) struct Problem<'a> {
     pub(super) since: Timestamp,
     /// Its alerts that are shown.
     pub(super) alerts: Vec<AlertId>,
+    /// How many of those are silenced, and how many of the others are inhibited.
+    pub(super) suppressed: (usize, usize),
     /// The tabs in which it appears, with one bit for each of [`TABS`].
     tabs: u8,
 }
@@ -217,6 +218,8 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
             problem.since =
                 if problem.alerts.is_empty() { since } else { problem.since.min(since) };
             problem.alerts.push(id);
+            problem.suppressed.0 += usize::from(seen.is_silenced);
+            problem.suppressed.1 += usize::from(seen.is_inhibited && !seen.is_silenced);
             true
         };
     let admits = |id: AlertId, seen: AlertSummary| {
@@ -318,6 +321,7 @@ impl<'a> Problem<'a> {
             worst_since: Timestamp::ZERO,
             since: Timestamp::ZERO,
             alerts: Vec::new(),
+            suppressed: (0, 0),
             tabs: 0,
         }
     }
@@ -350,13 +354,7 @@ impl<'a> Problem<'a> {
     /// Returns the labels that all its alerts share.
     pub(super) fn shared(&self, view: &View) -> Labels {
         let entries = self.alerts.iter().filter_map(|id| view.alerts.get(id.0));
-        let mut all = entries.map(|entry| &entry.alert.labels);
-        let Some(first) = all.next() else { return Labels::empty() };
-        let mut shared: Vec<(&[u8], &[u8])> = first.iter_bytes().collect();
-        for labels in all {
-            shared.retain(|(name, value)| labels.get_bytes(name) == Some(value));
-        }
-        first.filter(|name| shared.iter().any(|(it, _)| *it == name.as_bytes()))
+        shared_labels(entries.map(|entry| &entry.alert.labels))
     }
 }
 
@@ -437,49 +435,14 @@ pub(super) fn headline(annotations: &Labels) -> Option<(&'static str, &str)> {
     texts.into_iter().find(|(_, text)| !text.trim().is_empty())
 }
 
-/// The label names that best identify an alert among similar ones, in order of preference.
-const IDENTIFYING_LABELS: [&str; 9] =
-    ["instance", "pod", "host", "node", "device", "service", "name", "job", "namespace"];
-
-/// Returns a short name for an alert within its problem, from the labels that are not `shared`.
-pub(super) fn short_name(labels: &Labels, shared: &Labels) -> String {
-    let own = labels.iter().filter(|(name, _)| shared.get(name).is_none());
-    let mut own: Vec<(&str, &str)> = own.collect();
-    if own.is_empty() {
-        let all = labels.iter().filter(|(name, _)| IDENTIFYING_LABELS.contains(name));
-        own = all.collect();
+/// Returns the labels that some label sets all have, with the same values.
+pub(super) fn shared_labels<'a>(mut all: impl Iterator<Item = &'a Labels>) -> Labels {
+    let Some(first) = all.next() else { return Labels::empty() };
+    let mut shared: Vec<(&[u8], &[u8])> = first.iter_bytes().collect();
+    for labels in all {
+        shared.retain(|(name, value)| labels.get_bytes(name) == Some(value));
     }
-    let place = |name: &str| {
-        IDENTIFYING_LABELS.iter().position(|it| *it == name).unwrap_or(IDENTIFYING_LABELS.len())
-    };
-    own.sort_by_key(|(name, _)| place(name));
-    let values: Vec<&str> = own.iter().take(2).map(|(_, value)| *value).collect();
-    match &values[..] {
-        [] => labels.get("alertname").unwrap_or("this alert").to_owned(),
-        _ => values.join(" · "),
-    }
-}
-
-/// Returns up to `max` labels that best locate a problem, those used in routing first.
-pub(super) fn location_labels<'b>(
-    view: &View,
-    shared: &'b Labels,
-    max: usize,
-) -> Vec<(&'b str, &'b str)> {
-    let routes = view.config.tree.iter();
-    let mut names: Vec<&str> = Vec::new();
-    for route in routes {
-        names.extend(route.matchers.iter().map(|matcher| matcher.name()));
-        if let GroupBy::Names(by) = &route.group_by {
-            names.extend(by.iter().map(|name| &**name));
-        }
-    }
-    let place = |name: &str| names.iter().position(|it| *it == name).unwrap_or(names.len());
-    let is_shown = |name: &str| ["alertname", "severity", "priority"].contains(&name);
-    let mut found: Vec<(&str, &str)> = shared.iter().filter(|(name, _)| !is_shown(name)).collect();
-    found.sort_by_key(|(name, _)| place(name));
-    found.truncate(max);
-    found
+    first.filter(|name| shared.iter().any(|(it, _)| *it == name.as_bytes()))
 }
 
 /// Sorts alerts by severity, the most severe first, and then by age, the oldest first.

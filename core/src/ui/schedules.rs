@@ -64,6 +64,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
                     " Define people and schedules in the extensions file."
                 }
             }
+            @if shown.len() > 1 { (overview(cx, &shown)) }
             @let limit = if shown.len() == 1 { usize::MAX } else { OVERVIEW_SHIFTS_MAX };
             @for schedule in &shown { (section(cx, schedule, limit)) }
             (overrides(cx, name))
@@ -72,6 +73,38 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
     };
     let page = layout::frame(cx, Head::new(Tab::OnCall, "On-call"), &main);
     Rendered::html(if is_unknown { 404 } else { 200 }, page)
+}
+
+/// Shows who is on call in each schedule.
+fn overview(cx: Context<'_>, schedules: &[&OnCallSchedule]) -> Markup {
+    let roster = cx.view.roster();
+    html! {
+        section.card.flat #now aria-labelledby="nh" {
+            h2.head #nh { "On call now" }
+            table {
+                thead { tr {
+                    th scope="col" { "Schedule" } th scope="col" { "On call" } th scope="col" { "Backup" }
+                } }
+                tbody { @for schedule in schedules { tr {
+                    @let shift = roster.timeline(schedule, cx.now).into_iter().next();
+                    @let replacement = shift.as_ref().and_then(|it| it.override_id.as_ref());
+                    th scope="row" {
+                        a href=(schedule_link(cx.about, Some(&schedule.name))) { bdi { (schedule.name) } }
+                    }
+                    td {
+                        b { (who(schedule, roster.on_call(schedule, cx.now))) }
+                        @if let Some(shift) = shift.as_ref().filter(|it| it.person.is_some()) {
+                            small { "until " (cx.time(shift.ends_at)) }
+                        }
+                        @if let Some(it) = cx.view.overrides().iter().find(|it| Some(&it.id) == replacement) {
+                            small.by { "override by " bdi { (it.created_by) } }
+                        }
+                    }
+                    td { (who(schedule, roster.next(schedule, cx.now))) }
+                } } }
+            }
+        }
+    }
 }
 
 fn section(cx: Context<'_>, schedule: &OnCallSchedule, limit: usize) -> Markup {
@@ -121,7 +154,7 @@ fn chart(cx: Context<'_>, schedule: &OnCallSchedule, shifts: &[Shift]) -> Markup
         div.weeks aria-hidden="true" {
             small {
                 span { "Now" }
-                @for week in 1..4 { span { "+" (week * 7) "d" } }
+                @for week in 1..4 { span { (cx.brief_time(cx.now + TIMELINE / 4 * week)) } }
             }
             @for person in people {
                 span { (who(schedule, person)) }

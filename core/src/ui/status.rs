@@ -1,6 +1,8 @@
 //! The status page: overall health, receivers, cluster members, routing, server, storage and
 //! configuration.
 
+mod receivers;
+
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     format,
@@ -16,26 +18,34 @@ use thiserror::Error;
 use super::{
     alerts,
     context::Context,
-    formatting::{and, long, plural, short},
+    formatting::{and, brief, long, muting_intervals, plural, short},
     heartbeats,
     layout::{self, Head, Tab, icon},
-    maintenance, warnings,
+    maintenance, on_call, people, warnings,
 };
 use crate::{
-    access::phone::{mask_config, mask_error},
-    decision_log::IntegrationId,
-    health::{Health, IntegrationKey, State},
+    access::phone::mask_config,
     id::RouteId,
     label::{
         Labels, Matcher, Op,
         parse::{self, ParseError},
         split_labels,
     },
+    template::subject_of,
     view::{ClusterView, Scratch},
 };
 
 /// Maximum routes in the diagram of the routing tree; more would be unreadable.
 pub const DIAGRAM_ROUTES_MAX: usize = 500;
+
+/// The anchors and the names of the sections that every status page has.
+const SECTIONS: [(&str, &str); 5] = [
+    ("#receivers", "Receivers"),
+    ("#members", "Cluster"),
+    ("#routing", "Routing"),
+    ("#storage", "Storage"),
+    ("#configuration", "Configuration"),
+];
 
 /// Renders the page. `test_labels` is the label set to test, as typed.
 pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
@@ -59,7 +69,10 @@ pub(super) fn page(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
                 },
             }
         }
-        (receivers(cx))
+        nav.tabs aria-label="Sections" {
+            @for (anchor, name) in SECTIONS { a href=(anchor) { (name) } }
+        }
+        (receivers::section(cx))
         (heartbeats::section(cx))
         (members(cx))
         (routing(cx, test_labels))
@@ -80,70 +93,6 @@ fn healthy_summary(cx: Context<'_>) -> String {
         Some(cluster) => {
             format!("The cluster has {}, and {state}.", plural(cluster.peers.len(), "member"))
         }
-    }
-}
-
-fn receivers(cx: Context<'_>) -> Markup {
-    let used = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
-    let mut rows: Vec<_> = used
-        .map(|receiver| {
-            let all = receiver.integrations.iter().map(|it| {
-                let integration = IntegrationId { name: it.name, index: it.index };
-                let slot = IntegrationKey { receiver: receiver.name.clone(), integration };
-                cx.view.health.get(&slot).cloned().unwrap_or_default()
-            });
-            let kinds: BTreeSet<&str> = receiver.integrations.iter().map(|it| it.name).collect();
-            (receiver.name.clone(), kinds, all.collect::<Vec<Health>>())
-        })
-        .collect();
-    let fails = |all: &[Health]| all.iter().any(|it| matches!(it.state, State::Fails { .. }));
-    rows.sort_by_key(|(.., all)| !fails(all));
-    html! {
-        section.card.flat #receivers aria-labelledby="rh" {
-            h2.head #rh { "Receivers " span.soft { "last 24 hours" } }
-            div.wide tabindex="0" role="group" aria-labelledby="rh" { table {
-                thead { tr {
-                    th scope="col" { "Name" } th scope="col" { "State" }
-                    th.num.wideonly scope="col" { "Delivered" }
-                    th.num.wideonly scope="col" { "Pending" }
-                    th.num scope="col" { "Last delivery" }
-                } }
-                tbody { @for (name, kinds, all) in &rows {
-                    tr {
-                        th scope="row" {
-                            a href=(alerts::of_receiver(cx, name)) { bdi { (short(name, 80)) } } " "
-                            small { (kinds.iter().copied().collect::<Vec<&str>>().join(", ")) }
-                        }
-                        td { (health(cx, all)) }
-                        td.num.wideonly {
-                            (all.iter().map(|it| it.delivered_of_late(cx.now)).sum::<u64>())
-                        }
-                        td.num.wideonly { (all.iter().map(|it| it.waiting).sum::<usize>()) }
-                        td.num { @match all.iter().filter_map(|it| it.delivered_at).max() {
-                            Some(at) => (cx.time(at)), None => "never",
-                        } }
-                    }
-                } }
-            } }
-        }
-    }
-}
-
-fn health(cx: Context<'_>, all: &[Health]) -> Markup {
-    let failing = all.iter().find_map(|it| match &it.state {
-        State::Fails { since, error } => Some((it, *since, error)),
-        _ => None,
-    });
-    html! {
-        @if let Some((health, since, error)) = failing {
-            span.to.bad { (icon("bad")) "failing for " (cx.age(since)) }
-            p.err {
-                (short(&mask_error(cx.actor, error), 300))
-                @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
-            }
-        } @else if all.is_empty() { span.to { "no integrations" } }
-        @else if all.iter().all(|it| it.state == State::Untried) { span.to { "not used yet" } }
-        @else { span.to { (icon("ok")) "healthy" } }
     }
 }
 
@@ -254,7 +203,7 @@ fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
             @match &labels {
                 None => p.soft { "Enter an alert's labels to see which receivers are notified." },
                 Some(Err(why)) => p.error role="alert" { (why.to_string()) },
-                Some(Ok(labels)) => (outcome(cx, labels, &matched)),
+                Some(Ok(labels)) => { (outcome(cx, labels, &matched)) (pages(cx, labels, &matched)) },
             }
             (tree(cx, &matched))
         }
@@ -286,7 +235,7 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
         p.outcome {
             "Routed to " b { (and(&names)) } ". "
             @if is_free { "Nothing would mute it now." }
-            @for (receiver, by) in &muted { (receiver) " is muted now by " (by.join(", ")) ". " }
+            @for (receiver, by) in &muted { (receiver) " is muted now " (muting_intervals(by)) ". " }
             @for id in silences.iter().take(3) {
                 "Silenced by " a href=(cx.link(&format!("/silences/{id}"), &[])) {
                     @match cx.view.silences.get(&id.0) {
@@ -297,11 +246,33 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
             @if let Some(window) = window { (maintenance::clause(cx, window)) ". " }
             @if let Some(entry) = source {
                 "Inhibited by " a href=(cx.link(&format!("/alerts/{}", entry.fingerprint), &[])) {
-                    (short(entry.alert.labels.get("alertname").unwrap_or("another alert"), 80))
+                    (subject_of(&entry.alert.labels))
                 } "."
             }
         }
     }
+}
+
+/// Shows whom the receivers of a label set page now, and the steps that follow.
+fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
+    let sources =
+        BTreeSet::from_iter(routes.iter().map(|it| &cx.view.config.tree.route(*it).receiver));
+    let named = |receiver: &Arc<str>, at| {
+        let who = people::paged_by(cx, receiver, at);
+        html! { b { bdi { (who) } } @if who != **receiver { " through " bdi { (short(receiver, 60)) } } }
+    };
+    html! { @for source in sources {
+        @let mut steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
+        @let () = steps.sort_by_key(|it| it.after);
+        @if !steps.is_empty() || people::paged_by(cx, source, cx.now) != **source {
+            dl.facts.pages-of {
+                dt { "At once" } dd { (named(source, cx.now)) }
+                @for step in steps {
+                    dt { "After " (brief(step.after)) } dd { (named(&step.receiver, cx.now + step.after)) }
+                }
+            }
+        }
+    } }
 }
 
 fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
@@ -350,7 +321,7 @@ fn node(
                     count => (plural(count, "alert")),
                 }
                 @if route.continues { ", continue: true" }
-                @if !muted.is_empty() { ", muted now by " (muted.join(", ")) }
+                @if !muted.is_empty() { ", muted now " (muting_intervals(&muted)) }
             }
         }
         @if !route.children.is_empty() {

@@ -4,10 +4,10 @@ use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use super::{AlertFilter, Scratch, View};
 use crate::{
-    alert::Entry,
+    alert::{Entry, firing},
     group::Group,
     id::{AlertId, RouteId},
-    on_call::{DueStep, escalation},
+    on_call::{DueStep, Duty, ManualEscalation, escalation},
     route::Route,
     time::Timestamp,
 };
@@ -64,6 +64,69 @@ impl View {
         next
     }
 
+    /// Returns the receivers that a manual escalation of a firing alert would notify.
+    pub(crate) fn next_by_hand(&self, id: AlertId, entry: &Entry, now: Timestamp) -> Vec<Arc<str>> {
+        if self.config.extensions().escalations.is_empty() {
+            return Vec::new();
+        }
+        let routes = self.routes(id, entry);
+        let routes = routes.iter().map(|it| self.config.tree.route(*it));
+        let sources = routes.filter(|it| self.config.muted_by(it, now).is_empty());
+        let sources = sources.map(|it| &it.receiver);
+        let next = self.schedule(now).next_by_hand(sources, entry.nflog_hash, &entry.alert);
+        next.filter(|_| !self.is_escalation_muted(id, entry, now))
+            .map(|it| it.0)
+            .unwrap_or_default()
+    }
+
+    /// Returns the manual escalations of an alert from a time on, oldest first.
+    pub(crate) fn manual_escalations(
+        &self,
+        entry: &Entry,
+        since: Timestamp,
+    ) -> Vec<&ManualEscalation> {
+        let all = self.trail.outlook.records.manual_escalations().since(entry.nflog_hash, since);
+        let mut all = Vec::from_iter(all.map(|it| &*it.1));
+        all.sort_by_key(|it| it.at);
+        all
+    }
+
+    /// Returns why a group notifies a receiver of an alert, if a person or a schedule is involved.
+    pub(crate) fn duty(
+        &self,
+        (group, receiver): (&Group, &str),
+        entry: &Entry,
+        now: Timestamp,
+    ) -> Option<Duty> {
+        let source = &self.config.tree.route(group.route).receiver;
+        self.schedule(now).duty((source, receiver), firing::start(&entry.alert), false)
+    }
+
+    /// Returns whether an alert is a person's: they have acknowledged it, or one of its routes or a
+    /// step that was delivered pages them now.
+    pub(crate) fn belongs_to(
+        &self,
+        person: &str,
+        id: AlertId,
+        entry: &Entry,
+        now: Timestamp,
+    ) -> bool {
+        let is_person = |name: &str| name.eq_ignore_ascii_case(person);
+        let pages =
+            |it: &Arc<str>| self.roster().paged_by(it, now).person.is_some_and(|it| is_person(&it));
+        let has_step = |route: &Route| {
+            let named = self.config.extensions().steps.named(&route.receiver);
+            named.iter().any(pages)
+                && self.escalated_to(route, entry).any(|it| named.contains(it) && pages(it))
+        };
+        let routes = self.routes(id, entry);
+        let mut routes = routes.iter().map(|it| self.config.tree.route(*it));
+        self.acknowledgements()
+            .all_active(entry.nflog_hash, now)
+            .any(|it| is_person(&it.created_by))
+            || routes.any(|it| pages(&it.receiver) || has_step(it))
+    }
+
     /// Returns whether every integration of a step's receiver has received it in a group.
     pub(crate) fn is_step_delivered(&self, group: &Group, entry: &Entry, step: &DueStep) -> bool {
         let receivers =
@@ -104,7 +167,8 @@ impl View {
             .any(|it| pattern.is_match(it.as_bytes()))
     }
 
-    /// Returns the receivers of steps that were notified that an alert of a route fires.
+    /// Returns the receivers of steps that were notified that an alert of a route fires, themselves
+    /// or through the channel that they select.
     pub(crate) fn escalated_to<'a>(
         &'a self,
         route: &'a Route,
@@ -115,9 +179,19 @@ impl View {
             let logged =
                 self.nflog.keys_of(&group_key).filter_map(|it| steps.selectable(&it.receiver));
             steps.named.iter().chain(BTreeSet::from_iter(logged)).filter(move |receiver| {
-                let mut log =
-                    self.receiver_log(&group_key, receiver).into_iter().filter_map(|it| it.1);
-                log.any(|it| it.firing.binary_search(&entry.nflog_hash).is_ok())
+                let has = |receiver: &Arc<str>| {
+                    let log = self.receiver_log(&group_key, receiver).into_iter();
+                    log.filter_map(|it| it.1).any(|it| it.fires(entry.nflog_hash))
+                };
+                // The same person may have got the alert by another duty.
+                let (now, roster) = (self.at.wall, self.roster());
+                let is_reached = |channel: &Arc<str>| {
+                    let own =
+                        self.schedule(now).steps(&route.receiver, entry.nflog_hash, &entry.alert);
+                    own.iter().any(|it| it.receiver == **receiver && it.due_at <= now)
+                        || roster.selected(&route.receiver, now).all(|it| it != channel)
+                };
+                has(receiver) || roster.selected(receiver, now).any(|it| has(it) && is_reached(it))
             })
         })
     }

@@ -53,7 +53,7 @@ pub use self::{
     links::unquote_meta,
     markdown::escape_markdown,
     short_link::{LinkStamp, ShortLink},
-    subject::subject_of,
+    subject::{is_object_label, object_label, subject_of, subjects_of},
 };
 pub use self::{
     clock::{Time, Zone},

@@ -48,7 +48,7 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     if session.switch("quiet") {
         return print(&all.iter().map(|it| format!("{}\n", it.id)).collect::<String>());
     }
-    print(&format::acknowledgements(session, all))
+    format::acknowledgements(session, all)
 }
 
 /// Acknowledges the matching alerts that fire now.

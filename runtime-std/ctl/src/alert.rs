@@ -3,12 +3,12 @@
 use serde::Serialize;
 
 use crate::{
-    args,
+    ack, args,
     client::{Client, Query},
     format,
     model::{Alert, ApiTime, Pairs, to_json},
     server::connect,
-    session::{Failure, Session, print},
+    session::{Failure, OutputFormat, Session},
 };
 
 /// Shows the alerts the server holds.
@@ -31,7 +31,12 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     let mut query = Query::default();
     pairs.iter().for_each(|(name, value)| query.push(name, value));
     let alerts: Vec<Alert> = client.get(&format!("/alerts{query}"))?.json("GET /alerts")?;
-    print(&format::alerts(session, alerts))
+    // Alertmanager has no acknowledgements, and the alerts are worth showing without them.
+    let wants_more =
+        !alerts.is_empty() && !session.is_amtool() && session.output_format() != OutputFormat::Json;
+    let response = wants_more.then(|| client.get(ack::PATH).ok()).flatten();
+    let acknowledgements: Option<Vec<_>> = response.and_then(|it| it.json(ack::PATH).ok());
+    format::alerts(session, alerts, &acknowledgements.unwrap_or_default())
 }
 
 /// An alert to post.

@@ -1,6 +1,6 @@
 //! The command `check-config`.
 
-use std::io::{self, IsTerminal as _, Read as _, Write as _};
+use std::io::{self, IsTerminal as _, Read as _};
 
 use campana_core::{
     cli::Settings,
@@ -11,7 +11,7 @@ use campana_host::{files, trust, validate};
 
 use crate::{
     configuration::{self, EXPAND_ENV},
-    session::{Failure, Session, print},
+    session::{Failure, Session, print, report},
     source,
 };
 
@@ -138,7 +138,7 @@ impl Check<'_> {
         config.warnings.clear();
         validate::secret_files(&mut config);
         for note in &config.warnings {
-            writeln!(io::stderr(), "Note: {}", config.warning_text(file, note)).ok();
+            report(format_args!("Note: {}", config.warning_text(file, note)));
         }
     }
 }

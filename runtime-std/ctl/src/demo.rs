@@ -1,9 +1,10 @@
-//! The command `demo`: sample alerts, a silence and an acknowledgement for trying the web UI.
+//! The command `demo`: sample alerts, a silence, an acknowledgement and an incident for trying
+//! the web UI.
 
 mod guard;
 mod samples;
 
-use std::time::Duration;
+use std::{thread, time::Duration};
 
 use campana_core::time::{Stamp, Timestamp};
 
@@ -12,6 +13,7 @@ use crate::{
     address::segment,
     alert::NewAlert,
     client::{Client, Query},
+    escalate,
     model::{
         Acknowledgement, Alert, ApiTime, NewSilence, Pairs, Silence, SilenceBody, SilenceMatcher,
         to_json,
@@ -28,6 +30,9 @@ const AUTHOR: &str = "demo";
 /// How long the alerts and the silence last. The acknowledgement ends with its alert.
 const LIFETIME: Duration = Duration::from_secs(3600);
 
+/// How long the incident waits for its page to be logged.
+const INCIDENT_PAUSE: Duration = Duration::from_secs(1);
+
 /// Starts, extends or stops the demo, unless the server could notify anybody.
 pub(crate) fn demo(session: &Session) -> Result<(), Failure> {
     let client = Client::new(session)?;
@@ -39,18 +44,24 @@ pub(crate) fn demo(session: &Session) -> Result<(), Failure> {
     let now = client.server_time();
     let alerts = samples::alerts(now);
     // The silence comes first, so that its alert is never notified.
+    let is_first_run = silences(&client)?.is_empty();
     silence(&client, now)?;
     client.post("/alerts", &to_json(&alerts))?.check("POST /alerts")?;
-    acknowledge(&client)?;
+    acknowledge(&client, samples::ACKNOWLEDGED, "Rolling back the last deployment")?;
+    if is_first_run {
+        play_incident(&client, now)?;
+    }
     let (count, url, program) = (alerts.len(), client.url(), &session.program);
     let flag = session.given("alertmanager.url").map(|_| format!(" --alertmanager.url={url}"));
     let flag = flag.unwrap_or_default();
     print(&format!(
         "\
 The server has {count} sample alerts, a silence and an acknowledgement. They end in one hour.
+The critical ones escalate through a rotation, and history has a resolved incident.
 
   Alerts    {url}/
   Silences  {url}/silences
+  On-call   {url}/on-call
   History   {url}/history
 
 Notifications go only to the server's log. The alerts survive a restart, so end the demo
@@ -78,13 +89,29 @@ fn silence(client: &Client, now: Timestamp) -> Result<(), Failure> {
     client.post("/silences", &to_json(&NewSilence { id, body }))?.check("POST /silences")
 }
 
-/// Creates the acknowledgement, unless that of an earlier run still holds.
-fn acknowledge(client: &Client) -> Result<(), Failure> {
-    let matchers = matchers(samples::ACKNOWLEDGED);
+/// Lets an alert fire, page the person on call, be acknowledged and resolve.
+fn play_incident(client: &Client, now: Timestamp) -> Result<(), Failure> {
+    let post = |alert| client.post("/alerts", &to_json(&[alert]))?.check("POST /alerts");
+    post(samples::incident(now))?;
+    let (matchers, comment) = (matchers(samples::INCIDENT), "Orders are failing");
+    let request =
+        NewAcknowledgement { matchers, comment, created_by: AUTHOR.into(), duration: None };
+    // A server with a copy of the built-in file has no escalation, and shows the rest.
+    client.post(escalate::PATH, &to_json(&request))?;
+    thread::sleep(INCIDENT_PAUSE);
+    acknowledge(client, samples::INCIDENT, "Failing over to the replica")?;
+    // The server's clock is known only to a second, and the end must follow the acknowledgement.
+    thread::sleep(INCIDENT_PAUSE);
+    let end = client.server_time();
+    post(NewAlert { ends_at: Some(time(end)), ..samples::incident(now) })
+}
+
+/// Creates an acknowledgement, unless that of an earlier run still holds.
+fn acknowledge(client: &Client, alert_name: &str, comment: &str) -> Result<(), Failure> {
+    let matchers = matchers(alert_name);
     if acknowledgements(client)?.iter().any(|it| it.matchers == matchers) {
         return Ok(());
     }
-    let comment = "Rolling back the last deployment";
     let new = NewAcknowledgement { matchers, comment, created_by: AUTHOR.into(), duration: None };
     client.post(ack::PATH, &to_json(&new))?.check("POST /acknowledgements")
 }

@@ -1,25 +1,31 @@
 //! The output formats: simple, extended and JSON.
 
-use std::net::IpAddr;
+use std::{collections::BTreeMap, net::IpAddr};
 
-use campana_core::label::quote::quote;
+use campana_core::{
+    label::{Labels, quote::quote},
+    template::subjects_of,
+    wire::text::export::for_terminal,
+};
 
 use crate::{
     model::{Acknowledgement, Alert, Cluster, Pairs, Silence, SilenceMatcher, Status, to_json},
-    session::{OutputFormat, Session},
+    session::{Failure, OutputFormat, Session, print, print_raw},
     tabs::align,
 };
 
 /// Rows of a table, with tabs between the cells.
 struct Table {
     text: String,
-    /// Whether the output goes to a terminal that shows colours.
+    is_terminal: bool,
+    /// Whether that terminal shows colours.
     colours: bool,
 }
 
 impl Table {
     fn new(session: &Session, names: &[&str]) -> Self {
-        let mut table = Self { text: String::new(), colours: session.colours };
+        let Session { is_terminal, colours, .. } = *session;
+        let mut table = Self { text: String::new(), is_terminal, colours };
         table.row(names.iter().map(|name| (*name).to_owned()));
         table
     }
@@ -27,7 +33,7 @@ impl Table {
     fn row(&mut self, cells: impl IntoIterator<Item = String>) {
         for cell in cells {
             // Control characters in a label must not reach the terminal or break the columns.
-            if self.colours {
+            if self.is_terminal {
                 self.text.push_str(&printable(&cell))
             } else {
                 self.text.push_str(&cell)
@@ -37,19 +43,19 @@ impl Table {
         self.text.push('\n');
     }
 
-    fn finish(self) -> String {
+    fn print(self) -> Result<(), Failure> {
         let aligned = align(&self.text);
         if !self.colours {
-            return aligned;
+            return print(&aligned);
         }
         let (head, rows) = aligned.split_once('\n').unwrap_or((&aligned, ""));
-        format!("\x1b[1m{}\x1b[0m\n{}", head.trim_end(), paint_states(rows))
+        print_raw(&format!("\x1b[1m{}\x1b[0m\n{}", head.trim_end(), paint_states(rows)))
     }
 }
 
-/// Replaces the control characters of a text.
+/// Replaces the control characters of a text, and escapes those that reorder it.
 fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { '␣' } else { c }).collect()
+    for_terminal(&text.replace(char::is_control, "␣")).into_owned()
 }
 
 /// Colours the state at the end of each row.
@@ -74,40 +80,70 @@ fn paint_states(rows: &str) -> String {
     out
 }
 
-/// Shows alerts, the oldest first.
-pub(crate) fn alerts(session: &Session, mut alerts: Vec<Alert>) -> String {
-    let layout = session.text("date.format");
+/// Prints alerts, the oldest first. The columns that amtool lacks come before the last one.
+pub(crate) fn alerts(
+    session: &Session,
+    mut alerts: Vec<Alert>,
+    acknowledgements: &[Acknowledgement],
+) -> Result<(), Failure> {
     if session.output_format() == OutputFormat::Json {
-        return to_json(&alerts);
+        return print(&to_json(&alerts));
     }
     alerts.sort_by_key(|alert| alert.starts_at.0.at);
+    let layout = session.text("date.format");
     let value = |pairs: &Pairs, name: &str| pairs.get(name).cloned().unwrap_or_default();
-    let mut table;
-    if session.output_format() == OutputFormat::Extended {
-        let names = ["Labels", "Annotations", "Starts At", "Ends At", "Generator URL", "State"];
-        table = Table::new(session, &names);
-        for alert in alerts {
-            table.row([
-                pairs(&alert.labels),
-                pairs(&alert.annotations),
-                alert.starts_at.format(layout),
-                alert.ends_at.format(layout),
-                alert.generator_url,
-                alert.status.state,
-            ]);
-        }
+    let column =
+        |name, cell: &dyn Fn(&Alert) -> String| (name, Vec::from_iter(alerts.iter().map(cell)));
+    let starts = column("Starts At", &|it| it.starts_at.format(layout));
+    let mut columns = if session.output_format() == OutputFormat::Extended {
+        Vec::from([
+            column("Labels", &|it| pairs(&it.labels)),
+            column("Annotations", &|it| pairs(&it.annotations)),
+            starts,
+            column("Ends At", &|it| it.ends_at.format(layout)),
+            column("Generator URL", &|it| it.generator_url.clone()),
+        ])
     } else {
-        table = Table::new(session, &["Alertname", "Starts At", "Summary", "State"]);
-        for alert in alerts {
-            table.row([
-                value(&alert.labels, "alertname"),
-                alert.starts_at.format(layout),
-                value(&alert.annotations, "summary"),
-                alert.status.state,
-            ]);
+        let mut columns = Vec::from([
+            column("Alertname", &|it| value(&it.labels, "alertname")),
+            starts,
+            column("Summary", &|it| value(&it.annotations, "summary")),
+        ]);
+        // Scripts get the columns of amtool.
+        if session.is_terminal && !session.is_amtool() {
+            columns.push(("Subject", subjects(&alerts)));
         }
+        columns
+    };
+    let mut ascending = Vec::from_iter(acknowledgements);
+    ascending.sort_by_key(|it| it.ends_at.0.at);
+    let by_alert = ascending.into_iter().flat_map(|it| it.alerts.iter().map(move |id| (id, it)));
+    let by_alert = BTreeMap::from_iter(by_alert);
+    if alerts.iter().any(|it| by_alert.contains_key(&it.fingerprint)) {
+        columns.push(column("Acknowledged", &|alert| match by_alert.get(&alert.fingerprint) {
+            Some(it) => {
+                format!("by {} until {}", printable(&it.created_by), it.ends_at.format(layout))
+            }
+            None => "no".to_owned(),
+        }));
     }
-    table.finish()
+    columns.push(column("State", &|it| it.status.state.clone()));
+    let mut table = Table::new(session, &Vec::from_iter(columns.iter().map(|it| it.0)));
+    (0..alerts.len()).for_each(|row| table.row(columns.iter().map(|it| it.1[row].clone())));
+    table.print()
+}
+
+/// Returns the subjects of alerts, without their names and the labels that all of them share.
+fn subjects(alerts: &[Alert]) -> Vec<String> {
+    let labels =
+        |it: &Alert| Labels::from_pairs(it.labels.iter().map(|(name, it)| (&**name, &**it)));
+    let (all, first) = (Vec::from_iter(alerts.iter().map(labels)), alerts.iter().take(1));
+    let is_shared = |pair: &(&String, &String)| {
+        alerts.len() > 1 && alerts.iter().all(|it| it.labels.get(pair.0) == Some(pair.1))
+    };
+    let shared =
+        Vec::from_iter(first.flat_map(|it| &it.labels).filter(is_shared).map(|it| &**it.0));
+    subjects_of(&Vec::from_iter(&all), &|it| it == "alertname" || shared.contains(&it))
 }
 
 fn pairs(pairs: &Pairs) -> String {
@@ -115,11 +151,11 @@ fn pairs(pairs: &Pairs) -> String {
     pairs.join(" ")
 }
 
-/// Shows silences, those that end first at the top.
-pub(crate) fn silences(session: &Session, mut silences: Vec<Silence>) -> String {
+/// Prints silences, those that end first at the top.
+pub(crate) fn silences(session: &Session, mut silences: Vec<Silence>) -> Result<(), Failure> {
     let layout = session.text("date.format");
     if session.output_format() == OutputFormat::Json {
-        return to_json(&silences);
+        return print(&to_json(&silences));
     }
     silences.sort_by_key(|silence| silence.body.ends_at.0.at);
     let mut table;
@@ -152,14 +188,17 @@ pub(crate) fn silences(session: &Session, mut silences: Vec<Silence>) -> String 
             ]);
         }
     }
-    table.finish()
+    table.print()
 }
 
-/// Shows acknowledgements, those that end first at the top.
-pub(crate) fn acknowledgements(session: &Session, mut all: Vec<Acknowledgement>) -> String {
+/// Prints acknowledgements, those that end first at the top.
+pub(crate) fn acknowledgements(
+    session: &Session,
+    mut all: Vec<Acknowledgement>,
+) -> Result<(), Failure> {
     let layout = session.text("date.format");
     if session.output_format() == OutputFormat::Json {
-        return to_json(&all);
+        return print(&to_json(&all));
     }
     all.sort_by_key(|it| it.ends_at.0.at);
     let is_extended = session.output_format() == OutputFormat::Extended;
@@ -182,7 +221,7 @@ pub(crate) fn acknowledgements(session: &Session, mut all: Vec<Acknowledgement>)
         let cells = names.iter().zip(cells).filter(|(name, _)| is_shown(name));
         table.row(cells.map(|(_, cell)| printable(&cell)));
     }
-    table.finish()
+    table.print()
 }
 
 fn matchers(matchers: &[SilenceMatcher], between: &str) -> String {

@@ -21,7 +21,7 @@ use crate::{
     client::Client,
     model::{Imported, NewSilence, SILENCE_FIELDS, to_json},
     server::connect,
-    session::{Failure, Session, print},
+    session::{Failure, Session, print, report},
     silence::{import_many, import_one, supports_bulk_import},
     source,
 };
@@ -238,7 +238,7 @@ impl Progress {
                 Err(e) => {
                     tally.failed += 1;
                     self.clear();
-                    writeln!(io::stderr(), "Error adding silence id='{id}': {e}").ok();
+                    report(format_args!("Error adding silence id='{id}': {e}"));
                 }
             }
         }

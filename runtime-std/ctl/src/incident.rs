@@ -56,6 +56,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
     let mut incident = Incident::new(&replay_input, &query, &config, &crashes)?;
     incident.acknowledge(&history.acknowledgements());
+    incident.add_escalations(&history);
     incident.add_overrides(history.overrides());
     // A receiver may exist only after a reload. An invalid file is reported when the test is run.
     if let Ok(tested) = read_recorded_config(&files.joined(), &replay_input.flags) {
@@ -132,12 +133,19 @@ enum IncidentEvent {
     Resolves(Labels),
     /// An alert is acknowledged until this time.
     Acknowledged(Labels, Timestamp),
+    /// Somebody makes the next step of an alert due.
+    Escalated(Labels),
     Overridden(Arc<Override>),
     Silenced(Box<Silence>),
     Fails(String),
     Works(String),
     /// A restart, and whether it follows a shutdown.
     Restarted(bool),
+}
+
+fn equal_matchers(labels: &Labels) -> Out {
+    let equal = labels.iter().filter_map(|(name, it)| Matcher::new(name, Op::Equal, it).ok());
+    Out::texts(equal.map(|it| it.to_string()))
 }
 
 /// The history of the selected alerts.
@@ -290,6 +298,18 @@ impl Incident {
         self.events.sort_by_key(|(at, _)| *at);
     }
 
+    /// Adds an event for each alert of the incident that somebody has escalated.
+    fn add_escalations(&mut self, history: &RecordedHistory) {
+        let until = Some(self.ends);
+        let period = HistoryFilter { since: self.begins, until, ..HistoryFilter::default() };
+        let own = BTreeSet::from_iter(self.labels().map(|it| it.nflog_hash()));
+        for event in history.escalation_events(&period) {
+            let all = event.alerts.iter().map(|it| &history.alerts[*it as usize].0);
+            let all = all.filter(|it| own.contains(&it.nflog_hash()));
+            self.events.extend(all.map(|it| (event.at, IncidentEvent::Escalated(it.clone()))));
+        }
+    }
+
     /// Adds an event for each override that applies during the incident.
     fn add_overrides(&mut self, mut all: Vec<Arc<Override>>) {
         all.retain(|it| it.starts_at <= self.ends && self.begins < it.ends_at);
@@ -302,6 +322,7 @@ impl Incident {
         self.events.iter_mut().filter_map(|(_, event)| match event {
             IncidentEvent::Fires(labels, _)
             | IncidentEvent::Resolves(labels)
+            | IncidentEvent::Escalated(labels)
             | IncidentEvent::Acknowledged(labels, _) => Some(labels),
             _ => None,
         })
@@ -449,10 +470,7 @@ impl Incident {
                 IncidentEvent::Resolves(labels) => ("resolve", alert(labels)),
                 IncidentEvent::Acknowledged(_, until) if self.offset(*until) <= offset => continue,
                 IncidentEvent::Acknowledged(labels, until) => {
-                    let equal = labels
-                        .iter()
-                        .filter_map(|(name, it)| Matcher::new(name, Op::Equal, it).ok());
-                    let matchers = Out::texts(equal.map(|it| it.to_string()));
+                    let matchers = equal_matchers(labels);
                     (
                         "ack",
                         map(vec![
@@ -461,6 +479,7 @@ impl Incident {
                         ]),
                     )
                 }
+                IncidentEvent::Escalated(labels) => ("escalate", equal_matchers(labels)),
                 IncidentEvent::Overridden(it) => {
                     let (starts, until) =
                         (self.offset(it.starts_at).max(offset), self.offset(it.ends_at));

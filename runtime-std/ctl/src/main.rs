@@ -12,6 +12,7 @@ mod complete;
 mod configuration;
 mod date;
 mod demo;
+mod escalate;
 mod format;
 mod help;
 mod history;
@@ -37,11 +38,7 @@ mod timeline;
 mod what_if;
 mod whoami;
 
-use std::{
-    env,
-    io::{self, Write as _},
-    process::ExitCode,
-};
+use std::{env, process::ExitCode};
 
 use campana_core::{
     cli::{Scanned, scan, shell, version},
@@ -62,9 +59,7 @@ fn main() -> ExitCode {
     match run(program, argv.get(1..).unwrap_or_default()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(text) => {
-            let text = invisible::annotate(text);
-            // A failure to write to standard error cannot be reported.
-            writeln!(io::stderr(), "{program}: error: {text}").ok();
+            session::report(format_args!("{program}: error: {}", invisible::annotate(text)));
             ExitCode::FAILURE
         }
     }
@@ -108,6 +103,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["history", "test"] => incident::test(session),
         ["alert", "query"] => alert::query(session),
         ["alert", "add"] => alert::add(session),
+        ["alert", "escalate"] => escalate::escalate(session),
         ["silence", "add"] => silence::add(session),
         ["silence", "expire"] => silence::expire(session),
         ["silence", "import"] => import::import(session),

@@ -16,6 +16,7 @@ use campana_core::{
         parse::{self, Warning},
     },
     time::{Timestamp, duration, zone::LocalZone},
+    wire::text::export::for_terminal,
     wire::text::invisible,
     yaml::{self, Value},
 };
@@ -34,7 +35,9 @@ pub(crate) struct Session {
     pub(crate) line: Scanned,
     /// The flag defaults from the configuration files.
     defaults: BTreeMap<String, String>,
-    /// Whether standard output is a terminal that shows colours.
+    /// Whether standard output is a terminal.
+    pub(crate) is_terminal: bool,
+    /// Whether it shows colours.
     pub(crate) colours: bool,
     /// How matchers are parsed.
     pub(crate) mode: Mode,
@@ -58,11 +61,18 @@ impl Session {
         line: Scanned,
         defaults: BTreeMap<String, String>,
     ) -> Result<Self, Failure> {
-        let colours = io::stdout().is_terminal()
+        let is_terminal = io::stdout().is_terminal();
+        let colours = is_terminal
             && env::var_os("NO_COLOR").is_none()
             && env::var_os("TERM").is_none_or(|term| term != "dumb");
-        let mut session =
-            Self { program: program.to_owned(), line, defaults, colours, mode: Mode::Fallback };
+        let mut session = Self {
+            program: program.to_owned(),
+            line,
+            defaults,
+            is_terminal,
+            colours,
+            mode: Mode::Fallback,
+        };
         session.check()?;
         session.mode = session.read_mode()?;
         Ok(session)
@@ -221,7 +231,7 @@ impl Session {
 
     /// Writes a warning to standard error.
     pub(crate) fn warn(&self, text: impl fmt::Display) {
-        writeln!(io::stderr(), "Warning: {text}").ok();
+        report(format_args!("Warning: {text}"));
     }
 
     /// Writes a warning that amtool does not have. Scripts that read both streams must not get it,
@@ -235,13 +245,31 @@ impl Session {
     /// Writes a message to standard error if `--verbose` is set.
     pub(crate) fn verbose(&self, text: impl fmt::Display) {
         if self.switch("verbose") {
-            writeln!(io::stderr(), "{text}").ok();
+            report(text);
         }
     }
 }
 
-/// Writes to standard output. A broken pipe is not an error: the reader wants no more output.
+/// Writes a line to standard error, where a failure cannot be reported.
+pub(crate) fn report(text: impl fmt::Display) {
+    let text = text.to_string();
+    let text = if io::stderr().is_terminal() { as_text(&text) } else { text };
+    writeln!(io::stderr(), "{text}").ok();
+}
+
+/// Writes to standard output. Most output has text of other users, so a terminal gets no control
+/// characters besides tabs and line breaks.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    if io::stdout().is_terminal() { print_raw(&as_text(text)) } else { print_raw(text) }
+}
+
+fn as_text(text: &str) -> String {
+    let line = |it: &str| Vec::from_iter(it.split('\t').map(for_terminal)).join("\t");
+    Vec::from_iter(text.replace("\r\n", "\n").split('\n').map(line)).join("\n")
+}
+
+/// Writes to standard output. A broken pipe is not an error: the reader wants no more output.
+pub(crate) fn print_raw(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(e) if e.kind() != io::ErrorKind::BrokenPipe => Err(format!("write: {e}")),

@@ -40,7 +40,7 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     if session.switch("quiet") {
         return print(&ids(&shown));
     }
-    print(&format::silences(session, shown))
+    format::silences(session, shown)
 }
 
 fn ids(silences: &[Silence]) -> String {
@@ -250,7 +250,7 @@ pub(crate) fn update(session: &Session) -> Result<(), Failure> {
     if session.switch("quiet") {
         return print(&ids(&updated));
     }
-    print(&format::silences(session, updated))
+    format::silences(session, updated)
 }
 
 /// Returns whether the server supports bulk import. Alertmanager and older versions of campana do

@@ -105,14 +105,30 @@ const ALERT: Command = Command {
             values: values("labels", "The labels of the alert."),
             ..Command::new("add", "Post an alert.")
         },
+        Command {
+            more: "Each value is a matcher, as for `alert query`; all must match. It ends the \
+                   acknowledgements of the matching alerts. Later steps keep their spacing. It is \
+                   an error if none of them has a next step.",
+            examples: &[("alert escalate DiskFull -c 'I need help'", "page the next person now")],
+            flags: &[
+                Flag::new("author", Text, "", "Who escalates; defaults to the current user.")
+                    .of("NAME")
+                    .short('a'),
+                Flag::new("comment", Text, "", "A note for the other people on call.")
+                    .of("TEXT")
+                    .short('c'),
+            ],
+            values: values("matchers", "Matchers that select the alerts to escalate."),
+            ..Command::new("escalate", "Send the next escalation step of firing alerts now.")
+        },
     ],
     default: Some("query"),
-    ..Command::new("alert", "Show or post alerts.")
+    ..Command::new("alert", "Show, post or escalate alerts.")
 };
 
 const DEMO: Command = Command {
-    more: "Posts alerts, a silence and an acknowledgement that end after one hour. Running it \
-           again extends them. The alerts have the label source=campanactl-demo.\n\nIt refuses a \
+    more: "Posts alerts, a silence and an acknowledgement that end after one hour, and plays \
+           an incident. Running it again extends them. The alerts have the label source=campanactl-demo.\n\nIt refuses a \
            server that could notify anybody: the server must be campana with the built-in \
            configuration, no extensions file and no cluster peers.",
     examples: &[

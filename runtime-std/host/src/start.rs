@@ -161,7 +161,7 @@ fn start(
 
 fn read_config(log: &Log, settings: &Settings) -> Result<config::Config, Event> {
     let text = match settings.config_file() {
-        None => config::default_text().as_bytes().to_vec(),
+        None => config::built_in(settings.extensions_file().is_some()),
         Some(file) => {
             log.write(&Event::ConfigurationLoading { file: file.clone() });
             files::read(file)

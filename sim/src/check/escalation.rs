@@ -11,7 +11,7 @@ use super::{
 use crate::{
     facts::{Duty, Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Attempt, Role, Span, Times},
+    schedule::{Attempt, Role, Rota, Span, Times},
 };
 
 /// A page that a member must send.
@@ -158,6 +158,31 @@ fn due(path: &Path<'_>) -> Times {
     own.chain(shared).collect()
 }
 
+/// Returns whether a manual escalation may have moved a step into a period. It moves it forward, so
+/// the step is due no later than `after` from then.
+fn is_moved(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
+    let skew = 2.0 * path.facts.cluster.skew;
+    let moved = |at: f64| Span::new(at - skew, at + duty.after + skew + PROCESSING);
+    path.facts.escalations(path.alert).any(|at| moved(at).overlaps(period))
+}
+
+/// Returns when a member has confirmed that it made a duty's step due, within a period.
+fn requested_at(path: &Path<'_>, duty: &Duty, period: Span) -> Option<f64> {
+    let Path { facts, alert, member, webhook, .. } = *path;
+    let name = match facts.role(webhook) {
+        Role::Step(step) => format!("step{step}"),
+        Role::Person(_) if duty.after > 0.0 => Rota::LEVELS[1].to_owned(),
+        _ => return None,
+    };
+    let all = facts.schedule.escalations.iter().zip(&facts.run.escalations);
+    let own = all.filter(|(it, receipt)| {
+        it.member == member
+            && period.contains(it.at)
+            && facts.escalated_to(alert, receipt).any(|it| it == name)
+    });
+    own.map(|it| it.0.at).reduce(f64::min)
+}
+
 /// Returns whether a page may fall due again within a period.
 pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
     let all = duties(path);
@@ -170,7 +195,7 @@ pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
         let is_early = if duty.after > 0.0 { has_both } else { lacks_start };
         let slack = if is_early { path.facts.tick() } else { 0.0 };
         // The phase of the rounds depends on the flush that started the count.
-        let may_recur = duty.round.is_some() || duty.is_per_group;
+        let may_recur = duty.round.is_some() || duty.is_per_group || is_moved(path, duty, period);
         // A shift can begin at any time between the earliest and the latest.
         let may_begin = duty.shifts.may.minus(&duty.shifts.must);
         let begins = |it: Span| duty.shifts.must.contains(it.until) && it.overlaps(period);
@@ -204,8 +229,15 @@ fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
     });
     let firsts = facts.certain_new_starts(alert).map(|it| Span::new(it.until, it.from + after));
     let firsts = firsts.chain([Span::new(0.0, counting.next(0.0) + after)]);
-    (memory::current(path).and(&duty.shifts.may))
-        .minus(&stops(path).iter().map(early).chain(acknowledged).chain(firsts).collect())
+    // A manual escalation ends the wait of the count that runs then.
+    let skew = 2.0 * facts.cluster.skew;
+    let shortened = |wait: Span| {
+        let later = facts.escalations(alert).filter(|at| *at > wait.from - skew);
+        Span::new(wait.from, later.fold(wait.until, |until, at| until.min(at - skew - 0.001)))
+    };
+    let stops = stops(path);
+    let waits = stops.iter().map(early).chain(acknowledged).chain(firsts);
+    (memory::current(path).and(&duty.shifts.may)).minus(&waits.map(shortened).collect())
 }
 
 /// Returns whether a step may fall due within a period by a count that has started again, although
@@ -288,6 +320,13 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
             others.any(|it| facts.anywhere(it, |it| &it.firing.kept.may).overlaps(*stop))
         };
         let restarted = stopped.last(span.from).filter(|it| !runs_on(it)).map_or(0.0, |it| it.from);
+        // Whoever ends an acknowledgement by a manual escalation is not paged by that.
+        let is_call_for_help = duty.after == 0.0
+            && facts
+                .escalations(alert)
+                .any(|at| (restarted - skew..span.from + skew).contains(&at));
+        let restarted = if is_call_for_help { 0.0 } else { restarted };
+        let requested = requested_at(path, duty, span).unwrap_or(NEVER);
         for shift in duty.shifts.must.iter() {
             let paging = flushing.and(&Times::from_iter([shift]));
             let paging = paging.widened(0.0, -rules::RUNNING_PRECISION);
@@ -297,8 +336,8 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
                     Role::Step(_) => "escalation: a due step is sent",
                     _ => "schedules: an unattended alert pages",
                 },
-                due: paging.next(started + duty.after * 1.002 + skew),
-                started,
+                due: paging.next((started + duty.after * 1.002).min(requested) + skew),
+                started: started.min(requested),
                 from: span.from.max(began),
                 renewed: restarted.max(began),
             };

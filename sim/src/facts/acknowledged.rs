@@ -1,9 +1,11 @@
 //! When an alert is acknowledged at a member: until the acknowledgement or the firing ends.
 
+use campana_core::label::Labels;
+
 use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING, firing::Update, muted};
 use crate::{
     rules,
-    run::Receipt,
+    run::{EscalationReceipt, Receipt},
     schedule::{Outage, OutageKind, Span, Times},
 };
 
@@ -84,6 +86,10 @@ fn doubts(facts: &Facts<'_>, alert: usize, firing: &[Firing], at: f64) -> Times 
             }
         }
     }
+    // A manual escalation ends the acknowledgements that its member knows.
+    doubts.extend(
+        facts.escalations(alert).filter(|it| *it > from).map(|it| Span::new(it - skew, NEVER)),
+    );
     Times::from_iter(doubts)
 }
 
@@ -166,6 +172,28 @@ impl Cluster<'_> {
 }
 
 impl Facts<'_> {
+    /// Returns the times of the manual escalations that may have moved the steps of an alert.
+    pub(crate) fn escalations(&self, alert: usize) -> impl Iterator<Item = f64> {
+        let all = self.schedule.escalations.iter().zip(&self.run.escalations);
+        all.filter(move |(it, receipt)| {
+            receipt.may_exist
+                && it.selector.matches(&self.schedule.alerts[alert])
+                && (receipt.steps.is_empty() || self.escalated_to(alert, receipt).next().is_some())
+        })
+        .map(|it| it.0.at)
+    }
+
+    /// Returns the receivers that the response to a manual escalation names for an alert.
+    pub(crate) fn escalated_to<'r>(
+        &self,
+        alert: usize,
+        receipt: &'r EscalationReceipt,
+    ) -> impl Iterator<Item = &'r str> + use<'r> {
+        let own = Labels::from_pairs(self.schedule.alerts[alert].all_labels());
+        let own = own.fingerprint().to_string();
+        receipt.steps.iter().filter(move |it| it.0 == own).map(|it| &*it.1)
+    }
+
     /// Returns the periods from a restart of a single server to a post that must begin a new
     /// firing, because it and all later ones start after the stop.
     pub(crate) fn certain_new_starts(&self, alert: usize) -> impl Iterator<Item = Span> {

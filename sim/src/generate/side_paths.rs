@@ -7,8 +7,8 @@ use super::{Bounds, FaultKind};
 use crate::{
     SimRng, rules,
     schedule::{
-        Acknowledgement, Alert, Answer, Fault, Form, Medium, Outage, OutageKind, Response, Role,
-        Rota, Schedule, Selector, Sender, Span, Webhook,
+        Acknowledgement, Alert, Answer, Escalation, Fault, Form, Medium, Outage, OutageKind,
+        Response, Role, Rota, Schedule, Selector, Sender, Span, Webhook,
     },
 };
 
@@ -24,7 +24,7 @@ struct Drawing<'a> {
 /// Adds the side paths. `rota` is the probability of an on-call schedule.
 pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
-    let draws: [(f64, Draw); 7] = [
+    let draws: [(f64, Draw); 8] = [
         (rota, |it| it.rota()),
         (0.5, |it| it.chained_fallback()),
         (0.15, |it| it.flaps()),
@@ -32,6 +32,7 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedul
         (0.04 * may_fail(FaultKind::Receivers), |it| it.long_outage()),
         (0.1 * may_fail(FaultKind::Crashes), |it| it.crash_loop()),
         (0.6, |it| it.answers()),
+        (0.3, |it| it.escalations()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
@@ -137,6 +138,22 @@ impl Drawing<'_> {
         for _ in 0..self.below(3) * usize::from(self.schedule.rota.is_some()) {
             let span = self.period(&[7.0, 30.0, 120.0]);
             self.schedule.poll_faults.push(span);
+        }
+    }
+
+    /// Escalates some alerts by hand: soon after their start, or while they are acknowledged.
+    fn escalations(&mut self) {
+        for _ in 0..1 + self.below(5) {
+            let member = self.below(self.schedule.members);
+            let all = &self.schedule.acknowledgements;
+            let (selector, at) = if !all.is_empty() && self.rng.happens(0.4) {
+                let it = self.rng.pick(all);
+                (it.selector, it.span.from + 30.0 * self.rng.unit())
+            } else {
+                let from = self.period(&[1.0]).from;
+                (Selector::Group(self.below(3)), from + 60.0 * self.rng.unit())
+            };
+            self.schedule.escalations.push(Escalation { at, member, selector });
         }
     }
 

@@ -7,7 +7,7 @@ use crate::{
     Fleet, HostId, World,
     clock::START,
     fleet::has_taken_alerts,
-    run::Receipt,
+    run::{EscalationReceipt, Receipt},
     schedule::{Event, Post, Schedule, Selector, Span, Timestamps},
     world::Submitted,
 };
@@ -25,6 +25,7 @@ pub(super) struct Requests<'a> {
     acknowledged: Vec<(usize, String)>,
     pub(super) silences: Vec<Receipt>,
     pub(super) acknowledgements: Vec<Receipt>,
+    pub(super) escalations: Vec<EscalationReceipt>,
     pub(super) substitute: Receipt,
 }
 
@@ -37,6 +38,7 @@ impl<'a> Requests<'a> {
             acknowledged: Vec::new(),
             silences: vec![Receipt::default(); schedule.silences.len()],
             acknowledgements: vec![Receipt::default(); schedule.acknowledgements.len()],
+            escalations: vec![EscalationReceipt::default(); schedule.escalations.len()],
             substitute: Receipt::default(),
         }
     }
@@ -137,6 +139,10 @@ impl<'a> Requests<'a> {
                 body["duration"] = format!("{:.0}s", it.span.length()).into();
                 post(it.member, "acknowledgements", body)
             }
+            Event::Escalate(index, it) => {
+                self.escalations[index].may_exist = true;
+                post(it.member, "escalations", matching(it.selector, 0))
+            }
             Event::Withdraw => {
                 let member = |index: usize| schedule.acknowledgements[index].member;
                 let (index, id) =
@@ -164,6 +170,19 @@ impl<'a> Requests<'a> {
             }
             (Event::Acknowledge(index, _), _) if text.contains("no firing alert matches") => {
                 self.acknowledgements[index].may_exist = false;
+            }
+            (Event::Escalate(index, _), 200) => {
+                let body: Value = serde_json::from_str(&text).unwrap_or_default();
+                let field = |step: &Value, key: &str| step[key].as_str().unwrap_or_default().into();
+                let steps = body["steps"].as_array().into_iter().flatten();
+                let steps = steps.map(|it| (field(it, "fingerprint"), field(it, "receiver")));
+                self.escalations[index].steps = steps.collect();
+                return !self.escalations[index].steps.is_empty();
+            }
+            (Event::Escalate(index, _), 400)
+                if text.contains("no firing alert matches") || text.contains("no next step") =>
+            {
+                self.escalations[index].may_exist = false;
             }
             (Event::Withdraw, 200) => {
                 let own = self.acknowledgements.iter_mut().filter(|it| it.expired_at == Some(at));
@@ -205,9 +224,7 @@ fn alerts(fleet: &Fleet, schedule: &Schedule, post: &Post) -> Value {
     let stamp = |at: f64| fleet.stamp(START, at + 0.0005).into();
     let alerts = post.alerts.iter().map(|(alert, times)| {
         let alert = &schedule.alerts[*alert];
-        let own = [Selector::Group(alert.group), Selector::Instance(alert.instance)];
-        let more = alert.labels.iter().map(|(name, value)| (*name, (*value).to_owned()));
-        let labels: Value = own.into_iter().map(Selector::label).chain(more).collect();
+        let labels: Value = alert.all_labels().collect();
         let mut body = json!({"labels": labels});
         if post.timestamps == Timestamps::Both {
             body["startsAt"] = stamp(times.from);

@@ -529,7 +529,7 @@ impl Reader<'_, '_> {
     ) {
         let actions = [
             "post", "resolve", "silence", "expire", "fails", "works", "reload", "restart", "lose",
-            "return", "ack", "beat", "override",
+            "return", "ack", "escalate", "beat", "override",
         ];
         let keys: Vec<&str> = ["at"].into_iter().chain(actions).collect();
         let complaints = value.complaints();
@@ -622,6 +622,7 @@ impl Reader<'_, '_> {
                 found?
             }
             "ack" => on_call::acknowledgement(value)?,
+            "escalate" => on_call::escalation(value)?,
             "override" => on_call::schedule_override(value, begins, setups)?,
             "beat" => on_call::beat(value, setups)?,
             "fails" => receiver(value, Behaviour::Responds(503))?,

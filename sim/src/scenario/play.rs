@@ -118,6 +118,11 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
             let id = acknowledge(target, name, matchers, *seconds)?;
             silences.insert(format!("ack {name}"), id);
         }
+        Step::Escalate(matchers) => {
+            let matchers: Vec<Value> = matchers.iter().map(Matcher::json).collect();
+            let body = json!({"matchers": matchers, "createdBy": "scenario"}).to_string();
+            request_text(target, "POST", "/api/v2/escalations", &body, 200)?;
+        }
         Step::Override { name, body } => {
             let text = request_text(target, "POST", "/api/v2/overrides", &body.to_string(), 200)?;
             let response: Value =
@@ -285,6 +290,7 @@ fn filled(text: &str, silences: &Ids) -> String {
 fn describe(step: &Step) -> String {
     match step {
         Step::Acknowledge { name, .. } => format!("acknowledge {name}"),
+        Step::Escalate(_) => "escalate".to_owned(),
         Step::Override { name, .. } => format!("override {name}"),
         Step::EndOverride(name) => format!("end override {name}"),
         Step::Beat(name, labels) => {

@@ -34,6 +34,8 @@ pub enum Step {
         /// Its duration; `None` selects the configured one.
         seconds: Option<f64>,
     },
+    /// The next step of the matching alerts is made due.
+    Escalate(Vec<Matcher>),
     /// A person takes over a schedule.
     Override {
         /// The override's name in the scenario; the server assigns its id.

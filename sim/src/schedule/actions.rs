@@ -78,6 +78,17 @@ pub struct Acknowledgement {
     pub span: Span,
 }
 
+/// A manual escalation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Escalation {
+    /// When the request arrives.
+    pub at: f64,
+    /// The member that gets the request.
+    pub member: usize,
+    /// The alerts that it escalates if they have a next step.
+    pub selector: Selector,
+}
+
 /// A beat of the heartbeat `job`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Beat {
@@ -92,6 +103,13 @@ pub struct Beat {
 impl Alert {
     /// The group of `HeartbeatMissing`, which the members raise themselves.
     pub const HEARTBEAT: usize = 999;
+
+    /// Returns all of its labels.
+    pub fn all_labels(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let own = [Selector::Group(self.group), Selector::Instance(self.instance)];
+        let more = self.labels.iter().map(|(name, value)| (*name, (*value).to_owned()));
+        own.into_iter().map(Selector::label).chain(more)
+    }
 
     /// Creates an alert without further labels.
     pub const fn new(group: usize, instance: usize, episodes: Vec<Span>) -> Self {

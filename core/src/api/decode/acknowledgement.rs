@@ -1,4 +1,4 @@
-//! `POST /api/v2/acknowledgements`.
+//! `POST /api/v2/acknowledgements` and `POST /api/v2/escalations`, which select alerts alike.
 
 use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
@@ -11,13 +11,35 @@ use crate::{
     api::json::{key_matches, lossy},
     hash::Fingerprint,
     label::{Mode, quote::quote},
-    on_call::AcknowledgementDraft,
+    on_call::{AcknowledgementDraft, EscalationDraft},
     silence::MATCHERS_PER_SILENCE_MAX,
     time::{Stamp, duration::parse_prometheus, rfc3339::parse_rfc3339},
 };
 
-const FIELDS: &str =
-    "comment, createdBy, duration, endsAt, fingerprints, matchers, matcherSets, seenAt, startsAt";
+/// One of the two requests.
+struct Kind {
+    name: &'static str,
+    /// Its type, in the words of Go's JSON decoder.
+    go_type: &'static str,
+    fields: &'static str,
+    /// Whether it lasts for a period.
+    has_period: bool,
+}
+
+const ACKNOWLEDGEMENT: Kind = Kind {
+    name: "acknowledgement",
+    go_type: "value of type models.PostableAcknowledgement",
+    fields: "comment, createdBy, duration, endsAt, fingerprints, matchers, matcherSets, seenAt, \
+             startsAt",
+    has_period: true,
+};
+
+const ESCALATION: Kind = Kind {
+    name: "escalation",
+    go_type: "value of type models.PostableEscalation",
+    fields: "comment, createdBy, fingerprints, matchers, matcherSets, seenAt",
+    has_period: false,
+};
 
 /// The read-only fields of a listed acknowledgement, which may be posted again.
 const LISTED_FIELDS: [&str; 3] = ["alerts", "id", "status"];
@@ -41,12 +63,22 @@ pub(in crate::api) fn acknowledgement(
     body: &[u8],
     mode: Mode,
 ) -> Result<AcknowledgementDraft, Refusal> {
+    draft(&ACKNOWLEDGEMENT, body, mode)
+}
+
+/// Reads a posted manual escalation.
+pub(in crate::api) fn escalation(body: &[u8], mode: Mode) -> Result<EscalationDraft, Refusal> {
+    draft(&ESCALATION, body, mode).map(EscalationDraft)
+}
+
+fn draft(kind: &Kind, body: &[u8], mode: Mode) -> Result<AcknowledgementDraft, Refusal> {
+    let refuse = |why: &str| Refusal::Refused(format!("invalid {}: {why}", kind.name));
     let text = lossy(body);
     let mut parser = Parser::new(&text);
     if parser.is_blank() {
-        return Err(required("acknowledgement"));
+        return Err(required(kind.name));
     }
-    let raw = read(&mut parser).map_err(|error| malformed("acknowledgement", &error))?;
+    let raw = read(kind, &mut parser).map_err(|error| malformed(kind.name, &error))?;
     let mut posted = Vec::new();
     // A listed acknowledgement has both fields, and `matchers` is only its first set.
     if raw.matcher_sets.is_empty() {
@@ -55,28 +87,25 @@ pub(in crate::api) fn acknowledgement(
     for (index, set) in raw.matcher_sets.into_iter().enumerate() {
         posted.push(check_matchers(&format!("matcherSets.{index}"), set)?);
     }
-    let sets = posted.iter().map(|set| compile("acknowledgement", set));
+    let sets = posted.iter().map(|set| compile(kind.name, set));
     let sets = sets.collect::<Result<Vec<_>, _>>()?;
     let mut names = sets.iter().flat_map(|set| set.as_slice()).map(|it| it.name());
     if let Some(name) = names.find(|name| !mode.allows_name(name)) {
-        let text = format!("invalid acknowledgement: invalid label name {}", quote(name));
-        return Err(Refusal::Refused(text));
+        return Err(refuse(&format!("invalid label name {}", quote(name))));
     }
     let duration = (!raw.duration.is_empty()).then(|| parse_prometheus(&raw.duration));
-    let duration = duration.transpose().map_err(|error| {
-        Refusal::Refused(format!("invalid acknowledgement: {error}; use a duration such as 2h"))
-    })?;
+    let duration = duration
+        .transpose()
+        .map_err(|error| refuse(&format!("{error}; use a duration such as 2h")))?;
     if duration.is_some() && raw.ends_at.is_some() {
-        let text = "invalid acknowledgement: set only one of duration and endsAt";
-        return Err(Refusal::Refused(text.into()));
+        return Err(refuse("set only one of duration and endsAt"));
     }
     let mut draft =
         AcknowledgementDraft::new(sets, raw.created_by.into(), raw.comment.into(), duration);
     draft.starts_at = raw.starts_at.map(|it| it.at);
     draft.ends_at = raw.ends_at.map(|it| it.at);
     let fingerprints = raw.fingerprints.as_ref().map(|all| all.iter().map(|it| &**it));
-    limit_to_seen(draft, fingerprints, raw.seen_at.as_deref())
-        .map_err(|why| Refusal::Refused(format!("invalid acknowledgement: {why}")))
+    limit_to_seen(draft, fingerprints, raw.seen_at.as_deref()).map_err(|why| refuse(&why))
 }
 
 /// Applies the fields `fingerprints` and `seenAt` of a request or a form to a draft.
@@ -98,14 +127,14 @@ pub(in crate::api) fn limit_to_seen<'a>(
     Ok(draft)
 }
 
-fn read<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
+fn read<'a>(kind: &Kind, parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
     let mut raw = Raw::default();
-    parser.object("value of type models.PostableAcknowledgement", |parser, key| {
+    parser.object(kind.go_type, |parser, key| {
         if key_matches(&key, "comment") {
             text_or_keep(parser, TEXT, &mut raw.comment)
         } else if key_matches(&key, "createdBy") {
             text_or_keep(parser, TEXT, &mut raw.created_by)
-        } else if key_matches(&key, "duration") {
+        } else if kind.has_period && key_matches(&key, "duration") {
             text_or_keep(parser, TEXT, &mut raw.duration)
         } else if key_matches(&key, "fingerprints") {
             let mut all = Vec::new();
@@ -120,14 +149,14 @@ fn read<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
             read_matchers(parser, true).map(|matchers| raw.matchers = matchers)
         } else if key_matches(&key, "matcherSets") {
             read_sets(parser).map(|sets| raw.matcher_sets = sets)
-        } else if key_matches(&key, "startsAt") {
+        } else if kind.has_period && key_matches(&key, "startsAt") {
             time(parser).map(|time| raw.starts_at = time)
-        } else if key_matches(&key, "endsAt") {
+        } else if kind.has_period && key_matches(&key, "endsAt") {
             time(parser).map(|time| raw.ends_at = time)
-        } else if LISTED_FIELDS.contains(&&*key) {
+        } else if kind.has_period && LISTED_FIELDS.contains(&&*key) {
             parser.skip()
         } else {
-            Err(unknown_field(&key, FIELDS))
+            Err(unknown_field(&key, kind.fields))
         }
     })?;
     expect_end(parser)?;

@@ -9,8 +9,9 @@ use alloc::{format, vec::Vec};
 use crate::{
     config::Config,
     hash::xxh64,
-    history::{NotificationFields, Writer},
+    history::{NotificationFields, Writer, detail::Detail},
     nflog::{Key, Notified, group_key, notified::SAME_WITHIN},
+    on_call::Duty,
     time::Timestamp,
 };
 
@@ -19,6 +20,7 @@ use crate::{
 pub(super) struct PeerEntry {
     key: Key,
     pub(super) entry: Notified,
+    pub(super) duty: Option<Duty>,
     sends_resolved: bool,
 }
 
@@ -47,6 +49,7 @@ impl PeerEntry {
         Some(Self {
             key: key.clone(),
             entry: entry.clone(),
+            duty: None,
             sends_resolved: config.sends_resolved(key),
         })
     }
@@ -72,6 +75,8 @@ impl PeerEntry {
             took_us: 0,
         };
         // The peer's clock may be ahead.
-        writer.notified(entry.timestamp.min(now), &words, alerts);
+        let at = entry.timestamp.min(now);
+        self.duty.iter().for_each(|it| writer.detail(at, &Detail::Duty(it.clone())));
+        writer.notified(at, &words, alerts);
     }
 }

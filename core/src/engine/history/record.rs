@@ -12,6 +12,7 @@ use super::{
     History,
     packing::{Note, NoteKind, Report},
     peer::{self, PeerEntry},
+    reasons,
 };
 use crate::{
     alert::{
@@ -24,6 +25,7 @@ use crate::{
     engine::{
         naming::{integration_id_of, integration_name},
         observation::{Observation, ObserverContext},
+        pipeline::Flush,
     },
     event::Event,
     group::FlushResult,
@@ -93,6 +95,7 @@ impl History {
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
+            Observation::Muted { flush } if !flush.muted.is_empty() => self.record_mutes(cx, flush),
             Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
             Observation::Extended(has_changed) => self.record_extension(cx, *has_changed),
             Observation::Rejoined(id) => self.record_repeated_resolution(cx, *id),
@@ -259,6 +262,18 @@ impl History {
         }
     }
 
+    /// Records why a flush has left alerts out.
+    fn record_mutes(&mut self, cx: &ObserverContext<'_>, flush: &Flush<'_>) {
+        if !flush.outside_hours.is_empty() {
+            self.note(cx.now, NoteKind::OutsideHours(reasons::muting_intervals(cx, flush).into()));
+        }
+        if !flush.newly_muted.is_empty() {
+            for (cause, alerts) in reasons::new_mutes(cx, flush) {
+                self.note_detail(cx.now, Detail::Muted(cause, alerts));
+            }
+        }
+    }
+
     /// Records the resolved alerts that a flush found.
     fn record_resolutions(&mut self, cx: &ObserverContext<'_>, ended: &[(AlertId, Timestamp)]) {
         for (id, _) in ended {
@@ -303,7 +318,9 @@ impl History {
             is_final: matches!(finished.end, End::Failed { is_final: true, .. }),
         });
         let entry = has_peers.then(|| cx.log.get(&plan.log_key)).flatten();
+        let first_start = || plan.notification.alerts.iter().map(|it| it.alert.starts_at.at).min();
         let report = Report {
+            duty: reasons::duty(cx, &plan.log_key, first_start, reason == ESCALATION_REASON),
             receiver: plan.notification.receiver.clone(),
             integration: integration.to_string(),
             group_key: plan.notification.group_key.clone(),
@@ -331,6 +348,7 @@ impl History {
         took: Duration,
     ) {
         let report = Report {
+            duty: reasons::duty(cx, key, || None, false),
             receiver: key.receiver.clone(),
             integration: integration_id_of(key).to_string(),
             group_key: key.group_key.clone(),
@@ -361,9 +379,11 @@ impl History {
         // An older entry may be this member's own, from a disk that it has lost, or one that has
         // expired here and that a peer has renewed.
         let known_until = replaced_at.unwrap_or(cx.log.swept_until()).max(cx.started_at);
-        if let Some(entry) =
+        if let Some(mut entry) =
             cx.log.get(key).and_then(|it| PeerEntry::new(cx.config, key, it, known_until))
         {
+            let counts = entry.entry.firing.iter().flat_map(|it| cx.records.counts(*it));
+            entry.duty = reasons::duty(cx, key, || counts.filter_map(|it| it.1.since).min(), false);
             self.note(cx.now, NoteKind::Peer(entry.into()));
         }
     }
@@ -389,6 +409,10 @@ impl History {
             Id::Acknowledgement(_) => return self.note_detail(cx.now, detail()),
             Id::Override(_) => {
                 return self.note_detail(cx.now, Detail::Override(key.clone(), entry.clone()));
+            }
+            Id::ManualEscalation(_) => {
+                let detail = Detail::ManualEscalation(key.clone(), entry.clone());
+                return self.note_detail(cx.now, detail);
             }
             Id::AcknowledgedFiring(hash, id) => (*hash, id),
             Id::Count(..)

@@ -13,7 +13,7 @@ use crate::{
     config::join_extensions,
     history::audit::{AuditRecord, Facts, Outcome},
     metrics::{Process, Traffic},
-    on_call::AcknowledgementDraft,
+    on_call::{AcknowledgementDraft, EscalationDraft},
     simulation::forecast::make_forecast,
 };
 
@@ -213,6 +213,40 @@ fn a_user_acts_within_the_scope_under_the_own_name() {
         "bob acknowledgement.create refused",
         "ann acknowledgement.create",
         "bob acknowledgement.expire refused",
+        "ann acknowledgement.expire",
+    ];
+    assert_eq!(rig.audited(), expected);
+}
+
+#[test]
+fn a_team_escalates_only_its_own_alerts_in_its_own_name() {
+    let name = Rig::new(&config()).engine.state.config().tree.root().receiver.clone();
+    let steps = format!("escalations: [{{receiver: {name}, repeat: 1h}}]\n");
+    let mut rig = Rig::new(&(config() + &steps));
+    let alerts = ["ops", "web"].map(|team| [("alertname", "A"), ("team", team)]);
+    alerts.iter().for_each(|it| rig.post(it, None));
+    let all = || vec![set(&[("alertname", Op::Equal, "A")])];
+    rig.call_as("sam", acknowledge(all())).expect("an admin may");
+    let escalate =
+        |sets| Request::Escalate(EscalationDraft::new(sets, "forged".into(), "".into()).into());
+    assert!(matches!(rig.call_as("ann", escalate(all())), Err(RequestError::Forbidden(_))));
+    rig.call_as("ann", escalate(vec![set(&[("team", Op::Equal, "ops")])])).expect("it is hers");
+    let [ops, web] = alerts.map(|it| Labels::from_pairs(it).nflog_hash());
+    let records = &rig.engine.records;
+    assert_eq!(
+        [ops, web].map(|it| records.acknowledgements().covers(it, rig.now.wall)),
+        [false, true]
+    );
+    let authors = |it| {
+        Vec::from_iter(
+            records.manual_escalations().since(it, at(0).wall).map(|it| &*it.1.created_by),
+        )
+    };
+    assert_eq!([ops, web].map(authors), [vec!["ann"], vec![]]);
+    let expected = [
+        "sam acknowledgement.create",
+        "ann escalation.create refused",
+        "ann escalation.create",
         "ann acknowledgement.expire",
     ];
     assert_eq!(rig.audited(), expected);

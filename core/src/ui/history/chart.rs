@@ -4,13 +4,16 @@ use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 
 use maud::{Markup, PreEscaped, html};
 
-use super::lanes::{Lane, Lanes};
+use super::{
+    firings,
+    lanes::{Lane, Lanes},
+};
 use crate::{
     history::Gap,
     time::{Timestamp, civil::Civil},
     ui::{
         context::Context,
-        formatting::{CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, short},
+        formatting::{CHIP_LINK_MAX, all_equal},
         layout,
     },
     view::noise::NIGHT,
@@ -63,13 +66,15 @@ fn mark_of(receivers: &[String], receiver: &str) -> usize {
     place.min(MARKS.len() - 1)
 }
 
+/// Renders the chart of a period. `query` has the parameters of the page.
 pub(super) fn chart(
     cx: Context<'_>,
     lanes: &Lanes<'_>,
     gaps: &[Gap],
-    (since, until): (Timestamp, Timestamp),
+    (since, end): (Timestamp, Timestamp),
+    query: &[(&str, &str)],
 ) -> Markup {
-    let (since, until) = (since.as_micros(), until.as_micros());
+    let (since, until) = (since.as_micros(), end.as_micros());
     let place = |at: i64| (at - since) as f64 / (until - since).max(1) as f64 * 100.0;
     let hours = hours(cx, since, until);
     let mut symbols = String::from("<symbol id=\"grid\">");
@@ -109,7 +114,7 @@ pub(super) fn chart(
             }
             ol {
                 @for lane in &lanes.shown {
-                    (show(cx, lane, &lanes.receivers, &place))
+                    (show(cx, lane, &lanes.receivers, &place, (end, query)))
                 }
             }
         }
@@ -160,11 +165,18 @@ fn show(
     lane: &Lane<'_>,
     receivers: &[String],
     place: &dyn Fn(i64) -> f64,
+    (until, query): (Timestamp, &[(&str, &str)]),
 ) -> Markup {
     /// The width of a mark, in percent.
     const WIDTH: f64 = 1.5;
-    let summary = lane.summary(cx);
-    let filter = all_equal(&lane.labels);
+    let summary = lane.summary(cx, until);
+    let link = lane.only_link().map(String::from).unwrap_or_else(|| {
+        // Without its long labels, the list may have the firings of other lanes too.
+        let is_short =
+            |name: &str| lane.labels.get(name).is_some_and(|it| it.len() <= CHIP_LINK_MAX);
+        let filter = all_equal(&lane.labels.filter(is_short));
+        cx.link("/history", &[query, &[("filter", &filter), firings::Choice::PARAMETER]].concat())
+    });
     let class = ["crit", "warn", "info", "info"][lane.rank];
     // Overlapping marks are shifted sideways while there is room, and merged otherwise.
     let is_crowded = lane.notifications.len() as f64 > 60.0 / WIDTH;
@@ -196,11 +208,7 @@ fn show(
     html! {
         li.lane {
             div {
-                @if filter.len() <= CHIP_LINK_MAX {
-                    a.name href=(cx.link("/", &[("filter", &filter), ("state", "all")])) {
-                        bdi { (short(&lane.name(), CHIP_TEXT_MAX)) }
-                    }
-                } @else { span.name { bdi { (short(&lane.name(), CHIP_TEXT_MAX)) } } }
+                a.name href=(link) { bdi { (lane.name()) } }
                 small { bdi { (summary) } }
             }
             svg.t role="img" aria-label=(summary) {

@@ -1,7 +1,7 @@
 //! The counts of the history page, for the alerts and the receiver that its filters select.
 
 use alloc::{
-    borrow::{Cow, ToOwned as _},
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     format,
     string::String,
@@ -20,10 +20,13 @@ use crate::{
     notify::integration::pagers,
     time::Timestamp,
     ui::{
+        alert_parts::episode_link,
         context::Context,
         filter::Filters,
-        formatting::{long, severity_of, short},
-        problems::{GroupingLabels, SEVERITIES, rank_of},
+        formatting::{long, of_total, severity_of, short},
+        people,
+        problems::{GroupingLabels, SEVERITIES, rank_of, shared_labels},
+        subjects,
     },
     view::noise::{Clock, Report},
 };
@@ -55,11 +58,17 @@ pub(super) struct Lane<'a> {
     /// When the first of them really started, which may be before the period.
     starts_at: i64,
     alerts: BTreeSet<u32>,
-    is_firing: bool,
+    /// How many of them fire at the end of the period.
+    firing: usize,
+    /// The link to the page of its first firing.
+    first_link: String,
+    /// Its alerts' subject, without the labels that all lanes share.
+    subject: String,
+    silenced_alerts: BTreeSet<u32>,
     /// When one was silenced, and by whom.
     pub(super) silenced: Vec<(i64, i64, String)>,
-    /// Its escalation steps and acknowledgement events: when, and what happened.
-    on_call: Vec<(i64, String)>,
+    /// Its escalation steps and acknowledgement events: when, what happened, and to how many alerts.
+    on_call: Vec<(i64, String, usize)>,
     /// The notifications: when, to which receiver, and whether they were delivered.
     pub(super) notifications: Vec<(i64, Cow<'a, str>, bool)>,
 }
@@ -110,7 +119,7 @@ impl<'a> Selection<'a> {
             !history_filter.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
 
         let is_its = |sent: &NotificationRecord| {
-            receiver.is_empty() || *history.text(sent.receiver) == *receiver
+            receiver.is_empty() || history.receivers_of(sent).any(|it| *it == *receiver)
         };
         let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
@@ -142,6 +151,11 @@ impl<'a> Selection<'a> {
             acknowledgements,
             is_filtered,
         }
+    }
+
+    /// Returns the selected firings, latest first.
+    pub(super) fn into_episodes(self) -> Vec<Episode> {
+        self.episodes
     }
 
     /// Returns the position of each alert's lane, the most severe first, and the number of lanes.
@@ -187,12 +201,25 @@ impl<'a> Selection<'a> {
         let mut lanes = BTreeMap::new();
         for episode in &self.episodes {
             if let Some(index) = position(episode.alert).filter(|it| *it < HISTORY_LANES_MAX) {
-                let lane =
-                    lanes.entry(index).or_insert_with(|| Lane::new(labels_of_lane(episode.alert)));
+                let lane = lanes.entry(index).or_insert_with(|| {
+                    let link =
+                        episode_link(cx, history, episode, Timestamp::from_micros(self.period.1));
+                    Lane::new(labels_of_lane(episode.alert), link)
+                });
                 lane.add(history, episode, self.period);
             }
         }
         let mut lanes = Vec::from_iter(lanes.into_values());
+        let common = Vec::from_iter(lanes.iter().map(|lane| {
+            let all = lane.alerts.iter().map(|it| &history.alerts[*it as usize].0);
+            let example = all.clone().next().unwrap_or(&lane.labels);
+            subjects::common(&shared_labels(all), example, &lane.labels)
+        }));
+        let subjects = subjects::of_rows(&Vec::from_iter(&common));
+        lanes.iter_mut().zip(subjects).for_each(|(lane, subject)| lane.subject = subject);
+        let count_in = |index: usize, alerts: &mut dyn Iterator<Item = u32>| {
+            alerts.filter(|it| position(*it) == Some(index)).count()
+        };
         let mut receivers: BTreeMap<_, usize> = BTreeMap::new();
         for (at, sent) in &self.notifications {
             let (alerts, receiver) = (history.notified_alerts(sent), history.text(sent.receiver));
@@ -200,7 +227,13 @@ impl<'a> Selection<'a> {
                 *receivers.entry(receiver.clone()).or_default() += 1;
                 let Some(lane) = lanes.get_mut(index) else { continue };
                 if history.text(sent.reason) == ESCALATION_REASON {
-                    lane.on_call.push((*at, format!("escalated to {}", short(&receiver, 40))));
+                    let text =
+                        format!("escalated to {}", people::name(&receiver, history.duty(sent)));
+                    lane.on_call.push((
+                        *at,
+                        text,
+                        count_in(index, &mut alerts.iter().map(|it| it.0)),
+                    ));
                 }
                 lane.notifications.push((*at, receiver.clone(), sent.error.is_empty()));
             }
@@ -213,7 +246,8 @@ impl<'a> Selection<'a> {
             };
             let indexes = BTreeSet::from_iter(event.alerts.iter().filter_map(|it| position(*it)));
             for index in indexes.range(..HISTORY_LANES_MAX) {
-                lanes[*index].on_call.push((event.at.as_micros(), text.clone()));
+                let count = count_in(*index, &mut event.alerts.iter().copied());
+                lanes[*index].on_call.push((event.at.as_micros(), text.clone(), count));
             }
         }
         for lane in &mut lanes {
@@ -264,14 +298,17 @@ impl<'a> Selection<'a> {
 }
 
 impl Lane<'_> {
-    const fn new(labels: Labels) -> Self {
+    const fn new(labels: Labels, first_link: String) -> Self {
         Self {
             labels,
             rank: SEVERITIES.len() - 1,
             fired: Vec::new(),
             starts_at: i64::MAX,
             alerts: BTreeSet::new(),
-            is_firing: false,
+            firing: 0,
+            first_link,
+            subject: String::new(),
+            silenced_alerts: BTreeSet::new(),
             silenced: Vec::new(),
             on_call: Vec::new(),
             notifications: Vec::new(),
@@ -284,10 +321,11 @@ impl Lane<'_> {
         self.fired.push((episode.starts_at.max(since), end));
         self.starts_at = self.starts_at.min(episode.starts_at);
         self.alerts.insert(episode.alert);
-        self.is_firing |= episode.ended_at.is_none();
+        self.firing += usize::from(episode.ended_at.is_none());
         for silence in episode.silences.iter().map(|index| &history.silences[*index as usize]) {
             let from = silence.starts_at.as_micros().max(since);
             let to = silence.ends_at.as_micros().min(until);
+            self.silenced_alerts.extend((from < to).then_some(episode.alert));
             if from < to && !self.silenced.iter().any(|it| (it.0, it.1) == (from, to)) {
                 self.silenced.push((from, to, short(&silence.created_by, 40)));
             }
@@ -295,26 +333,40 @@ impl Lane<'_> {
     }
 
     pub(super) fn name(&self) -> String {
-        let name = self.labels.get("alertname").unwrap_or("no name");
-        let others = self.labels.iter().filter(|(it, _)| *it != "alertname").map(|(_, it)| it);
-        let others: Vec<&str> = others.take(2).collect();
-        if others.is_empty() { name.to_owned() } else { format!("{name}, {}", others.join(", ")) }
+        format!("{} {}", subjects::name_of(&self.labels), self.subject).trim_end().into()
     }
 
-    /// Summarizes the alerts, with their latest escalation steps and acknowledgements.
-    pub(super) fn summary(&self, cx: Context<'_>) -> String {
+    /// Returns the link to the page of its firing, if it has only one.
+    pub(super) fn only_link(&self) -> Option<&str> {
+        (self.fired.len() == 1).then_some(&self.first_link)
+    }
+
+    /// Summarizes the alerts of a period that ends at `until`, with their silences and their latest
+    /// escalation steps and acknowledgements.
+    pub(super) fn summary(&self, cx: Context<'_>, until: Timestamp) -> String {
+        let clock = |us: i64| cx.clock(Timestamp::from_micros(us));
+        let part =
+            |count| of_total(count, self.alerts.len()).map(|it| it + " ").unwrap_or_default();
+        let mut parts = Vec::from([self.firings(cx, until)]);
+        if let Some((from, _, who)) = self.silenced.first() {
+            let others =
+                if self.silenced.iter().any(|it| it.2 != *who) { " and others" } else { "" };
+            let part = part(self.silenced_alerts.len());
+            parts.push(format!("{part}silenced by {who}{others} from {}", clock(*from)));
+        }
         let latest = &self.on_call[self.on_call.len().saturating_sub(ON_CALL_EVENTS_MAX)..];
-        latest.iter().fold(self.firings(cx), |summary, (at, text)| {
-            format!("{summary}; {text} at {}", cx.clock(Timestamp::from_micros(*at)))
-        })
+        let events =
+            latest.iter().map(|(at, text, count)| match of_total(*count, self.alerts.len()) {
+                Some(part) => format!("{text} at {} ({part})", clock(*at)),
+                None => format!("{text} at {}", clock(*at)),
+            });
+        parts.extend(events);
+        parts.join("; ")
     }
 
     /// Summarizes how many alerts fired, how often and when.
-    fn firings(&self, cx: Context<'_>) -> String {
+    fn firings(&self, cx: Context<'_>, until: Timestamp) -> String {
         let at = |us: i64| cx.clock(Timestamp::from_micros(us));
-        if let Some((from, _, who)) = self.silenced.first() {
-            return format!("silenced by {who} from {}", at(*from));
-        }
         let (alerts, times) = (self.alerts.len(), self.fired.len());
         let count = match alerts {
             1 if times == 1 => String::new(),
@@ -322,8 +374,11 @@ impl Lane<'_> {
             _ if alerts == times => format!("{alerts} alerts, "),
             _ => format!("{alerts} alerts fired {times} times in total, "),
         };
-        if self.is_firing {
-            return format!("{count}since {}, still firing", at(self.starts_at));
+        if self.firing > 0 {
+            let part = of_total(self.firing, alerts).map(|it| it + " ").unwrap_or_default();
+            let when =
+                if until < cx.now { format!(" at {}", cx.clock(until)) } else { String::new() };
+            return format!("{count}since {}, {part}still firing{when}", at(self.starts_at));
         }
         if times == alerts {
             let end = self.fired.iter().map(|(_, to)| *to).max().unwrap_or_default();

@@ -1,4 +1,4 @@
-// Button actions: silence, acknowledge, extend, expire and copy. Changes can be undone.
+// Button actions: silence, acknowledge, extend, expire, copy and test. Changes can be undone.
 
 const HOUR = 3600e3;
 
@@ -152,16 +152,55 @@ async function end(button, word) {
   await carryOut(all, stop, all.length > 1 ? "Silences expired." : "Silence expired.", again);
 }
 
+// Copies the Markdown of a firing. Without HTTPS there is no clipboard, so the text is selected instead.
+async function copyMarkdown() {
+  const text = one("#markdown");
+  if (!navigator.clipboard) {
+    text.closest("details").open = true;
+    getSelection().selectAllChildren(text);
+    return notice("The Markdown is selected. Copy it with your keyboard or menu.");
+  }
+  await navigator.clipboard.writeText(`${text.textContent}\n<${one("#permalink").href}>\n`);
+  notice("Copied as Markdown.");
+}
+
 async function copy(button, word) {
+  if (word === "markdown") return copyMarkdown();
   const rows = word === "chosen" ? every(".row:has(> input:checked)") : word ? [] : [button.closest(".row")];
-  const line = (row) => `${one(".name", row).textContent}: ${one(".sum", row)?.textContent ?? ""}`.replace(/: $/, "");
+  const name = (row) => every(".name, .subject", row).map((it) => it.textContent);
+  const line = (row) => `${name(row).join(" ")}: ${one(".sum", row)?.textContent ?? ""}`.replace(/: $/, "");
   const text = rows.length ? rows.map(line).join("\n") : `${one("h1").textContent}\n${location.href}`;
   await navigator.clipboard.writeText(text);
   notice("Copied.");
   button.focus();
 }
 
+// Filters the list by the user's stored name.
+async function mine() {
+  const name = await myName("Show my alerts", "Show");
+  if (!name) return;
+  const url = new URL(location.href);
+  url.searchParams.delete("page");
+  url.searchParams.append("filter", `@person=${JSON.stringify(name)}`);
+  location.assign(url);
+}
+
+// Sends test notifications to a receiver, and shows the result of each integration.
+async function test(_button, receiver) {
+  if (!(await ask(`Send a test alert to ${receiver}? It may page somebody.`, "Send"))) return;
+  notice(`Testing ${receiver}…`);
+  const all = await json("POST", `/api/v2/receivers/test?${new URLSearchParams({ receiver })}`);
+  const line = ({ integration, firing, resolved }) => {
+    const error = firing.error ?? resolved?.error;
+    return `${integration} ${error ? `failed: ${error}` : "delivered"}.`;
+  };
+  await refresh(true);
+  notice(`Test of ${receiver}: ${all.map(line).join(" ")}`);
+}
+
 const ACTIONS = {
+  mine,
+  test,
   hush,
   take,
   longer,

@@ -30,8 +30,13 @@ function paint() {
   // The cookie lets the server render times in the user's time zone too.
   const offset = isLocal() ? -new Date().getTimezoneOffset() : 0;
   document.cookie = `campana-offset=${offset}; path=${prefix || "/"}; max-age=31536000; samesite=strict`;
+  return offset;
 }
-paint();
+// Charts and sentences with times are rendered by the server, which does not know the zone at a first visit. Without
+// a new cookie, a reload would change nothing.
+const cookies = document.cookie;
+const isRenderedElsewhere = paint() !== Number(root.dataset.offset) && document.cookie !== cookies;
+if (isRenderedElsewhere && /^\/(history|alerts\/)/.test(location.pathname.slice(prefix.length))) location.reload();
 
 function decode(text) {
   try {

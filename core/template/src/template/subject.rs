@@ -1,6 +1,6 @@
 //! `.Subject`, `.Headline` and `.Summary`: an alert in one line.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
 use super::{
     links::FALLBACK_LABEL,
@@ -96,6 +96,71 @@ pub fn subject_of(labels: &Labels) -> String {
     subject(&Kv::new(labels.iter()), None)
 }
 
+/// Returns the subjects of the alerts of a list, without the labels that are `omitted`. Alerts of
+/// one name that would look alike also get the labels in which they differ.
+pub fn subjects_of(all: &[&Labels], omitted: &dyn Fn(&str) -> bool) -> Vec<String> {
+    let plain = |it: &&Labels| words(&Kv::new(it.iter()), None, omitted).join(" ");
+    let mut subjects = Vec::from_iter(all.iter().map(plain));
+    loop {
+        let mut alike = BTreeMap::<_, Vec<usize>>::new();
+        for (index, (labels, subject)) in all.iter().zip(&subjects).enumerate() {
+            alike.entry((labels.get("alertname"), subject.clone())).or_default().push(index);
+        }
+        // Each round splits every set of alerts that look alike, so the rounds end.
+        let mut is_done = true;
+        for set in alike.into_values() {
+            let labels = Vec::from_iter(set.iter().map(|it| all[*it]));
+            for (index, text) in set.iter().zip(difference(&labels).unwrap_or_default()) {
+                subjects[*index] = format!("{} {text}", subjects[*index]).trim().into();
+                is_done = false;
+            }
+        }
+        if is_done {
+            return subjects;
+        }
+    }
+}
+
+/// Returns a text for each label set, not all the same; `None` if the sets are equal.
+fn difference(all: &[&Labels]) -> Option<Vec<String>> {
+    if all.iter().all(|it| *it == all[0]) {
+        return None;
+    }
+    let mut names = Vec::from_iter(all.iter().flat_map(|it| it.iter()).map(|it| it.0));
+    names.sort_by_key(|it| (IGNORED.contains(it), *it));
+    names.dedup();
+    let pair = |labels: &Labels, name: &str| {
+        let value = labels.get(name).map(|it| one_line(it, VALUE_CHARS_MAX));
+        value.map(|it| format!("{}={it}", one_line(name, VALUE_CHARS_MAX))).unwrap_or_default()
+    };
+    let pairs = names.into_iter().map(|name| Vec::from_iter(all.iter().map(|it| pair(it, name))));
+    // Long values may differ only in the part that is cut off.
+    let fingerprints = Vec::from_iter(all.iter().map(|it| format!("#{}", it.fingerprint())));
+    pairs.chain([fingerprints]).find(|texts| texts.iter().any(|it| *it != texts[0]))
+}
+
+/// Returns whether a label can name the affected object.
+pub fn is_object_label(name: &str) -> bool {
+    OBJECTS.contains(&name)
+}
+
+/// Returns the label that names the affected object of an alert.
+pub fn object_label(labels: &Labels) -> Option<&'static str> {
+    let labels = Kv::new(labels.iter());
+    OBJECTS.into_iter().find(|it| own_value(&labels, it).is_some())
+}
+
+/// Returns the value of a label, unless it describes the exporter. Kubernetes service discovery
+/// adds the exporter's own pod to metrics that have none.
+fn own_value(labels: &Kv, name: &str) -> Option<String> {
+    let value = present(labels, name)?;
+    let is_foreign = matches!(name, "pod" | "container")
+        && present(labels, "pod").zip(present(labels, "job")).is_some_and(|(pod, job)| {
+            pod.contains(job) && (job.ends_with("exporter") || job == "kube-state-metrics")
+        });
+    (!is_foreign).then(|| one_line(value, VALUE_CHARS_MAX))
+}
+
 fn state(alert: &Alert) -> String {
     let severity = present(&alert.labels, "severity");
     let severity = severity.filter(|it| &*alert.status == "firing" && *it != "none");
@@ -103,16 +168,14 @@ fn state(alert: &Alert) -> String {
 }
 
 fn subject(labels: &Kv, data: Option<&Data>) -> String {
-    // Kubernetes service discovery adds the exporter's own pod to metrics that have none.
-    let is_exporter =
-        present(labels, "pod").zip(present(labels, "job")).is_some_and(|(pod, job)| {
-            pod.contains(job) && (job.ends_with("exporter") || job == "kube-state-metrics")
-        });
-    let value = |name: &str| {
-        let is_foreign = is_exporter && matches!(name, "pod" | "container");
-        present(labels, name).filter(|_| !is_foreign).map(|it| one_line(it, VALUE_CHARS_MAX))
-    };
-    let mut words = Vec::from([value("alertname").unwrap_or_else(|| "Alert".into())]);
+    words(labels, data, &|_| false).join(" ")
+}
+
+/// Returns the name, the object, some details and the place of an alert.
+fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Vec<String> {
+    let value = |name: &str| if omitted(name) { None } else { own_value(labels, name) };
+    let name = || value("alertname").unwrap_or_else(|| "Alert".into());
+    let mut words = Vec::from_iter((!omitted("alertname")).then(name));
     words.extend(OBJECTS.into_iter().find_map(value));
 
     let is_grouped = |name: &str| data.is_some_and(|it| it.group_labels.value_of(name).is_some());
@@ -136,7 +199,7 @@ fn subject(labels: &Kv, data: Option<&Data>) -> String {
     places.dedup();
     places.extend(value(FALLBACK_LABEL));
     words.extend((!places.is_empty()).then(|| format!("({})", places.join(", "))));
-    words.join(" ")
+    words
 }
 
 fn present<'a>(set: &'a Kv, name: &str) -> Option<&'a str> {
@@ -151,4 +214,40 @@ fn one_line(text: &str, chars_max: usize) -> String {
         return line;
     }
     line.chars().take(chars_max - 3).chain("...".chars()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_list_omits_shared_labels_and_adds_those_that_tell_alerts_apart() {
+        let job = |name, team| {
+            let exporter = [("alertname", "A"), ("instance", "10.0.0.1:80"), ("cluster", "eu")];
+            Labels::from_pairs(exporter.into_iter().chain([("job_name", name), ("team", team)]))
+        };
+        let all = [job("backup", "db"), job("mail", "db"), job("mail", "web")];
+        let subjects = subjects_of(&all.each_ref(), &|it| ["alertname", "cluster"].contains(&it));
+        assert_eq!(subjects, ["backup", "mail team=db", "mail team=web"]);
+    }
+
+    proptest! {
+        #[test]
+        fn different_alerts_never_look_alike(
+            sets in proptest::collection::vec(
+                proptest::collection::btree_map("pod|instance|team|env|a|b", "[ab ]|x{90}[ab]", 0..5),
+                0..8,
+            ),
+        ) {
+            let all = sets.iter().map(|it| Labels::from_pairs(it.iter().map(|it| (&**it.0, &**it.1))));
+            let all = Vec::from_iter(all);
+            let subjects = subjects_of(&Vec::from_iter(&all), &|_| false);
+            let labels = BTreeSet::from_iter(all.iter().map(Labels::as_bytes));
+            prop_assert_eq!(BTreeSet::from_iter(subjects).len(), labels.len());
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Refuses a server on which the demo could notify anybody.
 
-use campana_core::{cli::Settings, config::default_text, engine::load_config, metrics::Build};
+use campana_core::{cli::Settings, config::built_in, engine::load_config, metrics::Build};
 
 use crate::{
     client::Client,
@@ -41,9 +41,10 @@ fn objection(client: &Client) -> Result<Option<&'static str>, Failure> {
     // Older versions lack acknowledgements, which must not surface after the first write.
     super::acknowledgements(client)?;
     // Comparing the whole text covers every output, including those of newer versions.
-    let built_in = load_config(default_text().as_bytes(), &Settings::from_flags(&[])?)
+    let built_in = load_config(&built_in(false), &Settings::from_flags(&[])?)
         .map_err(|error| error.to_string())?;
-    Ok(if status.config.extensions.is_some() {
+    let extensions = status.config.extensions.as_deref();
+    Ok(if extensions.is_some_and(|it| *it != *built_in.extensions().original) {
         Some("the server has an extensions file")
     } else if *status.config.original != *built_in.original {
         Some("the server's configuration is not the built-in default")

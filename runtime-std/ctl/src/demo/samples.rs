@@ -13,10 +13,30 @@ pub(super) const SILENCED: &str = "BackupMissing";
 /// The name of the alert that the demo acknowledges.
 pub(super) const ACKNOWLEDGED: &str = "HighErrorRate";
 
-/// Returns the alerts as they fire at `now`.
+/// The name of the alert that the demo resolves.
+pub(super) const INCIDENT: &str = "DatabaseDown";
+
+/// Returns the alerts that keep firing, as they are at `now`.
 pub(super) fn alerts(now: Timestamp) -> Vec<NewAlert> {
+    of_rules(RULES, now)
+}
+
+/// Returns the alert of the incident, as it fires at `now`.
+pub(super) fn incident(now: Timestamp) -> NewAlert {
+    let rule = Rule {
+        name: INCIDENT,
+        severity: "critical",
+        cluster: "eu-west",
+        team: "db",
+        description: "The primary has refused connections for 2 minutes.",
+        firing: &[("orders-1", 25, "The orders database is down")],
+    };
+    of_rules(&[rule], now).remove(0)
+}
+
+fn of_rules(rules: &[Rule], now: Timestamp) -> Vec<NewAlert> {
     let mut alerts = Vec::new();
-    for rule in RULES {
+    for rule in rules {
         let runbook = format!("https://runbooks.example.org/{}", rule.name);
         alerts.extend(rule.firing.iter().map(|&(instance, minutes, summary)| NewAlert {
             labels: pairs(&[

@@ -10,6 +10,7 @@ use campana_core::{
         on_call::{AcknowledgementEvent, AnyEvent},
     },
     limits::HISTORY_WAIT,
+    on_call::{ManualEscalation, Override},
     silence::Silence,
     time::{Stamp, Timestamp},
     wire::text::export::for_terminal,
@@ -134,6 +135,23 @@ impl Timeline<'_> {
                 text.extend(event.alerts.iter().map(|it| format!("; {}", self.alert(*it))));
                 ("reply", text)
             }
+            AnyEvent::Escalation(event) => {
+                let alerts = Vec::from_iter(event.alerts.iter().map(|it| self.alert(*it)));
+                let ManualEscalation { created_by, comment, .. } = &*event.escalation;
+                ("escalated", format!("{} by {created_by}: {comment}", alerts.join("; ")))
+            }
+            AnyEvent::Override(event) => {
+                let Override { person, schedule, starts_at, ends_at, created_by, .. } =
+                    &*event.record;
+                let (from, until) = (self.time(*starts_at), self.time(*ends_at));
+                let text = match event.is_end {
+                    true => format!("ended: {person} for {schedule}, created by {created_by}"),
+                    false => format!(
+                        "created: {person} for {schedule} from {from} until {until} by {created_by}"
+                    ),
+                };
+                ("override", text)
+            }
             _ => ("unknown", String::new()),
         }
     }
@@ -198,6 +216,11 @@ impl Timeline<'_> {
             0 | 1 => {}
             2 => text += ", with 1 other alert",
             count => text += &format!(", with {} other alerts", count - 1),
+        }
+        if let Some(duty) = history.duty(notification) {
+            text.extend(duty.person.iter().map(|it| format!(", for {it}")));
+            text.extend(duty.selected_by.iter().map(|it| format!(", selected by {it}")));
+            text.extend(duty.override_by.iter().map(|it| format!(", override by {it}")));
         }
         if !notification.error.is_empty() {
             ("FAILED", format!("{text}: {}", history.text(notification.error)))

@@ -39,6 +39,7 @@ pub(super) fn sections() -> Vec<Section> {
             typed("resolve", "alerts", "Resolves all posted alerts that have this name or these labels."),
             typed("silence", "silence", "Creates a silence."),
             typed("ack", "ack", "Acknowledges the matching alerts that fire."),
+            typed("escalate", "strings", "Makes the next escalation step of the matching alerts due."),
             typed("beat", "beat", "Sends a beat. The heartbeat can go missing in this test."),
             typed("override", "test_override", "Puts a person on call."),
             typed("expire", "string", "Ends the silence, acknowledgement or override with this name."),

@@ -29,6 +29,11 @@ pub(super) fn acknowledgement(value: &Cursor<'_>) -> Option<Step> {
     Some(Step::Acknowledge { name, matchers, seconds: fields.get("for").and_then(span) })
 }
 
+/// Reads the matchers of a manual escalation.
+pub(super) fn escalation(value: &Cursor<'_>) -> Option<Step> {
+    matchers(value, &texts(value), "an escalation").map(Step::Escalate)
+}
+
 /// Reads a beat: the name of a heartbeat, or a map with its name and labels.
 pub(super) fn beat(value: &Cursor<'_>, setups: &[Setup]) -> Option<Step> {
     let (name, labels) = match &value.node.value {

@@ -138,6 +138,29 @@ fn the_api_and_the_page_show_steps_and_the_acknowledgements_of_peers() {
     }
 }
 
+#[test]
+fn a_replay_repeats_manual_escalations() {
+    // The first request comes before the first flush.
+    for (seed, wait) in [(1, 3.0), (2, 30.0)] {
+        let spec = HostSpec { keeps_history: true, ..HostSpec::new(CONFIG) };
+        let mut fleet = Fleet::standalone(seed, spec).expect("it starts");
+        fleet.run(60.0);
+        let alert = json!([{"labels": {"alertname": "A"}, "endsAt": "2100-01-01T00:00:00Z"}]);
+        request(&mut fleet, 0, "POST", "/api/v2/alerts", &alert.to_string());
+        fleet.run(wait);
+        let matchers = json!([{"name": "alertname", "value": "A", "isRegex": false}]);
+        let body = json!({"matchers": matchers, "createdBy": "ann"}).to_string();
+        request(&mut fleet, 0, "POST", "/api/v2/escalations", &body);
+        fleet.run(60.0);
+        assert_eq!(fleet.world.receivers().received("phone").len(), 1);
+        fleet.run(300.0);
+        let (history, period) = history_of(&mut fleet, 0);
+        let replayed = repeat(&history, period, |_| {}).expect("valid").past;
+        let verdict = verify(&history, &replayed, period, REPLAY_TOLERANCE);
+        assert_eq!((verdict.told, verdict.same), (2, 2), "{verdict:?}");
+    }
+}
+
 fn what_if(history: &RecordedHistory, until: Timestamp, (old, new): (&str, &str)) -> Report {
     assert!(CONFIG.contains(old), "{old}");
     let config = load_routing(CONFIG.replace(old, new).as_bytes(), &Settings::default());

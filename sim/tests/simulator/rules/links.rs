@@ -36,7 +36,7 @@ impl Test {
         self.post_labels(0, &Vec::from_iter(labels), times[0], times[1]);
     }
 
-    fn link(&self, receiver: &str, index: usize) -> String {
+    pub(super) fn link(&self, receiver: &str, index: usize) -> String {
         let body = &self.fleet.world.receivers().received(receiver)[index].body;
         let text = String::from_utf8_lossy(body);
         text[text.find("/a/").expect("a link")..].trim_end_matches(['"', '\n']).to_owned()

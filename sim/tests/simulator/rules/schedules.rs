@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::{
     DAY, HOUR, INHIBIT, Test, config,
     escalation::{STEPS, escalating, firing},
+    responder::{assert_in_order, links, visible},
     responds,
 };
 
@@ -93,6 +94,56 @@ fn the_successor_is_paged_and_the_count_continues() {
             "1 ann, 300 bob, 601 cem-phone, 1201 bob, 1801 cem-phone, \
              1891 ann -A/a, 1891 bob -A/a, 1891 cem-phone -A/a",
         );
+    }
+}
+
+#[test]
+fn whoever_calls_for_help_is_not_paged_by_that() {
+    for members in [1, 3] {
+        let mut test = paged(members, &[]);
+        test.until(10.0);
+        test.acknowledge(0, "8h");
+        let step = test.escalate_at(100.0, 0);
+        assert_eq!((&step["receiver"], &step["person"]), (&"backup".into(), &"bob".into()));
+        test.assert_pages(
+            1400.0,
+            "1 ann, 100 bob-phone, 300 bob, 300 cem-phone, 700 bob, 1300 cem-phone",
+        );
+    }
+}
+
+#[test]
+fn history_has_the_people_and_the_reasons_on_every_member() {
+    let mut test = paged(2, &[]);
+    test.until(100.0);
+    test.take_over(0, "dee", "100s");
+    test.escalate_at(250.0, 0);
+    test.post_at(400.0, "A/a", 0.0, 400.0);
+    // A reload must not change the past.
+    test.until(500.0);
+    test.edit(&[("[ann, bob, cem]", "[cem, ann]")]);
+    test.until(DAY / 2.0);
+    for member in [0, 1] {
+        let (_, body) =
+            test.send(member, "GET", "/api/v2/history?kind=override&kind=escalation", "");
+        let events = body["events"].as_array().expect("a list").iter();
+        let events = Vec::from_iter(events.map(|it| json!([it["kind"], it["createdBy"]])));
+        assert_eq!(events, [json!(["override", "x"]), json!(["escalation", "ann"])]);
+        let (_, body) = test.send(member, "GET", "/api/v2/history?receiver=backup", "");
+        assert_eq!(body["events"][0]["person"], "bob", "{body}");
+        let lanes = test.page(member, "/history");
+        let page = test.page(member, &links(&lanes, "/alerts/")[0]);
+        let expected = [
+            "Started firing",
+            "ann (on call) was notified via ann",
+            "dee (on call) was notified via dee",
+            "override by x",
+            "Escalated by ann: “help”",
+            "bob (backup) was notified via bob-phone",
+            "handoff at",
+            "Resolved",
+        ];
+        assert_in_order(&visible(&page), &expected);
     }
 }
 

@@ -1,0 +1,169 @@
+//! Manual escalations: a person makes the next step of some alerts due at once.
+//!
+//! A manual escalation moves all steps of an alert forward by a *lead*. It applies to the count
+//! that runs at its time, so it ends with whatever starts that count again: a mute, an
+//! acknowledgement or a new firing.
+
+use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use thiserror::Error;
+
+use super::{AcknowledgementDraft, AcknowledgementError};
+use crate::{cow::Sorted, hash::Fingerprint, label::Matchers, time::Timestamp};
+
+/// The maximum number of stored manual escalations. Every member stores and gossips them; more are
+/// rejected.
+pub(crate) const MANUAL_ESCALATIONS_MAX: usize = 10_000;
+
+/// A request to make the next step of some alerts due.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ManualEscalation {
+    /// Its ID, a UUID.
+    pub id: Arc<str>,
+    /// The matcher sets that selected its alerts.
+    pub matcher_sets: Vec<Matchers>,
+    /// Its author.
+    pub created_by: Arc<str>,
+    /// Its comment, which may be empty.
+    pub comment: Arc<str>,
+    /// When it was requested.
+    pub at: Timestamp,
+    /// The hash of each alert, ascending, with its lead. That includes the leads of earlier
+    /// requests, so two members that get the same request move the steps only once.
+    pub(crate) leads: Vec<(u64, Duration)>,
+}
+
+/// A manual escalation as it was requested. It selects alerts as an acknowledgement does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EscalationDraft(pub(crate) AcknowledgementDraft);
+
+/// The result of a manual escalation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Escalated {
+    /// The ID of the manual escalation.
+    pub id: Arc<str>,
+    /// The steps that it made due.
+    pub steps: Vec<EscalatedStep>,
+}
+
+/// A step of one alert that a manual escalation made due.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EscalatedStep {
+    /// The fingerprint of the alert.
+    pub fingerprint: Fingerprint,
+    /// The receiver of the step.
+    pub receiver: Arc<str>,
+    /// The person whom that receiver pages, if it pages one.
+    pub person: Option<Arc<str>>,
+}
+
+/// Why a manual escalation is rejected.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum EscalationError {
+    /// It has no matchers.
+    #[error("an escalation needs at least one matcher, such as alertname=\"DiskFull\"")]
+    NoMatchers,
+    /// It has no author.
+    #[error("an escalation needs an author")]
+    NoAuthor,
+    /// It exceeds a limit that it shares with acknowledgements.
+    #[error("{0}")]
+    Limit(AcknowledgementError),
+    /// No alert that fires now matches.
+    #[error("no firing alert matches; only alerts that fire now can be escalated")]
+    NoAlerts,
+    /// No escalation applies to the alerts, or its last step has been reached.
+    #[error(
+        "the matching alerts have no next step: they have reached the last one, or no entry of \
+         escalations in the extensions file applies to them"
+    )]
+    NoNextStep,
+    /// The alerts have a next step, but are muted.
+    #[error(
+        "the matching alerts are silenced, inhibited or muted, so they have no next step; end \
+         that first"
+    )]
+    Muted,
+    /// Somebody has escalated the alerts after the author saw them.
+    #[error("the matching alerts were escalated after seenAt; check them and try again")]
+    Outdated,
+    /// The maximum number of manual escalations is stored.
+    #[error(
+        "{MANUAL_ESCALATIONS_MAX} manual escalations are stored, which is the limit; they expire \
+         after --data.retention"
+    )]
+    TooMany,
+}
+
+impl From<AcknowledgementError> for EscalationError {
+    fn from(error: AcknowledgementError) -> Self {
+        match error {
+            AcknowledgementError::NoMatchers => Self::NoMatchers,
+            AcknowledgementError::NoAuthor => Self::NoAuthor,
+            error => Self::Limit(error),
+        }
+    }
+}
+
+impl EscalationDraft {
+    /// Creates a draft.
+    pub const fn new(matcher_sets: Vec<Matchers>, created_by: Arc<str>, comment: Arc<str>) -> Self {
+        Self(AcknowledgementDraft::new(matcher_sets, created_by, comment, None))
+    }
+}
+
+/// The manual escalations, indexed by alert. Clones are cheap (copy-on-write).
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ManualEscalations {
+    by_id: Sorted<Arc<str>, Arc<ManualEscalation>>,
+    by_alert: Sorted<u64, Vec<(Duration, Arc<ManualEscalation>)>>,
+}
+
+impl ManualEscalations {
+    pub(super) fn insert(&mut self, new: &Arc<ManualEscalation>) {
+        self.remove(&new.id);
+        for &(hash, lead) in &new.leads {
+            let mut all = self.by_alert.remove(&hash).unwrap_or_default();
+            all.push((lead, new.clone()));
+            self.by_alert.put(hash, all, |_, _| true);
+        }
+        self.by_id.put(new.id.clone(), new.clone(), |_, _| true);
+    }
+
+    pub(super) fn remove(&mut self, id: &Arc<str>) {
+        let Some(removed) = self.by_id.remove(id) else { return };
+        for (hash, _) in &removed.leads {
+            let mut all = self.by_alert.remove(hash).unwrap_or_default();
+            all.retain(|it| it.1.id != *id);
+            if !all.is_empty() {
+                self.by_alert.put(*hash, all, |_, _| true);
+            }
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    /// Returns those of an alert from a time on, each with its lead.
+    #[inline]
+    pub(crate) fn since(
+        &self,
+        hash: u64,
+        start: Timestamp,
+    ) -> impl Iterator<Item = &(Duration, Arc<ManualEscalation>)> {
+        let all = if self.by_id.is_empty() { None } else { self.by_alert.get(&hash) };
+        all.into_iter().flatten().filter(move |it| start <= it.1.at)
+    }
+
+    /// Returns the lead of an alert's count with this start.
+    #[inline]
+    pub(crate) fn lead(&self, hash: u64, start: Timestamp) -> Duration {
+        self.since(hash, start).map(|it| it.0).max().unwrap_or_default()
+    }
+}

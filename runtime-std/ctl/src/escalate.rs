@@ -1,0 +1,58 @@
+//! The command `alert escalate`.
+
+use std::collections::BTreeMap;
+
+use campana_core::wire::text::export::for_terminal;
+use serde::Deserialize;
+
+use crate::{
+    ack::NewAcknowledgement,
+    model::to_json,
+    server::connect,
+    session::{Failure, OutputFormat, Session, print},
+    silence,
+};
+
+/// The API path of manual escalations.
+pub(crate) const PATH: &str = "/escalations";
+
+#[derive(Deserialize)]
+struct Escalated {
+    steps: Vec<Step>,
+}
+
+#[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+struct Step {
+    receiver: String,
+    person: Option<String>,
+}
+
+/// Makes the next step of the matching alerts due, and prints who is notified.
+pub(crate) fn escalate(session: &Session) -> Result<(), Failure> {
+    let new = NewAcknowledgement {
+        matchers: silence::matchers(session)?,
+        comment: session.text("comment"),
+        created_by: session.optional("author").map_or_else(silence::user, str::to_owned),
+        duration: None,
+    };
+    let response = connect(session)?.post(PATH, &to_json(&new))?;
+    if matches!(response.status, 404 | 501) {
+        return Err(format!(
+            "the server cannot escalate on request (status {}): check --alertmanager.url; \
+             Alertmanager and campana 0.3.0 or older do not support it",
+            response.status
+        ));
+    }
+    let escalated: Escalated = response.json("POST /escalations")?;
+    if session.output_format() == OutputFormat::Json {
+        return print(&format!("{}\n", response.body.trim_end()));
+    }
+    let mut counts = BTreeMap::<Step, usize>::new();
+    escalated.steps.into_iter().for_each(|it| *counts.entry(it).or_default() += 1);
+    let lines = counts.into_iter().map(|(Step { receiver, person }, count)| {
+        let who = person.map_or_else(|| receiver.clone(), |it| format!("{it} ({receiver})"));
+        let alerts = if count == 1 { "alert" } else { "alerts" };
+        format!("Escalated {count} {alerts} to {}.\n", for_terminal(&who))
+    });
+    print(&lines.collect::<String>())
+}
