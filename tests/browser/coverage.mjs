@@ -199,7 +199,7 @@ export const coverage = {
       for (const id of "abc") await post(id, { cluster: id });
       await post("d", { cluster: "a" });
       await list("open=all");
-      const row = (id) => page.locator(`li.row:has(.where bdi:text-is("${id}")) summary`);
+      const row = (id) => page.locator(`li.row:has(.subject:has-text("${id}")) summary`);
       for (const key of "isS") await page.keyboard.press(key);
       await row("b").press("x");
       await row("b").press("s");

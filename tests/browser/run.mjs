@@ -1,24 +1,28 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
-// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "clustered"}]. `url`
-// is a dedicated server for each binary and variant (`look`). The others may be shared: one under a
-// path prefix, one with very many alerts, and one with a peer. Without `flows`, only the appearance
+// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "clustered",
+// "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The others may be
+// shared: one under a path prefix, one with very many alerts, one with a peer, and one that runs
+// kubernetes.yml.
+// Without `flows`, only the appearance
 // of the pages is checked. The argument is a regular expression that selects tests by
 // `BINARY VARIANT: TITLE`.
 
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
+import { seedKubernetes } from "./kubernetes.mjs";
 import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
 import { noscript } from "./noscript.mjs";
 import { past } from "./past.mjs";
+import { responder, scriptedResponder } from "./responder.mjs";
 import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
-const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage, ...schedules };
-const unscripted = { ...noscript, ...formCoverage, ...schedules };
+const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage, ...schedules, ...responder, ...scriptedResponder };
+const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;
@@ -45,7 +49,7 @@ async function withTimeout(work) {
   }
 }
 
-async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered }) {
+async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered, kubernetes }) {
   const tests = LOOKS[look].javaScriptEnabled === false ? unscripted : hasFlows ? scripted : looks;
   const where = (title) => `${name} ${look}: ${title}`;
   const chosen = Object.entries(tests).filter(([title]) => wanted.test(where(title)));
@@ -53,6 +57,7 @@ async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered
   const silences = await seed(url);
   const prefixedSilences = await shared(prefixed, () => seed(prefixed));
   await shared(big, () => bulk(big));
+  if (hasFlows) await shared(kubernetes, () => seedKubernetes(kubernetes));
   const [{ fingerprint }] = await (
     await fetch(`${url}/api/v2/alerts?filter=alertname="DiskWillFill"&filter=severity="critical"`)
   ).json();
@@ -63,6 +68,7 @@ async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered
     prefixed,
     big,
     clustered,
+    kubernetes,
     browser: { browser, look: LOOKS[look] },
     silences,
     prefixedSilences,

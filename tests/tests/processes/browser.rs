@@ -43,6 +43,13 @@ fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
     launcher(name, data).flags(extensions).flags(flags).start()
 }
 
+/// Starts a server with the routing and the schedules of a Kubernetes installation.
+fn serve_kubernetes(name: &str, data: &Path) -> Program {
+    let files =
+        ["--config.file=kubernetes.yml", "--config.extensions-file=kubernetes-extensions.yml"];
+    launcher(name, data).flags(["--dispatch.warm-up=0s"]).flags(files).start()
+}
+
 fn launcher(name: &str, data: &Path) -> Launcher {
     Launcher::new(&built_program(name), directory()).path("--storage.path", data)
 }
@@ -87,6 +94,7 @@ fn both_servers_pass_the_browser_tests() {
         };
         let prefixed = start("prefixed", &["--web.route-prefix=/am".to_owned()]) + "/am";
         let big = start("big", &[]);
+        let kubernetes = serve_kubernetes(name, &data.path().join(format!("{name}-kubernetes")));
         for (variant, _, has_flows) in VARIANTS.into_iter().filter(|it| plays_all || it.1 == name) {
             let url = if PROXIED_VARIANTS.contains(&variant) {
                 let (url, both) =
@@ -104,8 +112,10 @@ fn both_servers_pass_the_browser_tests() {
                 "prefixed": prefixed,
                 "big": big,
                 "clustered": member.url(),
+                "kubernetes": kubernetes.url(),
             }));
         }
+        programs.push(kubernetes);
     }
     // Interleave the servers, so that the slow variants start early on both.
     servers.sort_by_key(|server| VARIANTS.iter().position(|it| server["look"] == it.0));
