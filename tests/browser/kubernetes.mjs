@@ -40,7 +40,13 @@ const RULES = [
   ["KubePersistentVolumeFillingUp", "critical", 6, "PersistentVolume is filling up.", ofVolume],
   ["KubeNodeNotReady", "critical", 1, "Node is not ready.", (i) => ({ ...STATE_METRICS, node: node(i) })],
   ["KubeletTooManyPods", "warning", 12, "Kubelet is running at capacity.", (i) => ({ node: node(i) })],
-  ["TargetDown", "warning", 8, "One or more targets are unreachable.", (i) => ({ namespace: NAMESPACES[i], job: "api" })],
+  [
+    "TargetDown",
+    "warning",
+    8,
+    "One or more targets are unreachable.",
+    (i) => ({ namespace: NAMESPACES[i], job: "api" }),
+  ],
   ["Watchdog", "none", 1, "An alert that should always be firing.", () => ({})],
 ];
 

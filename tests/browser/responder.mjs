@@ -61,7 +61,13 @@ export const responder = {
     await volume("postgres").locator("summary").click();
     await volume("postgres").locator("[data-alert] a").first().click();
     await see(page, "selected by db-backup");
-    assert.equal(await page.locator(".know li").filter({ hasText: `${next} (backup)` }).count(), 1);
+    assert.equal(
+      await page
+        .locator(".know li")
+        .filter({ hasText: `${next} (backup)` })
+        .count(),
+      1,
+    );
     await inspect(page);
     await shoot(page, world, "alert");
     await page.goto(`${url}/status?labels=severity=critical+namespace=kafka`);
@@ -129,7 +135,8 @@ export const responder = {
     await page.click(`a:has-text('${CRASHED}')`);
     await page.waitForSelector("#firing");
     const steps = (await page.locator(".steps li div").allInnerTexts()).join("\n");
-    const story = /^Started firing.*^ann \(on call\) was notified via ann-push: [^\n]*override by hal.*^Acknowledged by ann.*^Resolved/ms;
+    const story =
+      /^Started firing.*^ann \(on call\) was notified via ann-push: [^\n]*override by hal.*^Acknowledged by ann.*^Resolved/ms;
     assert.match(steps, story);
     assert.equal(page.url(), new URL(await page.getAttribute("#permalink", "href"), page.url()).href);
     await inspect(page);

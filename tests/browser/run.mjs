@@ -21,7 +21,17 @@ import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
-const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks, ...coverage, ...schedules, ...responder, ...scriptedResponder };
+const scripted = {
+  ...flows,
+  ...silencing,
+  ...past,
+  ...faults,
+  ...looks,
+  ...coverage,
+  ...schedules,
+  ...responder,
+  ...scriptedResponder,
+};
 const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;

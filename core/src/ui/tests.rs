@@ -1,5 +1,7 @@
 use alloc::{string::String, sync::Arc, vec, vec::Vec};
 
+use core::time::Duration;
+
 use super::{context::link, filter::Filters, *};
 use crate::{
     alert::AlertBatch,
