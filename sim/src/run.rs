@@ -54,8 +54,9 @@ pub struct Receipt {
 pub struct EscalationReceipt {
     /// Whether it was requested and not refused.
     pub may_exist: bool,
-    /// The steps that a response with status 200 lists: an alert's fingerprint and a receiver.
-    pub steps: Vec<(String, String)>,
+    /// The steps that a response with status 200 lists: the index of an alert, unless the server
+    /// raised it, and a receiver.
+    pub steps: Vec<(Option<usize>, String)>,
 }
 
 /// A flush of a group.

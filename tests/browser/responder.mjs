@@ -5,7 +5,8 @@ import { assert, inspect, open, screenshot, see, text } from "./lib.mjs";
 import { postAlerts } from "./seed.mjs";
 
 const get = async (url) => (await fetch(url)).json();
-const row = (page, name, subject) => page.locator(`li.row:has(.name:text("${name}")):has(.subject:text("${subject}"))`);
+const row = (page, name, subject) =>
+  page.locator(`li.row:has(.name:has-text("${name}")):has(.subject:text("${subject}"))`);
 const shoot = (page, world, name) => screenshot(page, `${world.name}-kubernetes-${name}-${world.look}`);
 
 async function schedule(url, name) {
@@ -76,14 +77,17 @@ export const responder = {
       `${next} (backup) through db-backup`,
       "everyone",
     ]);
-    assert.match(await text(page, "#receivers tr:has(a:text-is('db-backup'))"), new RegExp(`healthy\\s+pages ${next}`));
+    assert.match(
+      await text(page, "#receivers tr:has(bdi:text-is('db-backup'))"),
+      new RegExp(`healthy\\s+pages ${next}`),
+    );
     await see(page, "muted now outside office");
     await inspect(page);
     await shoot(page, world, "status");
     await page.goto(url + "/on-call");
     assert.equal(await page.locator("#now tbody tr").count(), 3);
     assert.match(await text(page, "#now tr:has-text('shop')"), /ann\s+until .*\s+override by hal/);
-    assert.match(await text(page, ".weeks small"), /^Now(\s+(\d+ \w+|\w+ \d+)){3}$/);
+    assert.match(await text(page, ".weeks small"), /^Now(\s+\d\d? [A-Z][a-z]{2}){3}$/);
     await inspect(page);
     await shoot(page, world, "on-call");
     await close();
@@ -124,12 +128,13 @@ export const responder = {
   "from history, two taps lead to the pod that crashed": async (world) => {
     const { page, close } = await open(world.browser);
     await page.goto(world.kubernetes + "/history");
-    const lane = page.locator("li.lane:has(.name:has-text('KubePodCrashLooping (checkout)')) small");
-    assert.match(await lane.innerText(), /^8 alerts, .*; \d of 8 silenced by /);
+    const lane = page.locator("li.lane:has(.name:has-text('KubePodCrashLooping (payments)')) small");
+    assert.match(await lane.innerText(), /^8 alerts, .*; 3 of 8 silenced by /);
     await inspect(page);
     await shoot(page, world, "history");
     await page.click("li.lane a:has-text('KubeContainerOOMKilled')");
     await page.getByRole("heading", { name: "2 firings" }).waitFor();
+    assert.equal(await text(page, ".hitlist a"), `KubeContainerOOMKilled ${CRASHED}`);
     await inspect(page);
     await shoot(page, world, "firings");
     await page.click(`a:has-text('${CRASHED}')`);

@@ -3,10 +3,8 @@
 // The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "clustered",
 // "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The others may be
 // shared: one under a path prefix, one with very many alerts, one with a peer, and one that runs
-// kubernetes.yml.
-// Without `flows`, only the appearance
-// of the pages is checked. The argument is a regular expression that selects tests by
-// `BINARY VARIANT: TITLE`.
+// kubernetes.yml. Without `flows`, only the appearance of the pages is checked. The argument is a
+// regular expression that selects tests by `BINARY VARIANT: TITLE`.
 
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";

@@ -358,7 +358,9 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
     let more = |entry: &Entry| {
         html! {
             @if cx.view.acknowledgement(entry, cx.now).is_some() { " · acknowledged" }
-            @if let Some((_, text)) = headline(&entry.alert.annotations) { " · " bdi { (short(text, 200)) } }
+            @if let Some((_, text)) = headline(&entry.alert.annotations) {
+                " · " bdi { (short(text, 200)) }
+            }
         }
     };
     let fires =
@@ -412,7 +414,8 @@ fn form(
     let durations: BTreeSet<_> =
         hours.filter(|it| *it <= settings.max_duration).chain([settings.duration]).collect();
     html! {
-        form.card #acknowledge method="post" action=(action) data-covers=[is_open.then_some(json.text)] {
+        form.card #acknowledge method="post" action=(action)
+            data-covers=[is_open.then_some(json.text)] {
             @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
             input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
             input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));

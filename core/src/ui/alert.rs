@@ -57,8 +57,8 @@ const STEPS_MAX: usize = 40;
 const RECEIVERS_MAX: usize = 4;
 
 /// Renders the page of a current alert, or else of a firing in history. `path` is a fingerprint,
-/// which a slash and a time in Unix milliseconds may follow. `days` is the number of days of history
-/// to show, if requested.
+/// which a slash and a time in Unix milliseconds may follow. `days` is the number of days of
+/// history to show, if requested.
 pub(super) fn page(
     cx: Context<'_>,
     path: &str,
@@ -346,8 +346,12 @@ fn receiver_list(
             @for (receiver, duty, class, name, text) in &lines {
                 @let reasons = reasons(cx, (id, why.entry), receiver, duty.as_ref());
                 li {
-                    span class=(*class) { (icon(name)) bdi { (people::name(receiver, duty.as_ref())) } }
-                    span { (text) @if !reasons.is_empty() { small { bdi { (reasons.join(", ")) } } } }
+                    span class=(*class) {
+                        (icon(name)) bdi { (people::name(receiver, duty.as_ref())) }
+                    }
+                    span {
+                        (text) @if !reasons.is_empty() { small { bdi { (reasons.join(", ")) } } }
+                    }
                 }
             }
         }

@@ -726,7 +726,7 @@ fn summary(
     }
 }
 
-/// Shows how many alerts of a row are suppressed. It names a cause only if that applies to them all.
+/// Shows how many alerts of a row are suppressed. It names a cause only if they all have it.
 fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
     let ((silenced, inhibited), total) = (problem.suppressed, problem.alerts.len());
     let (entries, mut scratch) = (cx.entries(&problem.alerts), Scratch::default());

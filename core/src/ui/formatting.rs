@@ -30,6 +30,9 @@ pub const CHIP_LINK_MAX: usize = 600;
 /// Maximum characters of an annotation in lists.
 pub const ANNOTATION_TEXT_MAX: usize = 600;
 
+/// Within this many days, a compact date needs no year, even across New Year.
+const NEAR_DAYS: i64 = 180;
+
 const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS: [&str; 12] = [
     "January",
@@ -83,7 +86,7 @@ impl Context<'_> {
             return self.clock(at);
         }
         let month = MONTHS[usize::from(then.month) - 1].get(..3).unwrap_or_default();
-        if then.year == now.year {
+        if then.year == now.year || (today - day).abs() < NEAR_DAYS {
             format!("{} {month}", then.day)
         } else {
             format!("{month} {}", then.year)

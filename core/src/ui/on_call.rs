@@ -142,7 +142,8 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
 
 /// Names whom a step pages, and when.
 pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
-    html! { bdi { (people::paged_by(cx, &step.receiver, step.due_at)) } " at " (cx.time(step.due_at)) }
+    let who = people::paged_by(cx, &step.receiver, step.due_at);
+    html! { bdi { (who) } " at " (cx.time(step.due_at)) }
 }
 
 /// Renders a link to the form that escalates some alerts, if they have a next step. For one alert,

@@ -89,14 +89,17 @@ fn overview(cx: Context<'_>, schedules: &[&OnCallSchedule]) -> Markup {
                     @let shift = roster.timeline(schedule, cx.now).into_iter().next();
                     @let replacement = shift.as_ref().and_then(|it| it.override_id.as_ref());
                     th scope="row" {
-                        a href=(schedule_link(cx.about, Some(&schedule.name))) { bdi { (schedule.name) } }
+                        a href=(schedule_link(cx.about, Some(&schedule.name))) {
+                            bdi { (schedule.name) }
+                        }
                     }
                     td {
                         b { (who(schedule, roster.on_call(schedule, cx.now))) }
                         @if let Some(shift) = shift.as_ref().filter(|it| it.person.is_some()) {
                             small { "until " (cx.time(shift.ends_at)) }
                         }
-                        @if let Some(it) = cx.view.overrides().iter().find(|it| Some(&it.id) == replacement) {
+                        @let mut overrides = cx.view.overrides().iter();
+                        @if let Some(it) = overrides.find(|it| Some(&it.id) == replacement) {
                             small.by { "override by " bdi { (it.created_by) } }
                         }
                     }

@@ -203,7 +203,9 @@ fn routing(cx: Context<'_>, test_labels: Option<&str>) -> Markup {
             @match &labels {
                 None => p.soft { "Enter an alert's labels to see which receivers are notified." },
                 Some(Err(why)) => p.error role="alert" { (why.to_string()) },
-                Some(Ok(labels)) => { (outcome(cx, labels, &matched)) (pages(cx, labels, &matched)) },
+                Some(Ok(labels)) => {
+                    (outcome(cx, labels, &matched)) (pages(cx, labels, &matched))
+                },
             }
             (tree(cx, &matched))
         }
@@ -268,7 +270,8 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
             dl.facts.pages-of {
                 dt { "At once" } dd { (named(source, cx.now)) }
                 @for step in steps {
-                    dt { "After " (brief(step.after)) } dd { (named(&step.receiver, cx.now + step.after)) }
+                    dt { "After " (brief(step.after)) }
+                    dd { (named(&step.receiver, cx.now + step.after)) }
                 }
             }
         }

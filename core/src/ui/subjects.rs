@@ -24,7 +24,8 @@ pub(super) fn subject(labels: &Labels) -> String {
 
 /// Returns the subjects of the rows of a list, without their names and the labels that all share.
 pub(super) fn of_rows(rows: &[&Labels]) -> Vec<String> {
-    let shared = shared_labels(rows.iter().copied().filter(|_| rows.len() > 1));
+    let differ = rows.iter().any(|it| *it != rows[0]);
+    let shared = shared_labels(rows.iter().copied().filter(|_| differ));
     subjects_of(rows, &|it| it == "alertname" || shared.get(it).is_some())
 }
 

@@ -178,7 +178,7 @@ fn requested_at(path: &Path<'_>, duty: &Duty, period: Span) -> Option<f64> {
     let own = all.filter(|(it, receipt)| {
         it.member == member
             && period.contains(it.at)
-            && facts.escalated_to(alert, receipt).any(|it| it == name)
+            && receipt.steps.iter().any(|it| it.0 == Some(alert) && it.1 == name)
     });
     own.map(|it| it.0.at).reduce(f64::min)
 }

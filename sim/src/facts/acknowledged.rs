@@ -1,11 +1,9 @@
 //! When an alert is acknowledged at a member: until the acknowledgement or the firing ends.
 
-use campana_core::label::Labels;
-
 use super::{Bounds, Cluster, Facts, Firing, NEVER, PROCESSING, firing::Update, muted};
 use crate::{
     rules,
-    run::{EscalationReceipt, Receipt},
+    run::Receipt,
     schedule::{Outage, OutageKind, Span, Times},
 };
 
@@ -178,20 +176,9 @@ impl Facts<'_> {
         all.filter(move |(it, receipt)| {
             receipt.may_exist
                 && it.selector.matches(&self.schedule.alerts[alert])
-                && (receipt.steps.is_empty() || self.escalated_to(alert, receipt).next().is_some())
+                && (receipt.steps.is_empty() || receipt.steps.iter().any(|it| it.0 == Some(alert)))
         })
         .map(|it| it.0.at)
-    }
-
-    /// Returns the receivers that the response to a manual escalation names for an alert.
-    pub(crate) fn escalated_to<'r>(
-        &self,
-        alert: usize,
-        receipt: &'r EscalationReceipt,
-    ) -> impl Iterator<Item = &'r str> + use<'r> {
-        let own = Labels::from_pairs(self.schedule.alerts[alert].all_labels());
-        let own = own.fingerprint().to_string();
-        receipt.steps.iter().filter(move |it| it.0 == own).map(|it| &*it.1)
     }
 
     /// Returns the periods from a restart of a single server to a post that must begin a new

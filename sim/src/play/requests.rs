@@ -1,6 +1,7 @@
 //! The API requests of a schedule. None waits for its response, so a slow disk delays no event.
 
 use campana_core::api::Response;
+use campana_core::label::Labels;
 use serde_json::{Value, json};
 
 use crate::{
@@ -173,9 +174,15 @@ impl<'a> Requests<'a> {
             }
             (Event::Escalate(index, _), 200) => {
                 let body: Value = serde_json::from_str(&text).unwrap_or_default();
-                let field = |step: &Value, key: &str| step[key].as_str().unwrap_or_default().into();
+                let alert = |step: &Value| {
+                    self.schedule.alerts.iter().position(|it| {
+                        let own = Labels::from_pairs(it.all_labels()).fingerprint();
+                        step["fingerprint"] == own.to_string()
+                    })
+                };
+                let receiver = |step: &Value| step["receiver"].as_str().unwrap_or_default().into();
                 let steps = body["steps"].as_array().into_iter().flatten();
-                let steps = steps.map(|it| (field(it, "fingerprint"), field(it, "receiver")));
+                let steps = steps.map(|it| (alert(it), receiver(it)));
                 self.escalations[index].steps = steps.collect();
                 return !self.escalations[index].steps.is_empty();
             }

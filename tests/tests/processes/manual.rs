@@ -358,6 +358,20 @@ impl World {
         self.try_out(&command.replacen("campanactl", &with_url, 1))
     }
 
+    /// Runs `campanactl alert escalate` against a server with an alert that has a next step.
+    fn try_escalation(&self, command: &str) -> Result<(), String> {
+        let directory = campana_tests::tempdir();
+        let steps = "escalations: [{receiver: chat, steps: [{after: 15m, receiver: db-phone}]}]";
+        fs::write(directory.path().join("e.yml"), steps).expect("the directory is writable");
+        let config = "route: {receiver: chat}
+receivers: [{name: chat, log_configs: [{}]}, {name: db-phone, log_configs: [{}]}]";
+        let launcher = Launcher::new(&built_program("campana"), &directory).config(config);
+        let server = launcher.flags(["--config.extensions-file=e.yml"]).start();
+        let with_url = format!("campanactl --alertmanager.url={}", server.url());
+        self.try_out(&format!("{with_url} alert add DiskFull team=db"))?;
+        self.try_out(&command.replacen("campanactl", &with_url, 1))
+    }
+
     /// Starts a server as the manual does, on free ports.
     fn try_server(&self, line: &str) -> Result<(), String> {
         let campana = built_program("campana");
@@ -396,6 +410,7 @@ fn commands_of_the_manual_run() {
             let command = built.unwrap_or(command);
             let result = match command.split_whitespace().next() {
                 _ if command.starts_with("campanactl demo") => world.try_demo(&command),
+                _ if command.contains(" alert escalate ") => world.try_escalation(&command),
                 Some("campanactl" | "amtool") => world.try_out(&command),
                 Some("campana") => world.try_server(&command),
                 Some(name) if OTHERS.contains(&name) => continue,

@@ -349,12 +349,20 @@ fn pages_show_who_acknowledged_and_who_is_notified_next() {
     searches.iter().for_each(|it| shows(&mut server, it, &["Firing 0"]));
 
     server.play_until(20);
-    shows(&mut server, "/", &["next: lead at 08:46", "chatphone"]);
+    shows(
+        &mut server,
+        "/",
+        &["phone, notified 08:16, no answer", "next: lead at 08:46", "phonechat"],
+    );
     shows(&mut server, &alert, &["phonenotified at 08:16"]);
     searches.iter().for_each(|it| shows(&mut server, it, &["Firing 1"]));
 
     server.acknowledge("instance", "a");
-    shows(&mut server, "/", &["1 of 2 acknowledged by &lt;ann&gt; until 10:20next: lead at 08:46"]);
+    shows(
+        &mut server,
+        "/",
+        &["1 of 2 acknowledged by &lt;ann&gt; until 10:20", "next: lead at 08:46"],
+    );
     let status =
         "Acknowledged by &lt;ann&gt; at 08:20, until 10:20. “&lt;why&gt;” Next: phone at 10:35.";
     shows(&mut server, &alert, &[status, "08:20Acknowledged by &lt;ann&gt;: “&lt;why&gt;”"]);
@@ -363,7 +371,11 @@ fn pages_show_who_acknowledged_and_who_is_notified_next() {
     server.post_alert("Disk", "c", "2030-01-01T00:00:00Z");
     shows(&mut server, "/", &["1 of 3 acknowledged", "next: phone at 08:36"]);
     server.play_until(141);
-    shows(&mut server, &alert, &["Not acknowledged.", "10:20An acknowledgement expired"]);
+    shows(
+        &mut server,
+        &alert,
+        &["Not acknowledged.", "10:20The acknowledgement of &lt;ann&gt; ran out"],
+    );
 }
 
 #[test]

@@ -7,7 +7,7 @@ use maud::html;
 use super::lanes::Selection;
 use crate::{
     history::{Episode, HistoryFilter, StoredHistory},
-    template::{LinkStamp, ShortLink, subjects_of},
+    template::{LinkStamp, ShortLink},
     time::Timestamp,
     ui::{
         alert_parts::{episode_link, gap_list, period, problem_list},
@@ -73,7 +73,7 @@ pub(super) fn page(
     }
     let part = Part::new(choice.page, all.len(), PAGE_ALERTS_MAX);
     let shown = part.of(&all);
-    let subjects = subjects_of(&Vec::from_iter(shown.iter().map(labels)), &|it| it == "alertname");
+    let subjects = subjects::of_rows(&Vec::from_iter(shown.iter().map(labels)));
     let title = plural(all.len(), "firing");
     let main = html! {
         p.soft { a href=(cx.link("/history", &[])) { "History" } }

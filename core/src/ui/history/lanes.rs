@@ -67,7 +67,7 @@ pub(super) struct Lane<'a> {
     silenced_alerts: BTreeSet<u32>,
     /// When one was silenced, and by whom.
     pub(super) silenced: Vec<(i64, i64, String)>,
-    /// Its escalation steps and acknowledgement events: when, what happened, and to how many alerts.
+    /// Its escalation steps and acknowledgement events: when, what, and for how many alerts.
     on_call: Vec<(i64, String, usize)>,
     /// The notifications: when, to which receiver, and whether they were delivered.
     pub(super) notifications: Vec<(i64, Cow<'a, str>, bool)>,

@@ -129,6 +129,8 @@ function fieldsOf(at) {
   return { day, clock: clock.slice(0, 5), weekday: local.getUTCDay() };
 }
 
+// Within this many days, a compact date needs no year, even across New Year.
+const NEAR_DAYS = 180;
 const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS = [
   "January",
@@ -154,8 +156,8 @@ function sayTime(at, isBrief = false) {
   if (days < 7) return `${WEEKDAYS[then.weekday]} ${then.clock}`;
   const [year, month, day] = then.day.split("-").map(Number);
   const isThisYear = then.day.slice(0, 4) === today.day.slice(0, 4);
-  if (isBrief)
-    return isThisYear ? `${day} ${MONTHS[month - 1].slice(0, 3)}` : `${MONTHS[month - 1].slice(0, 3)} ${year}`;
+  const name = MONTHS[month - 1].slice(0, 3);
+  if (isBrief) return isThisYear || days < NEAR_DAYS ? `${day} ${name}` : `${name} ${year}`;
   return `${day} ${MONTHS[month - 1]}${isThisYear ? "" : ` ${year}`}, ${then.clock}`;
 }
 

@@ -66,7 +66,9 @@ impl<'a> Row<'a> {
                 }
             }
             // The figures of a channel are in its own row.
-            td.num.wideonly { @if is_own { (all.iter().map(|it| it.delivered_of_late(cx.now)).sum::<u64>()) } }
+            td.num.wideonly {
+                @if is_own { (all.iter().map(|it| it.delivered_of_late(cx.now)).sum::<u64>()) }
+            }
             td.num.wideonly { @if is_own { (all.iter().map(|it| it.waiting).sum::<usize>()) } }
             td.num.wideonly { @match all.iter().filter_map(|it| it.delivered_at).max() {
                 _ if !is_own => {},

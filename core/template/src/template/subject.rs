@@ -243,8 +243,8 @@ mod tests {
                 0..8,
             ),
         ) {
-            let all = sets.iter().map(|it| Labels::from_pairs(it.iter().map(|it| (&**it.0, &**it.1))));
-            let all = Vec::from_iter(all);
+            let pairs = sets.iter().map(|it| it.iter().map(|it| (&**it.0, &**it.1)));
+            let all = Vec::from_iter(pairs.map(Labels::from_pairs));
             let subjects = subjects_of(&Vec::from_iter(&all), &|_| false);
             let labels = BTreeSet::from_iter(all.iter().map(Labels::as_bytes));
             prop_assert_eq!(BTreeSet::from_iter(subjects).len(), labels.len());

@@ -31,13 +31,21 @@ fn a_second_run_extends_the_demo_and_stop_spares_real_alerts(executable: &Path) 
     let out = ctl(&url, &["demo"]).success();
     assert!(out.contains("9 sample alerts") && out.contains(&format!(" {url}/\n")), "{out}");
     assert!(out.ends_with(&format!("campanactl demo --stop --alertmanager.url={url}\n")), "{out}");
+    assert_eq!(get(&server, "schedules")[0]["name"], "demo");
+    let incident = get(&server, "history?kind=resolved");
+    let incident = incident["events"][0]["fingerprint"].as_str().expect("a resolved alert");
+    let page = server.request("GET", &format!("/alerts/{incident}"), b"").expect("a response");
+    for text in ["Escalated by demo", "(on call) was notified", "Acknowledged by demo", "Resolved"]
+    {
+        assert!(page.text().contains(text), "{text}: {}", page.text());
+    }
     let first_end = time(&get(&server, "silences")[0]["endsAt"]);
 
     // The command knows the server's clock only to a second.
     thread::sleep(Duration::from_secs(3));
     assert_eq!(ctl(&url, &["demo"]).success(), out);
     let lists = ["alerts", "alerts?active=false", "silences", "acknowledgements?expired=true"];
-    assert_eq!(counts(&server, lists), [11, 1, 1, 1]);
+    assert_eq!(counts(&server, lists), [11, 1, 1, 2]);
     let silence = &get(&server, "silences")[0];
     let end = time(&silence["endsAt"]);
     assert!(end > first_end);
