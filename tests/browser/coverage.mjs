@@ -142,7 +142,7 @@ export const coverage = {
       await page.click("[data-take='']");
       await see(page, ACKNOWLEDGED);
       assert.equal(await acknowledged(), "a");
-      await page.click("[data-alert] a:has(:text-is('b'))");
+      await page.click("[data-alert] a:has(:text-is('id=b'))");
       await see(page, "Not acknowledged.");
       await refire("b");
       await page.click("[data-take]");
@@ -210,7 +210,7 @@ export const coverage = {
       assert.equal(await page.locator(".row > input:checked").count(), 1);
       await row("c").press("i");
       await see(page, ACKNOWLEDGED);
-      await page.press("[data-alert] a:has(:text-is('d'))", "s");
+      await page.press("[data-alert] a:has(:text-is('id=d'))", "s");
       await see(page, SILENCED);
       assert.deepEqual([await silenced(), await acknowledged()], ["b d", "c"]);
     }),

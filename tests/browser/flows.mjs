@@ -273,8 +273,7 @@ export const flows = {
     const { page: other, close: closeOther } = await open(browser, { allow: [/404/] });
     await other.goto(`${url}/alerts/0000000000000000`);
     await see(other, "Alert not found");
-    await other.click("text=Search the last 14 days");
-    await see(other, "none in the history of the last 14 days");
+    await see(other, "now, and none in history.");
     await closeOther();
   },
 
