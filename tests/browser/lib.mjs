@@ -86,6 +86,7 @@ export async function open({ browser, look }, options = {}) {
     if (response.status() >= 400) note(`answer: ${response.status()} ${response.url()}`);
   });
   const close = async () => {
+    await context.twin?.context().close();
     await context.close();
     assert.deepEqual(errors, [], "the page has no unexpected errors");
   };
@@ -97,7 +98,6 @@ export async function open({ browser, look }, options = {}) {
 async function twin(browser, look, context, page) {
   context.twin ??= await (async () => {
     const made = await browser.newContext({ ...look, javaScriptEnabled: true });
-    context.on("close", () => made.close());
     const other = await made.newPage();
     await other.route("**/*.js", (route) => route.fulfill({ contentType: "text/javascript", body: "" }));
     return other;

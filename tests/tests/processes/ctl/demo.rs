@@ -32,8 +32,11 @@ fn a_second_run_extends_the_demo_and_stop_spares_real_alerts(executable: &Path) 
     assert!(out.contains("9 sample alerts") && out.contains(&format!(" {url}/\n")), "{out}");
     assert!(out.ends_with(&format!("campanactl demo --stop --alertmanager.url={url}\n")), "{out}");
     assert_eq!(get(&server, "schedules")[0]["name"], "demo");
-    let incident = get(&server, "history?kind=resolved");
-    let incident = incident["events"][0]["fingerprint"].as_str().expect("a resolved alert");
+    let incident = (0..300).find_map(|_| {
+        thread::sleep(Duration::from_millis(100));
+        get(&server, "history?kind=resolved")["events"][0]["fingerprint"].as_str().map(String::from)
+    });
+    let incident = incident.expect("history gets a resolved alert");
     let page = server.request("GET", &format!("/alerts/{incident}"), b"").expect("a response");
     for text in ["Escalated by demo", "(on call) was notified", "Acknowledged by demo", "Resolved"]
     {
