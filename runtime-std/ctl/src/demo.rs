@@ -16,7 +16,7 @@ use crate::{
     escalate,
     model::{
         Acknowledgement, Alert, ApiTime, NewSilence, Pairs, Silence, SilenceBody, SilenceMatcher,
-        to_json,
+        Status, to_json,
     },
     session::{Failure, Session, print},
 };
@@ -32,6 +32,9 @@ const LIFETIME: Duration = Duration::from_secs(3600);
 
 /// How long the incident waits for its page to be logged.
 const INCIDENT_PAUSE: Duration = Duration::from_secs(1);
+
+/// How many such pauses the incident waits for a server that is settling.
+const SETTLE_PAUSES_MAX: u32 = 20;
 
 /// Starts, extends or stops the demo, unless the server could notify anybody.
 pub(crate) fn demo(session: &Session) -> Result<(), Failure> {
@@ -91,6 +94,14 @@ fn silence(client: &Client, now: Timestamp) -> Result<(), Failure> {
 
 /// Lets an alert fire, page the person on call, be acknowledged and resolve.
 fn play_incident(client: &Client, now: Timestamp) -> Result<(), Failure> {
+    // A server that has just started holds its notifications while it looks for peers.
+    for _ in 0..SETTLE_PAUSES_MAX {
+        let status: Status = client.get("/status")?.json("GET /status")?;
+        if status.cluster.status != "settling" {
+            break;
+        }
+        thread::sleep(INCIDENT_PAUSE);
+    }
     let post = |alert| client.post("/alerts", &to_json(&[alert]))?.check("POST /alerts");
     post(samples::incident(now))?;
     let (matchers, comment) = (matchers(samples::INCIDENT), "Orders are failing");
