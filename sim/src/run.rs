@@ -54,8 +54,8 @@ pub struct Receipt {
 pub struct EscalationReceipt {
     /// Whether it was requested and not refused.
     pub may_exist: bool,
-    /// The steps that a response with status 200 lists: the index of an alert, unless the server
-    /// raised it, and a receiver.
+    /// The steps that a response with status 200 lists: the index of an alert, if the schedule has
+    /// it, and a receiver.
     pub steps: Vec<(Option<usize>, String)>,
 }
 

@@ -9,7 +9,7 @@ use crate::{
     clock::START,
     fleet::has_taken_alerts,
     run::{EscalationReceipt, Receipt},
-    schedule::{Event, Post, Schedule, Selector, Span, Timestamps},
+    schedule::{Alert, Event, Post, Schedule, Selector, Span, Timestamps},
     world::Submitted,
 };
 
@@ -175,10 +175,13 @@ impl<'a> Requests<'a> {
             (Event::Escalate(index, _), 200) => {
                 let body: Value = serde_json::from_str(&text).unwrap_or_default();
                 let alert = |step: &Value| {
-                    self.schedule.alerts.iter().position(|it| {
+                    let all = &self.schedule.alerts;
+                    let posted = all.iter().position(|it| {
                         let own = Labels::from_pairs(it.all_labels()).fingerprint();
                         step["fingerprint"] == own.to_string()
-                    })
+                    });
+                    // The server chooses the labels of the one alert that it raises itself.
+                    posted.or_else(|| all.iter().position(|it| it.group == Alert::HEARTBEAT))
                 };
                 let receiver = |step: &Value| step["receiver"].as_str().unwrap_or_default().into();
                 let steps = body["steps"].as_array().into_iter().flatten();
