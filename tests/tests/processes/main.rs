@@ -37,6 +37,7 @@ mod receiver_tests;
 mod recorder;
 mod reference;
 mod released;
+mod responder;
 mod schedule_views;
 mod services;
 mod templates;
