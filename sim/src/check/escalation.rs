@@ -11,7 +11,7 @@ use super::{
 use crate::{
     facts::{Duty, Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Attempt, Layout, Role, Rota, Span, Times},
+    schedule::{Attempt, Role, Rota, Span, Times},
 };
 
 /// A page that a member must send.
@@ -50,7 +50,6 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             || found.excuses(first([
                 (Allowance::Unconfirmed, is_listed),
                 (Allowance::Pending, is_inherited(&path, decided) || is_left_by_peer(&path, it)),
-                (Allowance::Pending, is_rerouted(&path, decided)),
             ]))
             || found.excuses(unknown_resolution(&path, decided));
         found.require(facts, name, (it, path.alert), holds);
@@ -76,23 +75,6 @@ fn is_left_by_peer(path: &Path<'_>, attempt: &Attempt) -> bool {
     facts.other_numbers(webhook).next().is_some()
         && !state.acknowledged.must.covers(facts.decided(attempt))
         && facts.attempts(webhook, alert).any(is_pending)
-}
-
-/// Returns whether a reload has removed a step that the member was failing to deliver. The alert
-/// then becomes pending, once, for the receivers of all of its routes (rule 1).
-fn is_rerouted(path: &Path<'_>, decided: Span) -> bool {
-    let Path { facts, webhook, member, state, alert } = *path;
-    let without = facts.cluster.with_config(member, |it| it.layout == Layout::Elsewhere).may;
-    let Some(reload) = without.last(decided.until).map(|it| it.from) else { return false };
-    let was_failing = |step: usize| {
-        let last = facts.attempts(step, alert).rfind(|it| it.member == member && it.at < reload);
-        last.is_some_and(|it| it.fires(alert) && !it.response.is_success())
-    };
-    facts.role(webhook).is_in_rota()
-        && facts.on_duty(facts.role(webhook), member).may.overlaps(decided)
-        && !state.acknowledged.must.covers(decided)
-        && !facts.deliveries(webhook, alert).any(|it| reload < it.at && it.at < decided.from)
-        && (0..2).flat_map(|it| facts.schedule.webhooks_of(Role::Step(it))).any(was_failing)
 }
 
 /// Returns whether a person takes over a page that a predecessor has not got.

@@ -1,7 +1,6 @@
 //! The API requests of a schedule. None waits for its response, so a slow disk delays no event.
 
-use campana_core::api::Response;
-use campana_core::label::Labels;
+use campana_core::{api::Response, label::Labels};
 use serde_json::{Value, json};
 
 use crate::{
