@@ -358,11 +358,7 @@ fn pages_show_who_acknowledged_and_who_is_notified_next() {
     searches.iter().for_each(|it| shows(&mut server, it, &["Firing 1"]));
 
     server.acknowledge("instance", "a");
-    shows(
-        &mut server,
-        "/",
-        &["1 of 2 acknowledged by &lt;ann&gt; until 10:20", "next: lead at 08:46"],
-    );
+    shows(&mut server, "/", &["1 of 2 acknowledged by &lt;ann&gt; until 10:20next: lead at 08:46"]);
     let status =
         "Acknowledged by &lt;ann&gt; at 08:20, until 10:20. “&lt;why&gt;” Next: phone at 10:35.";
     shows(&mut server, &alert, &[status, "08:20Acknowledged by &lt;ann&gt;: “&lt;why&gt;”"]);
