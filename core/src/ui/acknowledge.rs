@@ -20,9 +20,9 @@ use super::{
     conditions::write_set,
     context::{About, Context, link},
     cover::cover,
-    formatting::{ANNOTATION_TEXT_MAX, and, linked, long, of_total, plural, short},
+    formatting::{ANNOTATION_TEXT_MAX, and, linked, long, of_total, part_prefix, plural, short},
     layout::{self, Head, Tab},
-    notified, on_call,
+    on_call,
     paging::PREVIEW_ALERTS_MAX,
     people,
     problems::headline,
@@ -350,7 +350,7 @@ fn next_by_hand(cx: Context<'_>, ids: &[AlertId], allowed: &[&Entry]) -> Option<
     let next = Vec::from_iter(next.filter(|it| !it.is_empty()));
     let receivers = BTreeSet::from_iter(next.iter().flatten());
     let names = BTreeSet::from_iter(receivers.iter().map(|it| people::paged_by(cx, it, cx.now)));
-    let part = of_total(next.len(), allowed.len()).map(|it| it + " ").unwrap_or_default();
+    let part = part_prefix(next.len(), allowed.len());
     (!next.is_empty()).then(|| format!("Escalate {part}now to {}", and(&Vec::from_iter(names))))
 }
 
@@ -366,9 +366,7 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
     let fires =
         |id: &AlertId| cx.view.alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(cx.now));
     let ids = Vec::from_iter(ids.iter().copied().filter(fires));
-    let receivers =
-        cx.view.config.extensions().has_steps().then(|| notified::receiver_statuses(cx, &[&ids]));
-    let holder = receivers.and_then(|it| people::holder(cx, ids.iter().copied(), &it[0]));
+    let holder = people::find_holder(cx, &ids);
     html! {
         section.card aria-labelledby="covered" {
             h2 #covered { (plural(firing.len(), "firing alert")) }

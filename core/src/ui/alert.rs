@@ -202,8 +202,7 @@ fn status_line(
             },
             (None, None) => {
                 "Not acknowledged."
-                @let receivers = notified::receiver_statuses(cx, &[&[id]]);
-                @if let Some(holder) = people::holder(cx, [id].into_iter(), &receivers[0]) {
+                @if let Some(holder) = people::find_holder(cx, &[id]) {
                     " " span.holder { (holder) } "."
                 }
             },

@@ -114,7 +114,7 @@ pub(super) fn annotations(annotations: &Labels) -> Markup {
 }
 
 /// Names the period that ends now: `Last 24 hours`, `Last 7 days`.
-pub(super) fn last(days: u32) -> String {
+fn last(days: u32) -> String {
     if days == 1 { "Last 24 hours".to_owned() } else { format!("Last {days} days") }
 }
 

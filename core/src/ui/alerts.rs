@@ -16,7 +16,7 @@ use super::{
     filter::Filters,
     formatting::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
-        of_total, plural, short,
+        part_prefix, plural, short,
     },
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
@@ -740,7 +740,7 @@ fn suppression(cx: Context<'_>, problem: &Problem<'_>) -> Markup {
     let sources = mutings.iter().filter_map(|it| cx.view.alerts.get(it.inhibited_by?.0));
     let sources = BTreeSet::from_iter(sources.map(|it| subjects::name_of(&it.alert.labels)));
     let source = sources.first().filter(|_| sources.len() == 1 && total <= PAGE_ALERTS_MAX);
-    let part = |count| of_total(count, total).map(|it| it + " ").unwrap_or_default();
+    let part = |count| part_prefix(count, total);
     html! {
         @if let Some(silence) = silence.filter(|it| covers(&|labels| it.matches(labels))) {
             span.to title=(short(&silence.comment, 200)) {

@@ -233,6 +233,11 @@ pub(super) fn of_total(count: usize, total: usize) -> Option<String> {
     (count < total).then(|| format!("{} of {}", grouped(count), grouped(total)))
 }
 
+/// As [`of_total`], to stand before a word: with a trailing space, or empty.
+pub(super) fn part_prefix(count: usize, total: usize) -> String {
+    of_total(count, total).map(|it| it + " ").unwrap_or_default()
+}
+
 /// Says how time intervals mute a route. An active interval that does not apply has the prefix
 /// `not`.
 pub(super) fn muting_intervals(names: &[String]) -> String {

@@ -12,7 +12,7 @@ use maud::{Markup, html};
 use super::{
     context::Context,
     formatting::{brief, of_total, short},
-    notified::{DeliveryStatus, ReceiverStatus},
+    notified::{DeliveryStatus, ReceiverStatus, receiver_statuses},
 };
 use crate::{
     alert::Entry,
@@ -72,6 +72,14 @@ fn reached(cx: Context<'_>, id: AlertId, entry: &Entry) -> Option<DueStep> {
     let last =
         steps.into_iter().filter(|it| it.due_at <= cx.now).max_by_key(|it| (it.due_at, it.after));
     last.filter(|_| !cx.view.is_escalation_muted(id, entry, cx.now))
+}
+
+/// As [`holder`], for a page that does not have the statuses. They cost a pass over all groups.
+pub(super) fn find_holder(cx: Context<'_>, alerts: &[AlertId]) -> Option<Markup> {
+    if !cx.view.config.extensions().has_steps() {
+        return None;
+    }
+    holder(cx, alerts.iter().copied(), &receiver_statuses(cx, &[alerts])[0])
 }
 
 /// Says who has the first unacknowledged of some alerts, given the statuses of their receivers:

@@ -46,8 +46,8 @@ pub(crate) fn demo(session: &Session) -> Result<(), Failure> {
     }
     let now = client.server_time();
     let alerts = samples::alerts(now);
-    // The silence comes first, so that its alert is never notified.
     let is_first_run = silences(&client)?.is_empty();
+    // The silence comes first, so that its alert is never notified.
     silence(&client, now)?;
     client.post("/alerts", &to_json(&alerts))?.check("POST /alerts")?;
     acknowledge(&client, samples::ACKNOWLEDGED, "Rolling back the last deployment")?;

@@ -23,7 +23,7 @@ use crate::{
         alert_parts::episode_link,
         context::Context,
         filter::Filters,
-        formatting::{long, of_total, severity_of, short},
+        formatting::{long, of_total, part_prefix, severity_of, short},
         people,
         problems::{GroupingLabels, SEVERITIES, rank_of, shared_labels},
         subjects,
@@ -345,13 +345,11 @@ impl Lane<'_> {
     /// escalation steps and acknowledgements.
     pub(super) fn summary(&self, cx: Context<'_>, until: Timestamp) -> String {
         let clock = |us: i64| cx.clock(Timestamp::from_micros(us));
-        let part =
-            |count| of_total(count, self.alerts.len()).map(|it| it + " ").unwrap_or_default();
         let mut parts = Vec::from([self.firings(cx, until)]);
         if let Some((from, _, who)) = self.silenced.first() {
             let others =
                 if self.silenced.iter().any(|it| it.2 != *who) { " and others" } else { "" };
-            let part = part(self.silenced_alerts.len());
+            let part = part_prefix(self.silenced_alerts.len(), self.alerts.len());
             parts.push(format!("{part}silenced by {who}{others} from {}", clock(*from)));
         }
         let latest = &self.on_call[self.on_call.len().saturating_sub(ON_CALL_EVENTS_MAX)..];
@@ -375,7 +373,7 @@ impl Lane<'_> {
             _ => format!("{alerts} alerts fired {times} times in total, "),
         };
         if self.firing > 0 {
-            let part = of_total(self.firing, alerts).map(|it| it + " ").unwrap_or_default();
+            let part = part_prefix(self.firing, alerts);
             let when =
                 if until < cx.now { format!(" at {}", cx.clock(until)) } else { String::new() };
             return format!("{count}since {}, {part}still firing{when}", at(self.starts_at));
