@@ -562,7 +562,7 @@ impl Engine {
     fn publish_record(&mut self, now: Now, changed: &Changed) {
         let Some(record) = self.records.get(&changed.id) else { return };
         let (key, entry) = (changed.id.encode(), record.encode());
-        self.on_call.on_changed(now, self.state.config(), changed, &record.content);
+        self.on_call.on_changed(now, self.state.config(), &self.records, changed, &record.content);
         self.storage.note_record(now.instant, &key, &entry);
         if matches!(
             changed.id,

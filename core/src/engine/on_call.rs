@@ -26,6 +26,7 @@ use crate::{
     id::{AlertId, GroupId},
     on_call::{
         Acknowledgement, HeartbeatStatus, OnCallStore,
+        escalation::Count,
         record::{Content, Id, Record},
         store::Changed,
     },
@@ -122,6 +123,7 @@ impl OnCall {
         &mut self,
         now: Now,
         config: &Config,
+        records: &OnCallStore,
         changed: &Changed,
         new: &Content,
     ) {
@@ -153,6 +155,12 @@ impl OnCall {
                     && (old.since.is_some() || old.end != new.end) =>
             {
                 self.escalator.recheck_soon(now.instant, *hash);
+            }
+            // A manual escalation has started the count, so a step is due before the next flush.
+            (Id::Count(hash, _), _, Content::Count(Count { since: Some(since), .. }))
+                if records.manual_escalations().since(*hash, *since).next().is_some() =>
+            {
+                self.escalator.recheck_alerts(now.instant, &[*hash]);
             }
             _ => {}
         }

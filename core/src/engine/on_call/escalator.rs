@@ -204,8 +204,13 @@ impl Escalator {
         }
         // The steps of alerts from consecutive posts fall due moments apart, and are sent together.
         let pause = if overdue.is_empty() { Duration::ZERO } else { state.groups.pause(id) };
-        match next {
-            Some(at) => self.timers.set(id, now.instant + at.since(now.wall).max(pause)),
+        let next = next.map(|at| now.instant + at.since(now.wall).max(pause));
+        // The end of the warm-up flushes a group, but not during its `group_wait`.
+        let is_overdue = occasion == Occasion::Timer && overdue.len() + channels.len() > 0;
+        let release =
+            (is_overdue && !state.groups.has_flushed(id)).then(|| held_until(state, flush));
+        match earliest(next, release.flatten()) {
+            Some(at) => self.timers.set(id, at),
             None => drop(self.timers.clear(id)),
         }
         if is_on_call
@@ -286,7 +291,7 @@ fn firing<'a>(
         .filter(|it| !it.alert.is_resolved(state.now.wall))
 }
 
-/// Returns when the warm-up releases an alert whose count, and so whose first page, it holds.
+/// Returns when the warm-up first releases an alert whose count or page it holds.
 fn held_until(state: &StateRef<'_>, flush: &Flush<'_>) -> Option<Instant> {
     let ends = firing(state, flush).filter_map(|it| match state.hold(it)? {
         Hold::Muted => Some(state.downtime.awaits_posts_until()),
