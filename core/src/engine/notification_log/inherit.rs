@@ -425,7 +425,7 @@ impl NotificationLog {
     }
 
     /// Moves owed alerts to the keys that they have now: those of the same integration or, if they
-    /// are routed elsewhere, of all their receivers. Returns the alerts that are still owed, and
+    /// are routed elsewhere, of their new receivers. Returns the alerts that are still owed, and
     /// those that no integration can get. Unless they `may_have_moved`, only the alerts of removed
     /// integrations are checked.
     pub(in crate::engine) fn move_pending(
@@ -466,15 +466,12 @@ impl NotificationLog {
                 } else if keys.contains(old) {
                     keys = [old.clone()].into();
                 } else if keys.is_empty() {
-                    // The receivers of escalation steps wait for their steps.
-                    let roster = config.roster(overrides);
-                    let first = routes.clone().flat_map(|it| {
-                        roster.selected(&it.receiver, state.now.wall).chain([&it.receiver])
-                    });
-                    for name in BTreeSet::from_iter(first) {
-                        for route in routes.clone().filter(|it| config.can_notify(it, name)) {
-                            keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
-                        }
+                    // Its own route has another receiver now, or has lost a step. The other routes
+                    // take over only if that leaves nobody to notify.
+                    let own = routes.clone().filter(|it| group_key(it, entry) == old.group_key);
+                    keys = first_keys(state, overrides, entry, own);
+                    if keys.is_empty() {
+                        keys = first_keys(state, overrides, entry, routes);
                     }
                     // The receiver of another route may have had the whole firing.
                     let has_got = |key: &Key| {
@@ -518,6 +515,26 @@ impl NotificationLog {
         });
         (still_owed, orphans.collect())
     }
+}
+
+/// Returns the keys of the receivers and people whom some routes of an alert notify first. The
+/// receivers of escalation steps wait for their steps.
+fn first_keys<'a>(
+    state: &StateRef<'a>,
+    overrides: &Overrides,
+    entry: &alert::Entry,
+    routes: impl Iterator<Item = &'a Route> + Clone,
+) -> Vec<Key> {
+    let (config, roster, mut keys) = (state.config, state.config.roster(overrides), Vec::new());
+    let first = routes
+        .clone()
+        .flat_map(|it| roster.selected(&it.receiver, state.now.wall).chain([&it.receiver]));
+    for name in BTreeSet::from_iter(first) {
+        for route in routes.clone().filter(|it| config.can_notify(it, name)) {
+            keys.extend(keys_of(config.receiver(name), group_key(route, entry)));
+        }
+    }
+    keys
 }
 
 /// Returns the hashes of a group's alerts, ascending.
