@@ -34,15 +34,20 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let is_call = facts.schedule.webhooks[webhook].medium == Medium::Call;
             let is_first = |it: &Attempt| {
                 let last = own.clone().rfind(|old| old.at < it.at && old.group == it.group);
-                // A call that got the busy tone is placed again, by any member.
-                let mut calls = facts
-                    .run
-                    .attempts
-                    .iter()
-                    .filter(|old| is_call && old.webhook == webhook && old.group == it.group);
+                // A call that got the busy tone is placed again, by any member that has not heard
+                // of a later one.
+                let is_earlier = |old: &&Attempt| {
+                    (old.webhook, old.group) == (webhook, it.group) && old.at < it.at
+                };
+                let calls = facts.run.attempts.iter().filter(|_| is_call).filter(is_earlier);
+                let is_known = |old: &&Attempt| {
+                    old.member == member
+                        || facts.known(old, member).contains(facts.decided(it).from)
+                };
+                let known = calls.clone().rfind(is_known).map_or(0.0, |old| old.at);
                 !lost.may.overlaps(Span::new(last.map_or(0.0, |it| it.at), it.at))
                     && last.is_none_or(|it| facts.is_confirmed(it))
-                    && calls.rfind(|old| old.at < it.at).is_none_or(|it| it.rings_until.is_some())
+                    && calls.filter(|old| old.at >= known).all(|old| old.rings_until.is_some())
             };
             let firing = own.clone().filter(|it| !it.is_summary && !it.is_good_news());
             let counted: Vec<_> = firing.filter(|it| is_first(it)).collect();
