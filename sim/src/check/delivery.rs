@@ -5,6 +5,7 @@ use super::{
     Allowance, Findings,
     deadline::{Path, paths},
     findings::first,
+    memory::first_notifications,
 };
 use crate::{
     facts::{Facts, NEVER},
@@ -20,6 +21,29 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         new_firings(&path, found);
     }
     paths(facts, |role| !role.is_fallback()).iter().for_each(|path| pending(path, found));
+    siblings(facts, found);
+}
+
+/// Checks that an alert which a member sends to one integration as news reaches the receiver's
+/// other integrations too. That needs no bound on the time at which a step or a shift made it due.
+fn siblings(facts: &Facts<'_>, found: &mut Findings) {
+    for (it, path) in first_notifications(facts, |role| !role.is_fallback()) {
+        let decided = facts.decided(it);
+        // A retry or a late notification can be of a page that the others have had.
+        let is_current = path.state.notifiable.must.covers(decided.widened(facts.lateness(), 0.0));
+        let is_first = facts
+            .attempts(it.webhook, path.alert)
+            .all(|old| old.at >= it.at || facts.is_confirmed(old));
+        if !is_current || !is_first || it.is_good_news() {
+            continue;
+        }
+        let others = facts.schedule.webhooks_of(facts.role(it.webhook));
+        for other in others.map(|webhook| Path { webhook, ..path }) {
+            if other.webhook != it.webhook && other.is_open() {
+                expect_shown(&other, "delivery: all integrations get a page", decided, found);
+            }
+        }
+    }
 }
 
 /// Checks each period in which a flush must find the alert. The check starts again with the first
