@@ -179,6 +179,12 @@ impl<'a> Path<'a> {
         ])
     }
 
+    /// Returns whether the webhook itself may have delayed a notification during a period.
+    pub(super) fn may_wait_for_service(&self, period: Span) -> bool {
+        let of_member = [Allowance::Restart, Allowance::WarmUp, Allowance::Reload];
+        self.waits(period.from).iter().any(|it| !of_member.contains(&it.0) && it.1.overlaps(period))
+    }
+
     /// Returns the start of a shutdown that must send a due notification, because that waits only
     /// for the member's turn (rule 5).
     fn handover(&self, due: Span) -> Option<f64> {

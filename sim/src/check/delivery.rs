@@ -34,7 +34,9 @@ fn siblings(facts: &Facts<'_>, found: &mut Findings) {
         let is_first = facts
             .attempts(it.webhook, path.alert)
             .all(|old| old.at >= it.at || facts.is_confirmed(old));
-        if !is_current || !is_first || it.is_good_news() {
+        // One that has waited for its service has the alerts that arrived since its flush.
+        let has_waited = path.may_wait_for_service(decided.widened(facts.lateness(), 0.0));
+        if !is_current || !is_first || has_waited || it.is_good_news() {
             continue;
         }
         let others = facts.schedule.webhooks_of(facts.role(it.webhook));
