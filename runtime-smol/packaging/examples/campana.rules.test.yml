@@ -138,3 +138,45 @@ tests:
             exp_annotations:
               summary: a refuses incoming alerts with status 401
               description: The log has the reason. For 401 and 403, check the sender's token and grant.
+  - interval: 1m
+    input_series:
+      - series: 'campana_config_skipped_entries{job="campana", instance="a"}'
+        values: 0x9 2x20 0x5
+      - series: 'campana_config_skipped_entries{job="campana", instance="b"}'
+        values: 0x9 2x20 0x5
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: CampanaEntriesSkipped
+        exp_alerts: []
+      - eval_time: 26m
+        alertname: CampanaEntriesSkipped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: campana}
+            exp_annotations:
+              summary: "Optional entries of the extensions file that are skipped: 2"
+              description: The main file lacks their receivers. The log names them. Restore the receivers or remove the entries.
+      - eval_time: 33m
+        alertname: CampanaEntriesSkipped
+        exp_alerts: []
+  - interval: 1m
+    input_series:
+      - series: 'up{job="campana", instance="a"}'
+        values: 0x5
+      - series: 'up{job="monitoring-kube-prometheus-alertmanager", container="alertmanager", instance="b"}'
+        values: 0x5
+      - series: 'up{job="monitoring-kube-prometheus-alertmanager", container="config-reloader", instance="c"}'
+        values: 0x5
+      - series: 'up{job="node", instance="d"}'
+        values: 0x5
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: CampanaDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: campana, instance: a}
+            exp_annotations:
+              summary: a is down
+              description: This alert may not be delivered. Also set up a dead man's switch.
+          - exp_labels: {severity: critical, job: monitoring-kube-prometheus-alertmanager, container: alertmanager, instance: b}
+            exp_annotations:
+              summary: b is down
+              description: This alert may not be delivered. Also set up a dead man's switch.

@@ -64,6 +64,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} failed to reload; the previous configuration is still active"
+      - alert: CampanaEntriesSkipped
+        expr: max by (job) (campana_config_skipped_entries) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Optional entries of the extensions file that are skipped: {{ $value }}"
+          description: The main file lacks their receivers. The log names them. Restore the receivers or remove the entries.
       - alert: CampanaTemplatesFail
         expr: campana_config_broken_templates > 0
         for: 5m
@@ -92,7 +99,8 @@ groups:
           summary: "Maintenance window {{ $labels.window }} has been active for a day"
           description: If that is not intended, give it `during` or `until` in the extensions file.
       - alert: CampanaDown
-        expr: up{job="campana"} == 0
+        # kube-prometheus-stack names the job NAME-alertmanager, and also scrapes a sidecar in it.
+        expr: up{job=~"campana|.+-alertmanager", container!="config-reloader"} == 0
         for: 3m
         labels: {severity: critical}
         annotations:
