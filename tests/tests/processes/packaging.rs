@@ -84,6 +84,7 @@ fn the_debian_package_contains_working_binaries() {
     for file in ["usr/share/man/man1/campana.1.gz", "lib/systemd/system/campana.service"] {
         assert!(root.join(file).is_file(), "{file}");
     }
+    run(Command::new(packaging().join("../../.ci/reload")).arg(&root));
     debian::check_policy(&package, &root);
 }
 
@@ -140,6 +141,22 @@ fn the_helm_values_name_the_compatible_version() {
     assert_eq!(field(field(spec, "image"), "tag").text(), Some(env!("CARGO_PKG_VERSION")));
 }
 
+#[test]
+fn the_values_of_the_plain_chart_name_this_version() {
+    let path = packaging().join("examples/alertmanager-chart.values.yml");
+    let text = fs::read_to_string(path).expect("it is there");
+    let values = yaml::load(&text).expect("YAML").expect("a document");
+    assert_eq!(field(field(&values, "image"), "tag").text(), Some(env!("CARGO_PKG_VERSION")));
+}
+
+#[test]
+fn the_prometheus_rule_has_the_example_rules() {
+    let path = packaging().join("examples/prometheus-rule.yml");
+    let committed = fs::read_to_string(path).expect("it is there");
+    let generated = run(&mut Command::new(packaging().join("prometheus-rule")));
+    assert_eq!(committed, generated, "regenerate it with runtime-smol/packaging/prometheus-rule");
+}
+
 /// Returns the value of a key in a YAML map.
 fn field<'a>(map: &'a Node, name: &str) -> &'a Node {
     let yaml::Value::Map(entries) = &map.value else { panic!("{name} is not in a map") };
@@ -173,13 +190,19 @@ fn launcher_in(executable: &Path, root: &Path, flags: &[String]) -> Launcher {
         launcher = launcher.gossip();
     }
     for flag in flags {
-        let (name, value) = flag.split_once('=').expect("flags have values");
+        let Some((name, value)) = flag.split_once('=') else {
+            launcher = launcher.flags([flag.clone()]);
+            continue;
+        };
         let value = match name {
-            "--config.file" | "--web.config.file" => {
+            "--config.file" | "--config.extensions-file" | "--web.config.file" => {
                 let file = root.join(value.trim_start_matches('/'));
                 fs::create_dir_all(file.parent().expect("a directory")).expect("it is ours");
                 let text = if name == "--config.file" {
                     fs::read_to_string(packaging().join("campana.yml")).expect("it is there")
+                } else if name == "--config.extensions-file" {
+                    fs::read_to_string(packaging().join("examples/extensions.yml"))
+                        .expect("it is there")
                 } else {
                     // The operator generates an empty file unless the resource sets `web`.
                     String::new()
