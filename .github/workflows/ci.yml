@@ -53,8 +53,31 @@ jobs:
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v4
         with:
-          name: campana-${{ github.ref_name }}
+          name: release
           if-no-files-found: error
           path: |
             target/release-archives/*.tar.gz
+            target/release-archives/*.oci.tar
+            target/release-archives/*.deb
             target/release-archives/SHA256SUMS
+
+  publish:
+    name: Publish the tested image, archives and Debian package
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: [readme, checks]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: target/release-archives
+      - run: command -v skopeo || (sudo apt-get update && sudo apt-get install --yes skopeo)
+      - run: skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
+      - run: .ci/publish target/release-archives "$GITHUB_REF_NAME" "ghcr.io/$GITHUB_REPOSITORY"
