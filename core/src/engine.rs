@@ -426,14 +426,19 @@ impl Engine {
         let delivers = input.is_for_deliveries() || matches!(input, Input::Shutdown);
         match input {
             Input::Appended(id, result) => self.on_appended(now, id, result),
-            Input::Audit(_) | Input::Hangup | Input::Served(_)
+            Input::Audit(_) | Input::FilesChanged | Input::Hangup | Input::Served(_)
                 if self.phase() == Phase::Stopping => {}
             Input::Audit(record) => self.report(now, &Observation::Audited(&record)),
             Input::Request(id, actor, request) => self.on_request(now, id, actor.as_ref(), request),
             Input::Datagram { from, bytes } => {
                 self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
             }
-            Input::Hangup => self.reloader.request(None, false, &self.settings, &mut self.effects),
+            Input::FilesChanged => {
+                self.reloader.reload(None, "auto-reload", &self.settings, &mut self.effects);
+            }
+            Input::Hangup => {
+                self.reloader.reload(None, "signal", &self.settings, &mut self.effects)
+            }
             Input::Globbed(id, files) => {
                 let loading = self.reloader.on_templates(id, files, &mut self.effects);
                 self.on_loading(now, loading, ("templates", id.0));
@@ -576,7 +581,7 @@ impl Engine {
             Request::PutSilence(draft) => self.put_silence(now, *draft),
             Request::PutSilences(drafts) => self.put_silences(now, drafts),
             Request::Reload { dry_run } => {
-                self.reloader.request(Some(id), dry_run, &self.settings, &mut self.effects);
+                self.reloader.request(id, dry_run, &self.settings, &mut self.effects);
                 Handled::Started
             }
             Request::TestReceiver(test) => {

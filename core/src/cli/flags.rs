@@ -156,6 +156,22 @@ table! {
         "Expand references to environment variables in the secrets, addresses and recipients of \
          both configuration files.",
     ),
+    @config_auto_reload: bool = flag(
+        "config.auto-reload",
+        Switch,
+        "false",
+        set!(config_auto_reload, Value::switch),
+        Unrecorded,
+        "Reload when the content of a configuration file or a template file changes.",
+    ),
+    @config_auto_reload_interval: time::Duration = flag(
+        "config.auto-reload-interval",
+        Duration,
+        "30s",
+        set!(config_auto_reload_interval, Value::interval),
+        Unrecorded,
+        "Interval at which --config.auto-reload reads the files.",
+    ),
     @storage_path: String = flag(
         "storage.path",
         Text,

@@ -51,6 +51,8 @@ pub enum Input {
         /// The whole packet.
         bytes: Vec<u8>,
     },
+    /// The configuration files have changed (`--config.auto-reload`). The result is only logged.
+    FilesChanged,
     /// The operator requests a reload (SIGHUP). The result is only logged.
     Hangup,
     /// The files of an [`Output::Glob`], or the error from reading them or from setting up TLS.

@@ -82,21 +82,33 @@ pub(super) enum Loading {
 }
 
 impl Reloader {
-    /// Queues a request for a reload or a dry run, and starts it unless another is in progress.
+    /// Queues a client's request for a reload or a dry run, and starts it unless another is in
+    /// progress.
     pub(super) fn request(
         &mut self,
-        caller: Option<CallId>,
+        caller: CallId,
         is_dry_run: bool,
         settings: &Arc<Settings>,
         fx: &mut Effects,
     ) {
         if is_dry_run {
-            self.next_dry_run.extend(caller);
+            self.next_dry_run.push(caller);
+            self.begin_reload(settings, fx);
         } else {
-            let by = if caller.is_some() { "api" } else { "signal" };
-            fx.log(Event::ReloadRequested { by: by.into() });
-            self.next_reload.get_or_insert_default().extend(caller);
+            self.reload(Some(caller), "api", settings, fx);
         }
+    }
+
+    /// Queues a reload, and starts it unless another is in progress. The log says `by` what.
+    pub(super) fn reload(
+        &mut self,
+        caller: Option<CallId>,
+        by: &str,
+        settings: &Arc<Settings>,
+        fx: &mut Effects,
+    ) {
+        fx.log(Event::ReloadRequested { by: by.into() });
+        self.next_reload.get_or_insert_default().extend(caller);
         self.begin_reload(settings, fx);
     }
 

@@ -19,6 +19,7 @@ use campana_core::{
 
 use crate::{
     access::AccessControl,
+    auto_reload,
     clock::Clock,
     files,
     lanes::Lanes,
@@ -223,11 +224,15 @@ impl<B: Backend> Pending<B> {
                     match &input {
                         Input::Sent(id, _) => drop(self.deliveries.remove(id)),
                         Input::Worked(..) => self.compute_jobs -= 1,
+                        Input::Hangup => auto_reload::note_other_reload(),
                         _ => {}
                     }
                     return Some(input);
                 }
                 Message::Request(actor, request, sender) => {
+                    if matches!(request, Request::Reload { dry_run: false }) {
+                        auto_reload::note_other_reload();
+                    }
                     self.last_call += 1;
                     let id = CallId(self.last_call);
                     self.calls.insert(id, sender);

@@ -8,6 +8,7 @@
 use crc32fast as _;
 
 pub mod access;
+pub mod auto_reload;
 #[cfg(feature = "client")]
 pub mod client;
 pub mod clock;
@@ -22,6 +23,7 @@ pub mod interrupt;
 pub mod lanes;
 mod lazy_files;
 pub mod listen;
+mod loading;
 pub mod log;
 pub mod memory;
 pub mod pool;

@@ -12,8 +12,8 @@ use std::{
 
 use campana_core::{
     cli::{self, ExternalUrl, Parsed, Settings},
-    config,
-    engine::{Capability, Start, load_config},
+    config::Config,
+    engine::{Capability, Start},
     event::Event,
     rng::Seed,
     time::zone::LocalZone,
@@ -21,14 +21,15 @@ use campana_core::{
 
 use crate::{
     access::AccessControl,
+    auto_reload::Watcher,
     clock::{self, Clock},
     files,
     gossip::{self, Sockets},
     listen,
+    loading::{self, Texts},
     log::Log,
     process, service_manager, socket_activation,
     storage::{self, Lock},
-    trust, validate,
     web::WebConfig,
     zone,
 };
@@ -66,6 +67,8 @@ pub struct Started {
     pub sockets: Option<Sockets>,
     /// The arguments for creating the node.
     pub start: Start,
+    /// Follows the configuration files, once it is spawned.
+    pub watcher: Watcher,
     /// The lock on the data directory, held until it is dropped.
     pub lock: Lock,
 }
@@ -126,7 +129,7 @@ fn start(
 ) -> Result<Started, Event> {
     settings.start_events().iter().for_each(|event| log.write(event));
     let settings = Arc::new(settings);
-    let config = Arc::new(read_config(&log, &settings)?);
+    let (config, watcher) = read_config(&log, &settings)?;
     let (saved, lock) = storage::open(&log, &settings)?;
     let web = settings.web_config_file().as_ref().map(|file| {
         let failed = |err| Event::ListenFailed { address: "--web.config.file".into(), err };
@@ -155,37 +158,23 @@ fn start(
         access,
         sockets,
         start,
+        watcher,
         lock,
     })
 }
 
-fn read_config(log: &Log, settings: &Settings) -> Result<config::Config, Event> {
-    let text = match settings.config_file() {
-        None => config::built_in(settings.extensions_file().is_some()),
-        Some(file) => {
-            log.write(&Event::ConfigurationLoading { file: file.clone() });
-            files::read(file)
-                .map_err(|err| Event::ConfigurationFailed { file: file.clone(), err })?
-        }
-    };
-    let text = match settings.extensions_file() {
-        None => text,
-        Some(file) => {
-            let failed = |err| Event::ConfigurationFailed { file: file.to_owned(), err };
-            config::join_extensions(&text, file, &files::read(file).map_err(failed)?)
-        }
-    };
-    let failed = |err| Event::ConfigurationFailed {
-        file: settings.config_file().clone().unwrap_or_default(),
-        err,
-    };
-    let mut config = load_config(&text, settings).map_err(|e| failed(e.to_string()))?;
-    validate::secret_files(&mut config);
-    let files =
-        trust::check_and_read_files(&config.needs(), |event| log.write(event)).map_err(failed)?;
-    let mut config = config.complete(&files).map_err(|e| failed(e.to_string()))?;
-    config.load_credentials(settings.web_config_file().as_deref(), files::read).map_err(failed)?;
-    Ok(config)
+fn read_config(log: &Log, settings: &Arc<Settings>) -> Result<(Arc<Config>, Watcher), Event> {
+    if let Some(file) = settings.config_file().clone() {
+        log.write(&Event::ConfigurationLoading { file });
+    }
+    let texts =
+        Texts::read(settings).map_err(|(file, err)| Event::ConfigurationFailed { file, err })?;
+    let file = settings.config_file().clone().unwrap_or_default();
+    let (config, templates) = (texts.parse(settings))
+        .and_then(|it| loading::complete(it, settings, |event| log.write(event)))
+        .map_err(|err| Event::ConfigurationFailed { file, err })?;
+    let watcher = Watcher::new(settings.clone(), &texts, config.template_globs.clone(), &templates);
+    Ok((Arc::new(config), watcher))
 }
 
 fn bind(settings: &Settings) -> Result<Vec<(TcpListener, String)>, Event> {

@@ -216,7 +216,7 @@ fn replication_contacts_its_peer_after_joining() {
 fn requests_during_a_reload_share_the_next_one() {
     let settings = Arc::new(Settings { config_file: Some("c.yml".into()), ..Settings::default() });
     let (mut reloader, mut fx) = (Reloader::default(), Effects::new(Level::Error));
-    (1..=3).for_each(|call| reloader.request(Some(CallId(call)), false, &settings, &mut fx));
+    (1..=3).for_each(|call| reloader.request(CallId(call), false, &settings, &mut fx));
     let [Output::Read(id, _)] = drain(&mut fx)[..] else { panic!("one read") };
     let other = reloader.on_config_read(ReadId(id.0 + 1), Ok(Vec::new()), &settings, &mut fx);
     assert!(matches!(other, Loading::Unexpected));
