@@ -61,7 +61,9 @@ pub use self::{
     web::{Rate, Web, web},
 };
 #[doc(hidden)]
-pub use self::{documents::split_documents, rollback::Rollback};
+pub use self::{
+    documents::split_documents, invisible::explain as explain_invisible, rollback::Rollback,
+};
 pub(crate) use self::{expand::Expansion, load::load_with, raw::limit::Limit};
 pub use crate::schema::Warning;
 use crate::{

@@ -175,6 +175,7 @@ pub struct Metrics {
     inhibition_rules: u64,
     config_hash: u64,
     broken_templates: u64,
+    skipped_entries: u64,
     reload_ok: bool,
     reload_ok_at: Option<Timestamp>,
     groups: u64,
@@ -222,6 +223,7 @@ impl Metrics {
             inhibition_rules: 0,
             config_hash: 0,
             broken_templates: 0,
+            skipped_entries: 0,
             reload_ok: false,
             reload_ok_at: None,
             groups: 0,
@@ -332,6 +334,11 @@ impl Metrics {
     /// Sets how many templates of the active configuration are certain to fail.
     pub fn set_broken_templates(&mut self, count: u64) {
         self.broken_templates = count;
+    }
+
+    /// Sets how many optional entries of the extensions file are skipped.
+    pub(crate) const fn set_skipped_entries(&mut self, count: u64) {
+        self.skipped_entries = count;
     }
 
     /// Returns when the active configuration was loaded.

@@ -37,7 +37,7 @@ pub use self::{
     roster::{Roster, Shift},
     schedule::{OnCallSchedule, OnCallTarget, Person, Schedules},
     settings::{AcknowledgementSettings, Escalation, EscalationStep},
-    typed_time::parse_shift_time,
+    typed_time::{parse_printed_time, parse_shift_time},
 };
 pub(crate) use self::{
     reach::Reach,

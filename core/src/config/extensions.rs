@@ -12,6 +12,7 @@ mod maintenance;
 mod name;
 #[cfg(test)]
 mod on_call_tests;
+mod optional;
 mod receivers;
 mod schedules;
 #[cfg(test)]
@@ -31,7 +32,8 @@ use crate::{
     access::Rules,
     label::Mode,
     on_call::{
-        AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Schedules, StepTable,
+        AcknowledgementSettings, Escalation, Heartbeats, MaintenanceWindows, Roster, Schedules,
+        StepTable,
     },
     schema::{Context, Warning, keys},
     yaml::{
@@ -61,6 +63,8 @@ pub struct Extensions {
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
+    /// The optional entries that are skipped, because their receivers do not exist.
+    pub(crate) skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
     pub(crate) steps: StepTable,
     /// The marked line and the column at which each element of `receivers` begins.
@@ -112,8 +116,8 @@ impl Extensions {
 pub(super) struct File {
     settings: Extensions,
     receivers: Vec<receivers::Addition>,
-    /// The names of receivers that the sections refer to.
-    receiver_names: escalations::Names,
+    /// The names of the receivers that each escalation refers to.
+    receiver_names: Vec<escalations::Names>,
     interval_names: maintenance::IntervalNames,
     schedules: schedules::Sections,
     /// The receivers that the main file lacks.
@@ -132,6 +136,15 @@ pub(super) fn redirect_section(problem: &mut Problem) {
     if let Some(message) = found.filter(|_| problem.path.is_empty()) {
         problem.text = message + "move it to the extensions file (--config.extensions-file)";
     }
+}
+
+/// Returns the problem of a main file that has only the sections of an extensions file.
+pub(super) fn misplaced(main: &Node) -> Option<Problem> {
+    let keys = || main.entries().iter().filter_map(|it| it.0.text());
+    let text = "this is an extensions file; pass it with --config.extensions-file, together with \
+                the main file";
+    (keys().all(|it| ExtensionsKeys::NAMES.contains(&it)) && keys().any(|it| it != "receivers"))
+        .then(|| file_problem(text.into()))
 }
 
 /// Reads the file `name`. Its locations are [marked](mark). `prepare` edits the document first.
@@ -234,15 +247,26 @@ impl File {
         problems: &mut Vec<Problem>,
     ) -> Extensions {
         let mut settings = core::mem::take(&mut self.settings);
+        let mut skipped = optional::Skipped::default();
+        self.receivers.retain(|it| it.applies(&mut skipped, &mut self.warnings, problems));
         self.new_receivers = self.receivers.iter().filter_map(|it| it.as_new()).collect();
         let printed =
             receivers::merge(core::mem::take(&mut self.receivers), main, options, problems);
         let names: BTreeSet<&str> = main.receivers.iter().map(|it| &*it.name).collect();
-        let escalations::Names { sources, steps } = &self.receiver_names;
-        for (name, location) in sources.iter().chain(steps).chain(&self.schedules.receivers) {
+        skipped.remove_escalations(&mut settings.escalations, &mut self.receiver_names, &names);
+        self.warnings.append(&mut skipped.warnings);
+        settings.skipped = skipped.entries;
+        let required = self.receiver_names.iter().filter(|it| !it.is_optional);
+        let required = required.flat_map(|it| [&it.source].into_iter().chain(&it.steps));
+        self.warnings.extend(required.clone().filter_map(optional::advice));
+        let of_schedules = self.schedules.receivers.iter().map(|it| (it, ""));
+        for ((name, location), hint) in
+            required.map(|it| (it, optional::hint(&it.0))).chain(of_schedules)
+        {
             if !names.contains(&**name) {
                 let text = alloc::format!(
-                    "undefined receiver {name:?}; define it under receivers, or check the spelling"
+                    "undefined receiver {name:?}; define it under receivers, or check the \
+                     spelling{hint}"
                 );
                 problems.push(location.problem("", text));
             }
@@ -274,9 +298,8 @@ impl File {
             );
             self.warnings.push(Warning(location.problem("", text)));
         }
-        for (name, location) in
-            self.receiver_names.sources.iter().filter(|it| !routed.contains(&*it.0))
-        {
+        let sources = self.receiver_names.iter().map(|it| &it.source);
+        for (name, location) in sources.filter(|it| !routed.contains(&*it.0)) {
             let text = alloc::format!(
                 "no route notifies receiver {name:?}, so this escalation never starts; name the \
                  receiver of a route"
@@ -284,6 +307,11 @@ impl File {
             self.missed.push(Warning(location.problem("", text.clone())));
             self.warnings.push(Warning(location.problem("", text)));
         }
+    }
+
+    /// Warns about the rotations and people of a configuration that never get a shift.
+    pub(super) fn warn_of_shifts(&mut self, roster: Roster<'_>) {
+        self.schedules.unused(roster, &mut self.warnings, &mut self.missed);
     }
 
     /// Formats the file. Only receivers can hold secrets.

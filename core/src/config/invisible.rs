@@ -22,7 +22,7 @@ pub(super) fn read<T>(
 
 /// Names the character in each of `problems` that disappears when `check` reads the text as it
 /// looks. An invisible character in a comment or a message causes none, and is not mentioned.
-fn explain(text: &str, problems: &mut [Problem], check: impl FnOnce(&str) -> Vec<Problem>) {
+pub fn explain(text: &str, problems: &mut [Problem], check: impl FnOnce(&str) -> Vec<Problem>) {
     let found: Vec<(u32, usize, String)> = (1..)
         .zip(text.lines())
         .filter_map(|(number, line)| {

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     hash::config_hash,
+    on_call::Overrides,
     schema::{Context, join},
     yaml::{self, Abort, Cursor, Log, Node, Problem},
 };
@@ -118,13 +119,22 @@ impl Loader<'_> {
 
     fn read(&self, expansion: Expansion<'_>) -> Result<Config, Vec<Problem>> {
         invisible::read(self.texts.main, |main| {
-            let extensions = match &self.texts.extensions {
-                Some((name, text)) => extensions::read(name, text, self.rules.mode, |root| {
-                    self.prepare(root, EXTENSIONS, expansion)
-                })?,
-                None => extensions::File::default(),
+            let Some((name, bytes)) = &self.texts.extensions else {
+                return self.parse(main, extensions::File::default(), expansion);
             };
-            self.parse(main, extensions, expansion)
+            let prepare = |root: &mut Node| self.prepare(root, EXTENSIONS, expansion);
+            let read = |bytes: &[u8]| extensions::read(name, bytes, self.rules.mode, prepare);
+            // A name with an invisible character fails only when it is resolved.
+            self.parse(main, read(bytes)?, expansion).map_err(|mut problems| {
+                let mut own = Vec::from_iter(problems.extract_if(.., extensions::unmark));
+                invisible::explain(&decode(bytes).unwrap_or_default(), &mut own, |text| {
+                    let result =
+                        read(text.as_bytes()).and_then(|it| self.parse(main, it, expansion));
+                    result.err().unwrap_or_default().extract_if(.., extensions::unmark).collect()
+                });
+                problems.extend(own.into_iter().map(|it| in_file(EXTENSIONS, it)));
+                problems
+            })
         })
     }
 
@@ -197,6 +207,9 @@ impl Loader<'_> {
             let hint = "add at least `route: {receiver: NAME}` and that receiver";
             Vec::from([file_problem(alloc::format!("no route provided in config; {hint}"))])
         })?;
+        if let Some(problem) = extensions::misplaced(&root) {
+            return Err([problem].into());
+        }
         self.prepare(&mut root, MAIN, expansion)?;
         let log = Log::default();
         let context = Context::new(rules.mode, origin.directory);
@@ -216,10 +229,13 @@ impl Loader<'_> {
             rules,
             context.warnings.into_inner(),
         )?;
+        extensions.warn_of_shifts(config.roster(&Overrides::default()));
         config.untold = context.untold.into_inner();
         config.warnings.append(&mut extensions.warnings);
         config.untold.append(&mut extensions.missed);
-        extensions.document.inspect(|it| extensions::graft(&mut root, it));
+        extensions
+            .document
+            .inspect(|it| extensions::graft(&mut root, it, |name| config.receiver(name).is_some()));
         config.document = Some(Arc::new(root));
         Ok(config)
     }

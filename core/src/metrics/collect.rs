@@ -123,6 +123,11 @@ impl Metrics {
                 self.broken_templates as f64,
             ),
             (
+                "campana_config_skipped_entries",
+                "Number of optional entries of the extensions file whose receiver does not exist.",
+                self.skipped_entries as f64,
+            ),
+            (
                 "alertmanager_config_last_reload_successful",
                 "Whether the last configuration reload succeeded (1) or failed (0).",
                 f64::from(self.reload_ok),

@@ -45,7 +45,7 @@ pub struct Heartbeat {
     pub matchers: Matchers,
     /// The labels that a beat must have; empty without `expect`.
     pub expect: Labels,
-    /// The longest time between two beats.
+    /// The longest time between two beats; [`Duration::MAX`] if it [has none](Self::has_timeout).
     pub timeout: Duration,
     /// All labels of its `HeartbeatMissing` alert.
     pub alert_labels: Labels,
@@ -98,6 +98,12 @@ pub struct Heartbeats {
 }
 
 impl Heartbeat {
+    /// Returns whether it needs regular beats. Otherwise it is a switch: a failure raises its
+    /// alert, and a beat resolves it.
+    pub fn has_timeout(&self) -> bool {
+        self.timeout != Duration::MAX
+    }
+
     /// Returns how long it waits for a beat after a start, a pause or a maintenance window.
     pub(crate) fn grace(&self) -> Duration {
         self.timeout.min(HEARTBEAT_GRACE_MAX)

@@ -5,8 +5,10 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::Schedules;
+use super::{Schedules, rotation::days_later};
 use crate::{nflog::notified::next, time::Timestamp};
+
+const DAY: Duration = Duration::from_secs(86_400);
 
 /// Maximum overrides that have not ended. Every member stores and gossips them; more are rejected.
 const OVERRIDES_MAX: usize = 1_000;
@@ -56,6 +58,9 @@ pub struct OverrideDraft {
     pub ends_at: Option<Timestamp>,
     /// The time from the requested start to the end.
     pub duration: Option<Duration>,
+    /// How many days of `duration` were written as days, weeks or years. They follow the clock of
+    /// the schedule, as its handoffs do.
+    pub(crate) days: u32,
 }
 
 /// Why an override is rejected or ignored.
@@ -126,12 +131,16 @@ impl OverrideDraft {
     ) -> Result<Override, OverrideError> {
         let Self { schedule, person, created_by, .. } = self.clone();
         let unknown = || OverrideError::UnknownSchedule(schedule.clone());
-        schedules.check_person(schedules.get(&schedule).ok_or_else(unknown)?, &person)?;
+        let settings = schedules.get(&schedule).ok_or_else(unknown)?;
+        schedules.check_person(settings, &person)?;
         if created_by.trim().is_empty() || created_by.len() > OVERRIDE_AUTHOR_BYTES_MAX {
             return Err(OverrideError::Author);
         }
         let requested = self.starts_at.unwrap_or(now);
-        let after_duration = self.duration.map(|it| requested + it);
+        let after_duration = self.duration.map(|it| match self.days {
+            0 => requested + it,
+            days => days_later(&settings.location, requested, days) + it.saturating_sub(days * DAY),
+        });
         let ends_at = self.ends_at.xor(after_duration).ok_or(OverrideError::NoEnd)?;
         let starts_at = requested.max(now);
         if ends_at <= starts_at {

@@ -1,6 +1,7 @@
 //! A rotation: whose turn it is, counted on the local clock from its start.
 
 use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use crate::{
     interval::{Intervals, Location},
@@ -26,24 +27,24 @@ pub(crate) struct Rotation {
 
 impl Rotation {
     /// Returns the number of the current turn, from 0, if the rotation is active.
-    pub(super) fn active_turn(&self, intervals: &Intervals, at: Timestamp) -> Option<i64> {
+    pub(crate) fn active_turn(&self, intervals: &Intervals, at: Timestamp) -> Option<i64> {
         let holds = |name: &Arc<str>| intervals.get(name).is_some_and(|it| it.contains(at));
         let applies = self.until.is_none_or(|until| at < until)
             && (self.during.is_empty() || self.during.iter().any(holds));
         applies.then(|| self.turn(at)).filter(|turn| *turn >= 0)
     }
 
-    pub(super) fn person(&self, turn: i64) -> &Arc<str> {
+    pub(crate) fn person(&self, turn: i64) -> &Arc<str> {
         &self.people[turn.rem_euclid(self.people.len() as i64) as usize]
     }
 
     /// Returns when a turn begins.
-    pub(super) fn handoff(&self, turn: i64) -> Timestamp {
+    pub(crate) fn handoff(&self, turn: i64) -> Timestamp {
         first_instant(&self.location, self.from + turn * self.every)
     }
 
     /// Returns the first time after `at` at which the active turn may change.
-    pub(super) fn next_boundary(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
+    pub(crate) fn next_boundary(&self, intervals: &Intervals, at: Timestamp) -> Option<Timestamp> {
         if self.until.is_some_and(|until| until <= at) {
             return None;
         }
@@ -74,4 +75,11 @@ pub(crate) fn first_instant(location: &Location, local: i64) -> Timestamp {
         *(if has_reached(middle) { &mut high } else { &mut low }) = middle;
     }
     Timestamp::from_parts(high, 0)
+}
+
+/// Returns the same time on the clock of a location, some days later.
+pub(super) fn days_later(location: &Location, at: Timestamp, days: u32) -> Timestamp {
+    let (utc, nanos) = at.parts();
+    let local = utc + location.offset_seconds(utc) + i64::from(days) * DAY;
+    first_instant(location, local) + Duration::from_nanos(nanos.into())
 }

@@ -2,16 +2,17 @@
 
 use alloc::{format, string::String};
 
-use crate::time::{Timestamp, rfc3339::parse_rfc3339};
+use crate::time::{Stamp, Timestamp, rfc3339::parse_rfc3339};
 
-/// Parses an RFC 3339 timestamp, or a date with an optional time on the clock of a named zone.
+/// Parses a time [with an offset](parse_printed_time), or a date with an optional time on the clock
+/// of a named zone.
 ///
 /// # Errors
 /// The text or the zone is invalid.
 #[doc(hidden)]
 pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
     let Some(local) = parse_local(text) else {
-        return parse_rfc3339(text).map(|it| it.at).map_err(|_| {
+        return parse_printed_time(text).map(|it| it.at).ok_or_else(|| {
             format!(
                 "{text:?} is not a valid time; write for example 2027-01-04T09:00 or \
                  2027-01-04T09:00:00+01:00"
@@ -20,6 +21,21 @@ pub fn parse_shift_time(text: &str, zone: &str) -> Result<Timestamp, String> {
     };
     let location = crate::interval::parse_location(zone).map_err(|error| format!("{error}"))?;
     Ok(super::rotation::first_instant(&location, local))
+}
+
+/// Parses a timestamp with an offset. It may have the form of a schedule's listing,
+/// `Mon 2027-01-04 09:00 +01:00`, with the right weekday.
+#[doc(hidden)]
+pub fn parse_printed_time(text: &str) -> Option<Stamp> {
+    const WEEKDAYS: [&str; 7] = ["Thu ", "Fri ", "Sat ", "Sun ", "Mon ", "Tue ", "Wed "];
+    let weekday = WEEKDAYS.iter().position(|it| text.starts_with(it));
+    let text = &text[weekday.map_or(0, |it| WEEKDAYS[it].len())..];
+    let day = || Some(parse_local(text.get(.."2027-01-04".len())?)? / 86_400 % 7);
+    if weekday.is_some_and(|it| day() != Some(it as i64)) {
+        return None;
+    }
+    let (minutes, zone) = text.split_at_checked("2027-01-04 09:00".len())?;
+    parse_rfc3339(text).or_else(|_| parse_rfc3339(&format!("{minutes}:00{zone}"))).ok()
 }
 
 /// Parses a date with an optional time and without an offset, as seconds since 1970.

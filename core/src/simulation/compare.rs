@@ -168,6 +168,7 @@ fn explain(
     if labels.get("alertname") == Some(ALERT_NAME) {
         let mut heartbeats = config.extensions().heartbeats.as_slice().iter();
         reasons.push(match heartbeats.find(|it| it.alert_labels == *labels) {
+            Some(it) if !it.has_timeout() => "its heartbeat has no timeout".into(),
             Some(it) => format!("its heartbeat has the timeout {}", format_prometheus(it.timeout)),
             None => "no heartbeat raises an alert with these labels".into(),
         });

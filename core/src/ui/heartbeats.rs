@@ -55,11 +55,13 @@ fn row(cx: Context<'_>, status: &HeartbeatStatus) -> Markup {
                 }
             } @else if status.last_beat().is_some() {
                 span.to { (icon("ok")) "up" }
+            } @else if !heartbeat.has_timeout() {
+                span.to { "no report yet" }
             } @else {
                 span.to { "first beat due " (cx.wait(status.due_at())) }
             }
         }
-        td.num.wideonly { (brief(heartbeat.timeout)) }
+        td.num.wideonly { @if heartbeat.has_timeout() { (brief(heartbeat.timeout)) } @else { "none" } }
         td.num { @match status.last_beat() { Some(at) => (cx.time(at)), None => "never" } }
     } }
 }

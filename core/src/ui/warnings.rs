@@ -103,6 +103,13 @@ pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#receivers",
         });
     }
+    for entry in &cx.view.config.extensions().skipped {
+        all.push(Warning {
+            summary: format!("The configuration skips {entry}"),
+            details: "The main file lacks that receiver".to_string(),
+            anchor: "#configuration",
+        });
+    }
     if let Some(error) = &cx.view.disk.error {
         all.push(Warning {
             summary: "Changes cannot be written to disk".to_string(),

@@ -30,6 +30,7 @@ impl View {
         }
         metrics.set_groups(self.groups.len() as u64);
         metrics.set_broken_templates(self.config.broken_templates as u64);
+        metrics.set_skipped_entries(self.config.extensions().skipped.len() as u64);
         let counts = self.silences.counts(now);
         let silences = &mut metrics.silences;
         silences.active = counts.active as u64;

@@ -14,15 +14,16 @@ use crate::{
 };
 
 /// The name of a receiver, with its location.
-type Name = (String, SourceLocation);
+pub(super) type Name = (String, SourceLocation);
 
-/// The receivers that the section refers to.
-#[derive(Debug, Default)]
+/// The receivers that an escalation refers to.
+#[derive(Debug)]
 pub(super) struct Names {
-    /// Those whose notifications escalate.
-    pub(super) sources: Vec<Name>,
-    /// Those that steps notify.
+    /// The one whose notifications escalate.
+    pub(super) source: Name,
+    /// Those that its steps notify.
     pub(super) steps: Vec<Name>,
+    pub(super) is_optional: bool,
 }
 
 keys! {
@@ -42,27 +43,32 @@ keys! {
         /// Whether each alert has its own count, or the count runs for as long as the group has
         /// any unattended alert.
         "per": "string" => or("alert").one_of(&["alert", "group"]),
+        /// Whether the escalation, or one of its steps, is skipped with a warning while its
+        /// receiver does not exist. Otherwise that is an error.
+        "optional": "boolean" => or(false),
     }
 }
 
-/// Reads the section, and adds the receivers that it refers to to `names`.
+/// Reads the section, and adds an element to `names` for each escalation.
 pub(super) fn read(
     at: &Cursor<'_>,
     context: &Context<'_>,
-    names: &mut Names,
+    names: &mut Vec<Names>,
 ) -> Result<Vec<Escalation>, Abort> {
     let mut all = Vec::new();
     at.items(|_, at| {
         let (mut receiver, mut matchers, mut steps) = (None, Vec::new(), Vec::new());
-        let (mut repeat, mut is_per_group) = (None, false);
+        let (mut repeat, mut is_per_group, mut is_optional) = (None, false, false);
+        let mut step_names = Vec::new();
         let before = at.complaints();
         at.fields(EscalationKeys::NAMES, |key, at| {
             match key {
-                "receiver" => receiver = read_name(&at, &mut names.sources),
+                "receiver" => receiver = read_name(&at),
+                "optional" => is_optional = at.boolean().unwrap_or_default(),
                 "repeat" => repeat = read_duration(&at)?,
                 "per" => is_per_group = read_per(&at)?,
                 "matchers" => add_matchers(&mut matchers, &at, context)?,
-                _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut names.steps))?,
+                _ => _ = at.items(|_, at| add_step(&at, &mut steps, &mut step_names))?,
             }
             Ok(())
         })?;
@@ -73,7 +79,9 @@ pub(super) fn read(
                 let text = "escalation has no steps; add steps: [{after: 15m, receiver: NAME}]";
                 return Err(at.fail(text));
             }
-            Some(receiver) => {
+            Some(source) => {
+                let receiver = Arc::<str>::from(&*source.0);
+                names.push(Names { source, steps: step_names, is_optional });
                 if let Some(after) = repeat {
                     check_repeat(&at, after, &steps)?;
                     steps.push(EscalationStep { after, receiver: receiver.clone() });
@@ -108,10 +116,8 @@ fn check_repeat(at: &Cursor<'_>, repeat: Duration, steps: &[EscalationStep]) -> 
     )))
 }
 
-fn read_name(at: &Cursor<'_>, names: &mut Vec<Name>) -> Option<Arc<str>> {
-    let name = at.text().filter(|name| !name.is_empty())?;
-    names.push((name.into(), location(at)));
-    Some(name.into())
+fn read_name(at: &Cursor<'_>) -> Option<Name> {
+    Some((at.text().filter(|name| !name.is_empty())?.into(), location(at)))
 }
 
 keys! {
@@ -134,7 +140,7 @@ fn add_step(
     at.fields(StepKeys::NAMES, |key, at| {
         match key {
             "after" => after = read_duration(&at)?,
-            _ => receiver = read_name(&at, names),
+            _ => receiver = read_name(&at),
         }
         Ok(())
     })?;
@@ -156,11 +162,12 @@ fn add_step(
              notification, so list the steps from the shortest to the longest"
         )));
     }
-    let step = EscalationStep { after, receiver };
+    let step = EscalationStep { after, receiver: (*receiver.0).into() };
     if steps.contains(&step) {
         return Err(at.fail("this step is listed twice; remove it or change its after"));
     }
     steps.push(step);
+    names.push(receiver);
     Ok(())
 }
 
@@ -170,7 +177,7 @@ const INCIDENT_SYSTEMS: [&str; 4] = ["incidentio", "opsgenie", "pagerduty", "vic
 /// Warns of escalations with a step that only updates an incident which they have opened before.
 pub(super) fn invisible_steps(
     all: &[Escalation],
-    names: &Names,
+    names: &[Names],
     main: &raw::File,
     schedules: &Schedules,
 ) -> Vec<Warning> {
@@ -179,7 +186,7 @@ pub(super) fn invisible_steps(
         let receiver = receivers.get(name);
         Vec::from_iter(receiver.into_iter().flat_map(|it| &it.entries).map(|it| &it.kind))
     };
-    let found = all.iter().zip(&names.sources).filter_map(|(escalation, (_, location))| {
+    let found = all.iter().zip(names).filter_map(|(escalation, names)| {
         let mut earlier = kinds(&escalation.receiver);
         let step = escalation.steps.iter().find(|step| {
             let own = kinds(&step.receiver);
@@ -195,7 +202,7 @@ pub(super) fn invisible_steps(
              use that service's escalation policy, or a step to another service or routing key",
             step.receiver
         );
-        Some(Warning(location.problem("", text)))
+        Some(Warning(names.source.1.problem("", text)))
     });
     found.collect()
 }

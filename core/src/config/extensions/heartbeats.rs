@@ -1,6 +1,7 @@
 //! `heartbeats`: signals whose absence raises an alert.
 
 use alloc::{collections::BTreeSet, format, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use super::name;
 use crate::{
@@ -35,8 +36,9 @@ keys! {
         /// Label sets, such as `{cluster: eu}`, of which each needs its own beats and has its own
         /// alert.
         "expect": [{"string"}],
-        /// Longest time between two beats. Cannot be 0.
-        "timeout": "duration" => required(),
+        /// Longest time between two beats. Cannot be 0, and is required with `matchers`. Without
+        /// it, only a reported failure raises the alert.
+        "timeout": "duration" => or_derived("none"),
         /// Further labels of the alert, such as `severity`.
         "labels": {"string"},
     }
@@ -60,6 +62,9 @@ fn add_entry(
             "labels" => labels = read_labels(&at, context)?,
             _ => {
                 timeout = read_duration(&at)?;
+                if at.node.is_null() {
+                    return Err(at.fail("timeout is empty; write for example 5m, or remove it"));
+                }
                 if timeout.is_some_and(|it| it.is_zero()) {
                     return Err(at.fail("timeout must not be zero; write for example 5m"));
                 }
@@ -71,7 +76,8 @@ fn add_entry(
         return Ok(());
     }
     let name = name.ok_or_else(|| at.fail("missing name in heartbeat; add name: NAME"))?;
-    let timeout = timeout.ok_or_else(|| {
+    // An alert never reports a failure, so such a heartbeat could not be missing.
+    let timeout = timeout.or(matchers.is_empty().then_some(Duration::MAX)).ok_or_else(|| {
         at.fail(format!("missing timeout in heartbeat {name:?}; add for example timeout: 5m"))
     })?;
     if sets.is_empty() {

@@ -2,7 +2,10 @@
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
-use super::text::{location, mark};
+use super::{
+    optional::{self, Skipped},
+    text::{location, mark},
+};
 use crate::{
     config::{
         dump,
@@ -13,7 +16,7 @@ use crate::{
         },
     },
     notify::integration::BUILD_ORDER,
-    schema::Context,
+    schema::{Context, Warning},
     yaml::{Abort, Cursor, Node, Out, Problem, Value, decode::SourceLocation},
 };
 
@@ -61,6 +64,34 @@ impl Addition {
             let set = known.entries().iter().filter(|(_, value)| !value.is_null());
             set.filter_map(|(key, _)| key.text()).map(String::from).collect()
         });
+    }
+
+    /// Returns whether it is merged, which an optional one is only if the main file has it too.
+    pub(super) fn applies(
+        &self,
+        skipped: &mut Skipped,
+        warnings: &mut Vec<Warning>,
+        problems: &mut Vec<Problem>,
+    ) -> bool {
+        let name = (self.receiver.name.clone(), self.receiver.spot.clone());
+        match (&self.options.optional, &self.main_keys) {
+            (Some(_), None) => {
+                // These must not wait to become errors until a team creates the receiver.
+                for (key, spot) in self.keys.iter().filter(|it| ALERTMANAGER_KEYS.contains(&&*it.0))
+                {
+                    let text = format!(
+                        "an optional entry adds to a receiver of the main file; move {key} there, \
+                         or remove optional"
+                    );
+                    problems.push(spot.problem(key, text));
+                }
+                skipped.add("addition to", &name);
+                return false;
+            }
+            (None, Some(_)) => warnings.extend(optional::advice(&name)),
+            _ => {}
+        }
+        true
     }
 
     /// Returns the name and the location of a receiver that the main file lacks.
@@ -159,7 +190,11 @@ pub(super) fn merge(
 
 /// Adds the receivers of the extensions' document to the main document, as [`merge`] does, so that
 /// warnings about them find their lines.
-pub(in crate::config) fn graft(main: &mut Node, extensions: &Node) {
+pub(in crate::config) fn graft(
+    main: &mut Node,
+    extensions: &Node,
+    is_defined: impl Fn(&str) -> bool,
+) {
     let Value::Map(sections) = &mut main.value else { return };
     let found = sections.iter_mut().find(|(key, _)| key.text() == Some("receivers"));
     let Some((_, Node { value: Value::List(receivers), .. })) = found else { return };
@@ -170,6 +205,7 @@ pub(in crate::config) fn graft(main: &mut Node, extensions: &Node) {
             receivers.iter_mut().find(|it| value_of(it, "name").and_then(Node::text) == name);
         match known {
             Some(Node { value: Value::Map(own), .. }) => own.extend_from_slice(addition.entries()),
+            _ if name.is_some_and(|it| !is_defined(it)) => {}
             _ => receivers.push(addition),
         }
     }

@@ -4,6 +4,7 @@ mod resolve;
 mod rotation;
 #[cfg(test)]
 mod tests;
+mod unused;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -37,6 +38,8 @@ pub(super) struct Sections {
     intervals: IntervalNames,
     /// The people in the rotations of each schedule.
     members: BTreeMap<Arc<str>, Vec<(String, SourceLocation)>>,
+    /// The locations of the rotations of each schedule.
+    rotations: BTreeMap<Arc<str>, Vec<SourceLocation>>,
     /// The `handoff_via` of each schedule that has one.
     handoffs: BTreeMap<Arc<str>, SourceLocation>,
 }
@@ -60,7 +63,7 @@ keys! {
         "location": "string" => required(),
         /// Name of the receiver that is notified while nobody is on call.
         "fallback": "string" => required(),
-        /// The rotations. To change the team, append one.
+        /// The rotations. A later one takes precedence, so list those with `during` last.
         "rotations": [rotation::RotationKeys] => required(),
         /// Channel on which a person gets a list of the open alerts when their shift begins.
         "handoff_via": "string" => or_derived("no message"),
@@ -116,7 +119,7 @@ impl Sections {
         names: &mut BTreeSet<Arc<str>>,
     ) -> Result<(), Abort> {
         let (mut name, mut zone, mut fallback, mut handoff) = (None, None, None, None);
-        let (mut rotations, mut members) = (Vec::new(), Vec::new());
+        let (mut rotations, mut locations, mut members) = (Vec::new(), Vec::new(), Vec::new());
         let before = at.complaints();
         at.fields(ScheduleKeys::NAMES, |key, at| {
             match key {
@@ -127,6 +130,7 @@ impl Sections {
                 _ => {
                     at.items(|_, at| {
                         rotations.extend(rotation::read(&at, &mut members, &mut self.intervals)?);
+                        locations.push(location(&at));
                         Ok(())
                     })?;
                 }
@@ -151,6 +155,7 @@ impl Sections {
         let (handoff_via, handoff_at) = handoff.unzip();
         self.handoffs.extend(handoff_at.map(|it| (name.clone(), it)));
         self.members.insert(name.clone(), members);
+        self.rotations.insert(name.clone(), locations);
         let schedule = OnCallSchedule {
             name: name.clone(),
             rotations: rotations.into_iter().map(|it| it.in_zone(&zone)).collect(),

@@ -54,7 +54,8 @@ fn inhibit_rule(rule: &Node, has_other_half: bool) -> Option<(Severity, &'static
     let has = |prefix| keys(rule).any(|it| it.starts_with(prefix));
     let text = match (has("source_"), has("target_")) {
         (true, false) => "this rule has no target matchers, so it can mute every other alert",
-        (false, true) => {
+        // By itself, such a rule hides a helper alert, as kube-prometheus-stack does on purpose.
+        (false, true) if has_other_half => {
             "this rule has no source matchers, so any other alert can mute its targets"
         }
         (false, false) if has_other_half => "these keys do not apply to the rule next to them",

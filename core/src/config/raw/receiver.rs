@@ -83,6 +83,9 @@ keys! {
         "acknowledge_by_reply": "boolean" => or(false).campana_only(),
         /// Whether the receiver gets a quiet message that names who has acknowledged its alerts.
         "notify_acknowledged": "boolean" => or(false).campana_only(),
+        /// Only in the extensions file: whether this entry is skipped with a warning while the main
+        /// file lacks the receiver.
+        "optional": "boolean" => or(false).campana_only(),
     }
 }
 
@@ -118,6 +121,9 @@ pub(in crate::config) fn read_with_options(
             }
             "notify_acknowledged" => {
                 options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
+            }
+            "optional" => {
+                options.optional = at.boolean().filter(|it| *it).map(|_| at.source_location())
             }
             "resolve_muted" => receiver.resolve_muted = at.boolean().unwrap_or_default(),
             list => {

@@ -110,6 +110,52 @@ fn the_last_active_rotation_wins() {
 }
 
 #[test]
+fn rotations_and_people_without_a_shift_are_reported() {
+    let rotation = |from: &str, rest: &str| format!("{{from: 2027-{from}T09:00, {rest}}}");
+    let [old, new] = ["01-04", "03-01"].map(|it| rotation(it, "every: 1w, people: [ann, bob]"));
+    let work = |rest: &str| rotation("01-04", &format!("during: [work], {rest}"));
+    let (cem, ended) =
+        (work("every: 1w, people: [cem]"), work("every: 1w, people: [cem], until: 2027-03-01"));
+    let seven = work("every: 1d, people: [ann, ann, ann, ann, bob, dee, ann]");
+    let dee = rotation("03-01", "every: 1w, people: [dee], during: [work]");
+    let short = rotation("02-01", "every: 1w, people: [dee], until: 2027-02-08");
+    for (rotations, expected) in [
+        (&[&old, &new, &cem][..], ""),
+        (&[&old, &short], ""),
+        (&[&old, &ended, &new], ""),
+        (&[&old, &cem, &new, &dee], ""),
+        (&[&new, &old], "rotations[0]: this rotation never applies"),
+        (&[&cem, &old], "rotations[0]: this rotation never applies"),
+        (&[&old, &cem, &cem], "rotations[1]: this rotation never applies"),
+        (&[&old, &cem, &new], "rotations[1]: this rotation no longer applies from 2027-03-01T08"),
+        (&[&old, &seven], "people[5]: \"dee\" never gets a shift"),
+    ] {
+        let list = Vec::from_iter(rotations.iter().map(|it| &***it)).join(", ");
+        let start = FILES.find("{from").unwrap();
+        let config =
+            edited(&[(&FILES[start..FILES.find("]}\nreceivers").unwrap()], &list)]).unwrap();
+        let all = config.warnings.iter().map(|it| config.warning_text("main.yml", it));
+        let found = Vec::from_iter(
+            all.filter(|it| it.contains("rotations") && !it.contains("no location")),
+        );
+        assert_eq!(found.len(), usize::from(!expected.is_empty()), "{list}: {found:?}");
+        assert!(found.iter().all(|it| it.contains(expected)), "{list}: {found:?}");
+        assert_eq!(config.untold.len(), usize::from(expected.contains("never applies")), "{list}");
+    }
+}
+
+#[test]
+fn printed_times_are_read() {
+    let parse = |text| crate::on_call::parse_shift_time(text, "Asia/Tokyo").ok();
+    for text in
+        ["Mon 2027-01-04 09:00 +01:00", "2027-01-04 08:00:00 UTC", "2027-01-04 09:00:00 +0100"]
+    {
+        assert_eq!(parse(text), Some(winter("01-04T09:00")), "{text}");
+    }
+    assert_eq!(parse("Tue 2027-01-04 09:00 +01:00"), None);
+}
+
+#[test]
 fn the_newest_override_wins_and_needs_an_end() {
     let (config, mut all, now) =
         (edited(&[]).unwrap(), Overrides::default(), winter("01-05T12:00"));
