@@ -28,6 +28,7 @@ mod head;
 pub(crate) mod health;
 mod heartbeats;
 pub(crate) mod history;
+mod job_result;
 pub(crate) mod json;
 mod maintenance;
 mod mount;
@@ -49,6 +50,7 @@ mod site;
 mod stream;
 #[cfg(test)]
 mod tests;
+mod unknown;
 mod uri;
 mod what_if;
 
@@ -175,6 +177,7 @@ impl Site {
                     "unsupported media type requested, only [application/json] are available";
                 Response::error(406, 406, text)
             }
+            Endpoint::V2(Operation::Beat) => return Admit::Read { body_max },
             _ if head.content_length().is_some_and(|length| length > body_max as u64) => {
                 let text = format!("the request body is too large: the limit is {body_max} bytes");
                 return Admit::Respond(too_large(&text).handler(target.handler));
@@ -203,6 +206,16 @@ impl Site {
             _ => {}
         }
         routed
+    }
+
+    /// Returns whether a request is a beat whose body may exceed the limit, as the output of a job
+    /// can. The runtime then discards the body, and [routes](Self::route) the request without it,
+    /// even if it is incomplete.
+    #[doc(hidden)]
+    pub fn discards_body(&self, head: &Head<'_>) -> bool {
+        head.raw_path().contains("/heartbeats/")
+            && head.content_length().is_none_or(|it| it > OTHER_BODY_MAX as u64)
+            && self.target(head).is_ok_and(|it| it.endpoint == Endpoint::V2(Operation::Beat))
     }
 
     /// Returns whether a request is for an endpoint that reads history, without decoding it.
@@ -425,7 +438,9 @@ impl Site {
             Operation::Status => QueryKind::Status,
             Operation::WhoAmI => QueryKind::WhoAmI,
             Operation::Health => QueryKind::Health,
-            Operation::Beat => return Ok(Next::Request(None, heartbeats::beat(head, &target.id)?)),
+            Operation::Beat => {
+                return Ok(Next::Request(None, heartbeats::beat(head, &target.id, body)?));
+            }
             Operation::Schedules => QueryKind::Schedules(ScheduleQuery::timelines(&params)?),
             Operation::Calendar => QueryKind::Schedules(ScheduleQuery::Calendar {
                 schedule: target.id.to_string(),

@@ -2,7 +2,7 @@
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use async_io::Timer;
@@ -182,11 +182,15 @@ async fn dispatch(
             return Ok((response, None));
         }
     };
-    let large = body.size_hint().upper().is_none_or(|length| length > LARGE_BODY_BYTES as u64);
-    let held = if large { Some(server.large_bodies.acquire().await) } else { None };
-    let Some(body) = read(head, body, body_max).await? else {
-        return Ok((server.site.body_too_large(), None));
+    let (body, held) = if head.with(|head| server.site.discards_body(head)) {
+        drain(body, BODY_WAIT).await;
+        (Some(Bytes::new()), None)
+    } else {
+        let large = body.size_hint().upper().is_none_or(|length| length > LARGE_BODY_BYTES as u64);
+        let held = if large { Some(server.large_bodies.acquire().await) } else { None };
+        (read(head, body, body_max).await?, held)
     };
+    let Some(body) = body else { return Ok((server.site.body_too_large(), None)) };
     let handled = if body.len() > LARGE_BODY_BYTES {
         let head = head.clone();
         server.compute.spawn(async move { handle(server, &head, &body, actor.as_ref()) }).await
@@ -288,14 +292,21 @@ async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Abo
 }
 
 /// Drains the body briefly, so that closing the connection does not discard the response.
-async fn discard(head: &OwnedHead, mut body: Incoming) {
+async fn discard(head: &OwnedHead, body: Incoming) {
     // After `Expect: 100-continue`, reading the body would ask the client to send it.
-    if body.is_end_stream() || head.headers.contains_key(header::EXPECT) {
+    if !head.headers.contains_key(header::EXPECT) {
+        drain(body, REFUSED_BODY_WAIT).await;
+    }
+}
+
+/// Reads and drops a body, for no longer than `wait`.
+async fn drain(mut body: Incoming, wait: Duration) {
+    if body.is_end_stream() {
         return;
     }
     let rest = async { while let Some(Ok(_)) = body.frame().await {} };
     let late = async {
-        Timer::after(REFUSED_BODY_WAIT).await;
+        Timer::after(wait).await;
     };
     future::or(rest, late).await;
 }

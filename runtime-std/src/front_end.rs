@@ -317,11 +317,22 @@ impl FrontEnd {
         };
         client.deadline = Instant::now() + BODY_WAIT;
         let mut held = Share::new(self.budget.clone());
-        let body = client.body(&frame, body_max, &mut held).inspect_err(|end| {
-            if matches!(end, CloseReason::TooLarge) {
-                frame.with_head(|head| self.server.observe_too_large(head));
-            }
-        })?;
+        let mut body = Vec::new();
+        if frame.body != Body::Length(0) && frame.with_head(|head| self.server.discards_body(head))
+        {
+            let skip = |client: &mut Client<'_>, length| client.skip(length);
+            frame.close |= client.body(&frame, skip).is_err();
+        } else {
+            let take = |client: &mut Client<'_>, length| {
+                let length = bounded(body_max - body.len(), length)?;
+                client.take_into(&mut body, length, &mut held)
+            };
+            client.body(&frame, take).inspect_err(|end| {
+                if matches!(end, CloseReason::TooLarge) {
+                    frame.with_head(|head| self.server.observe_too_large(head));
+                }
+            })?;
+        }
         let take_inner = || self.inner.take().ok_or((503, "too many requests"));
         let streaming = if frame.with_head(|head| self.server.reads_history(head)) {
             // A reader waits on this thread, and leaves the inner connections to posts.
@@ -468,20 +479,17 @@ impl Client<'_> {
         }
     }
 
+    /// Reads the framing of a body. `take` must consume each part, given its length.
     fn body(
         &mut self,
         frame: &Frame,
-        max: usize,
-        held: &mut Share,
-    ) -> Result<Vec<u8>, CloseReason> {
-        let mut body = Vec::new();
+        mut take: impl FnMut(&mut Self, u64) -> Result<(), CloseReason>,
+    ) -> Result<(), CloseReason> {
         match frame.body {
+            Body::Length(0) => {}
             Body::Length(length) => {
-                let length = bounded(max, length)?;
-                if length > 0 {
-                    self.send_continue(frame)?;
-                    self.take_into(&mut body, length, held)?;
-                }
+                self.send_continue(frame)?;
+                take(self, length)?;
             }
             Body::Chunked => {
                 self.send_continue(frame)?;
@@ -490,8 +498,7 @@ impl Client<'_> {
                     if length == 0 {
                         break;
                     }
-                    let length = bounded(max - body.len(), length)?;
-                    self.take_into(&mut body, length, held)?;
+                    take(self, length)?;
                     if !self.line()?.is_empty() {
                         return Err(CloseReason::Refused((400, "malformed chunk")));
                     }
@@ -510,7 +517,21 @@ impl Client<'_> {
                 }
             }
         }
-        Ok(body)
+        Ok(())
+    }
+
+    /// Reads and drops some bytes of a body.
+    fn skip(&mut self, mut left: u64) -> Result<(), CloseReason> {
+        let buffered = left.min(self.read.len() as u64);
+        self.read.drain(..buffered as usize);
+        left -= buffered;
+        let mut buffer = vec![0; 16 * FILL];
+        while left > 0 {
+            let room = left.min(buffer.len() as u64) as usize;
+            self.line.set_due(self.deadline);
+            left -= require_data(self.line.read(&mut buffer[..room]))? as u64;
+        }
+        Ok(())
     }
 
     /// Sends `100 Continue` if the client waits for it.

@@ -119,6 +119,11 @@ impl Server {
         self.site.reads_history(head)
     }
 
+    /// Returns whether the body of a request is discarded instead of read.
+    pub(crate) fn discards_body(&self, head: &Head<'_>) -> bool {
+        self.site.discards_body(head)
+    }
+
     /// Logs that a request body exceeded its limit.
     pub(crate) fn observe_too_large(&self, head: &Head<'_>) {
         self.refusals.observe(head, &self.site.body_too_large(), &self.traffic);

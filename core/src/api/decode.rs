@@ -22,6 +22,7 @@ pub(super) use self::{
 use super::{
     json::{ParseError, Parser},
     response::Response,
+    unknown::is_refused,
 };
 use crate::{
     label::quote::quote,
@@ -68,10 +69,17 @@ fn malformed(body: &str, error: &ParseError) -> Refusal {
     Refusal::Malformed(format!("parsing {body} body from \"\" failed, because {}", error.0))
 }
 
-/// Returns the error for an unknown field in one of campana's own bodies. Alertmanager's bodies may
-/// have any.
-pub(super) fn unknown_field(key: &str, known: &str) -> ParseError {
-    ParseError(format!("the field {} is unknown; valid fields: {known}", quote(key)))
+/// Skips the value of an unknown field in one of campana's own bodies, unless the field is
+/// [refused](is_refused). `known` lists the valid fields. Alertmanager's bodies may have any.
+pub(super) fn skip_field(
+    parser: &mut Parser<'_>,
+    key: &str,
+    known: &str,
+) -> Result<(), ParseError> {
+    if !is_refused(key, known.split(", ")) {
+        return parser.skip();
+    }
+    Err(ParseError(format!("the field {} is unknown; valid fields: {known}", quote(key))))
 }
 
 /// Rejects text after the JSON value of one of campana's own bodies.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::{
     Response,
     head::{Head, parse_query},
+    job_result::reports_failure,
 };
 use crate::{
     label::Labels,
@@ -18,11 +19,12 @@ use crate::{
 };
 
 /// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels.
-pub(super) fn beat(head: &Head<'_>, path: &str) -> Result<Request, Response> {
-    let labels = Labels::from_pairs(parse_query(head.raw_query().unwrap_or_default()));
+pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, Response> {
+    let query = parse_query(head.raw_query().unwrap_or_default());
+    let (has_failed, labels) = (reports_failure(&query, body), Labels::from_pairs(query));
     let (name, status) = path.split_once('/').unwrap_or((path, "0"));
     match (status, status.parse::<i64>()) {
-        (_, Ok(0)) => Ok(Request::Beat { name: name.into(), labels }),
+        (_, Ok(0)) if !has_failed => Ok(Request::Beat { name: name.into(), labels }),
         ("fail", _) | (_, Ok(_)) => Ok(Request::JobFailed(name.into(), labels)),
         ("start", _) => Ok(Request::JobStarted(name.into(), labels)),
         _ => Err(Response::message(404, "unknown status; use start, fail or an exit status")),
@@ -56,8 +58,10 @@ fn write(json: &mut Json, status: &HeartbeatStatus) {
         json.map("expect", heartbeat.expect.iter());
         json.text("state", status.state());
         status.last_beat().inspect(|at| json.text("lastBeatAt", &utc_millis(*at)));
-        json.text("dueAt", &utc_millis(status.due_at()));
-        json.text("timeout", &format_prometheus(heartbeat.timeout));
+        if heartbeat.has_timeout() {
+            json.text("dueAt", &utc_millis(status.due_at()));
+            json.text("timeout", &format_prometheus(heartbeat.timeout));
+        }
         json.key("matchers");
         write_set(json, heartbeat.matchers.as_slice());
         json.map("labels", heartbeat.alert_labels.iter());

@@ -8,6 +8,7 @@ use alloc::{
 
 use super::{
     acknowledgements, head::parse_query, history::Resource, response::Response, route::Operation,
+    unknown::is_refused,
 };
 use crate::{
     event::Event,
@@ -41,7 +42,7 @@ impl Params {
         self.pairs.iter().filter(move |(n, _)| n == name).map(|(_, value)| &**value)
     }
 
-    /// Rejects the parameters that one of campana's own operations would ignore.
+    /// Rejects the parameters that one of campana's own operations must not ignore.
     pub(super) fn check(&self, operation: Operation, query: &str) -> Result<(), Response> {
         let Some(known) = names_of(operation) else { return Ok(()) };
         if let Some(pair) = query.split('&').find(|it| !it.is_empty() && parse_query(it).is_empty())
@@ -49,12 +50,12 @@ impl Params {
             let text = format!("{} in query is invalid; write % as %25 and ; as %3B", quote(pair));
             return Err(invalid(&text));
         }
-        // Browser libraries add `_` to bypass caches.
-        for (name, _) in self.pairs.iter().filter(|(name, _)| name != "_") {
+        for (name, _) in &self.pairs {
             if !known.contains(&&**name) {
-                return Err(unknown(name, known));
-            }
-            if !REPEATABLE.contains(&&**name) && self.all(name).nth(1).is_some() {
+                if is_refused(name, known.iter().copied()) {
+                    return Err(unknown(name, known));
+                }
+            } else if !REPEATABLE.contains(&&**name) && self.all(name).nth(1).is_some() {
                 return Err(invalid(&format!("{name} in query must be given only once")));
             }
         }

@@ -204,7 +204,10 @@ pub(super) fn prefix_of<'m>(mount: &'m Mount, head: &Head<'_>) -> &'m str {
         && endpoint(external).is_some()
         // The pages of alerts and silences match any id, as in `/alerts/status`.
         && endpoint(route).is_none_or(|endpoint| endpoint == Endpoint::Page);
-    if is_external { external } else { route }
+    // Grafana takes a server that has this path for Mimir, and then refuses it.
+    let is_probe = path == "/alertmanager/api/v2/status"
+        && head.header("user-agent").is_some_and(|it| it.starts_with("Grafana"));
+    if is_external && !is_probe { external } else { route }
 }
 
 fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Target<'a>, Response> {

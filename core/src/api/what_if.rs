@@ -7,7 +7,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    decode::{Refusal, expect_end, refuse, unknown_field},
+    decode::{Refusal, expect_end, refuse, skip_field},
     json::{Parser, key_matches, lossy},
     params::Params,
     response::Response,
@@ -55,7 +55,7 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
                 extensions = parser.text("value of type string")?;
                 Ok(())
             } else {
-                Err(unknown_field(&key, "config, extensions"))
+                skip_field(parser, &key, "config, extensions")
             }
         });
         let malformed = |error: super::json::ParseError| {

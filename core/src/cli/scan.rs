@@ -12,6 +12,7 @@ use alloc::{
 use thiserror::Error;
 
 use super::command::{Command, Flag, Kind};
+use crate::yaml::decode::closest;
 
 /// Maximum number of command-line arguments, including those from `@file`. A file that includes
 /// itself would expand forever; parsing fails at the limit.
@@ -78,8 +79,9 @@ pub fn scan(
 pub(super) enum ScanError {
     #[error("unexpected {0}")]
     UnexpectedValue(String),
-    #[error("expected command but got {0:?}")]
-    UnknownCommand(String),
+    /// The word, and a suggestion if there is one.
+    #[error("expected command but got {0:?}{1}")]
+    UnknownCommand(String, String),
     #[error("more than {CLI_ARGUMENTS_MAX} arguments")]
     TooManyArguments,
     #[error("open {path}: {cause}")]
@@ -189,8 +191,10 @@ impl Scanner<'_> {
                 self.scanned.commands.push(named);
                 return Ok(());
             }
+            let names = Vec::from_iter(command.commands.iter().map(|it| it.name));
             if !self.enter_default() {
-                return Err(ScanError::UnknownCommand(text));
+                let hint = closest(&text, &names).map(|it| alloc::format!("; did you mean {it}?"));
+                return Err(ScanError::UnknownCommand(text, hint.unwrap_or_default()));
             }
         }
     }

@@ -129,6 +129,10 @@ pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scr
             Decision::MuteGroup(reason, names) => {
                 flush.muted.push((reason, flush.alerts.len()));
                 flush.outside_hours = core::mem::take(&mut flush.alerts);
+                // As in Alertmanager, a time interval does not make an alert suppressed.
+                let is_new = |id: &AlertId| entry_of(sources.alerts, *id).mark == Mark::Unprocessed;
+                let new = flush.outside_hours.iter().copied().filter(is_new);
+                flush.marks.extend(new.map(|id| (id, Mark::Active)));
                 flush.muted_by = Some(names);
             }
         }

@@ -23,7 +23,11 @@ pub struct Volume {
 
 impl Volume {
     pub const fn new(size: u64, free: u64, journal: u64) -> Self {
-        Self { size, free, journal }
+        // A file system without a limit reports made-up sizes, whose sums must not overflow.
+        const fn capped(bytes: u64) -> u64 {
+            if bytes < 1 << 60 { bytes } else { 1 << 60 }
+        }
+        Self { size: capped(size), free: capped(free), journal: capped(journal) }
     }
 
     /// Returns the size up to which a file that is removed as a whole may grow.

@@ -5,7 +5,7 @@ use alloc::{borrow::Cow, format, string::String, vec::Vec};
 use super::{
     ParseError, Parser, Refusal, expect_end, malformed, required,
     silence::{RawMatcher, TEXT, check_matchers, compile, read_matchers},
-    text_or_keep, time, unknown_field,
+    skip_field, text_or_keep, time,
 };
 use crate::{
     api::json::{key_matches, lossy},
@@ -156,7 +156,7 @@ fn read<'a>(kind: &Kind, parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError>
         } else if kind.has_period && LISTED_FIELDS.contains(&&*key) {
             parser.skip()
         } else {
-            Err(unknown_field(&key, kind.fields))
+            skip_field(parser, &key, kind.fields)
         }
     })?;
     expect_end(parser)?;

@@ -3,7 +3,7 @@
 use alloc::{format, sync::Arc};
 
 use super::{
-    ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, unknown_field,
+    ParseError, Parser, Refusal, expect_end, malformed, required, silence::TEXT, skip_field,
 };
 use crate::{
     api::json::lossy,
@@ -34,16 +34,25 @@ fn read(parser: &mut Parser<'_>) -> Result<OverrideDraft, ParseError> {
             "startsAt" => draft.starts_at = time(parser)?,
             "endsAt" => draft.ends_at = time(parser)?,
             "duration" => {
-                let duration = parser.text(TEXT)?.map(|it| parse_prometheus(&it)).transpose();
+                let text = parser.text(TEXT)?;
+                draft.days = text.as_deref().and_then(days).unwrap_or_default();
+                let duration = text.map(|it| parse_prometheus(&it)).transpose();
                 draft.duration = duration
                     .map_err(|error| ParseError(format!("{error}; use a duration such as 2h")))?;
             }
-            _ => return Err(unknown_field(&key, FIELDS)),
+            "id" => return Err(ParseError("an override cannot be edited; remove id".into())),
+            _ => skip_field(parser, &key, FIELDS)?,
         }
         Ok(())
     })?;
     expect_end(parser)?;
     Ok(draft)
+}
+
+/// Returns the years, weeks and days of a duration, in days.
+fn days(text: &str) -> Option<u32> {
+    let whole = parse_prometheus(&text[..=text.rfind(['y', 'w', 'd'])?]).ok()?;
+    u32::try_from(whole.as_secs() / 86_400).ok()
 }
 
 fn time(parser: &mut Parser<'_>) -> Result<Option<Timestamp>, ParseError> {

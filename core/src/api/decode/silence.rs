@@ -12,7 +12,7 @@ use alloc::{
 
 use super::{
     MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, alerts::LABELS_PER_ALERT_MAX, expect_end,
-    malformed, required, text_or_keep, time, unknown_field,
+    malformed, required, skip_field, text_or_keep, time,
 };
 use crate::{
     api::json::{Kind, key_matches, lossy},
@@ -226,7 +226,7 @@ fn read_annotations(
     Ok(())
 }
 
-/// Reads a list of matchers. With `is_strict`, an unknown field is an error.
+/// Reads a list of matchers. With `is_strict`, a misspelled field is an error.
 pub(super) fn read_matchers<'a>(
     parser: &mut Parser<'a>,
     is_strict: bool,
@@ -255,7 +255,7 @@ pub(super) fn read_matchers<'a>(
                 } else if key_matches(&key, "value") {
                     parser.text(TEXT).map(|text| matcher.value = text)
                 } else if is_strict {
-                    Err(unknown_field(&key, "isEqual, isRegex, name, value"))
+                    skip_field(parser, &key, "isEqual, isRegex, name, value")
                 } else {
                     parser.skip()
                 }

@@ -353,14 +353,17 @@ fn is_replaced(key: &Node, later: &[(Node, Node)]) -> bool {
 
 /// Returns a hint for an unknown key: the closest valid key, or the list of all.
 fn hint(name: &str, keys: &[&str]) -> String {
-    let near = keys.iter().map(|key| (distance(name, key), key)).min();
-    match near {
-        // Suggest only for a likely typo, not for a different word such as `teams` and `tags`.
-        Some((steps, key)) if steps <= 2 && steps * 3 <= name.chars().count() => {
-            format!("did you mean {key}?")
-        }
-        _ => format!("valid keys: {}", keys.join(", ")),
+    match closest(name, keys) {
+        Some(key) => format!("did you mean {key}?"),
+        None => format!("valid keys: {}", keys.join(", ")),
     }
+}
+
+/// Returns the word of which `name` is a likely typo. `teams` is not one of `tags`.
+#[doc(hidden)]
+pub fn closest<'a>(name: &str, words: &[&'a str]) -> Option<&'a str> {
+    let (steps, word) = words.iter().map(|it| (distance(name, it), *it)).min()?;
+    (steps <= 2 && steps * 3 <= name.chars().count()).then_some(word)
 }
 
 /// Returns the Levenshtein distance between two words, capped at 9.
