@@ -1,5 +1,6 @@
 //! The commands `alert query` and `alert add`.
 
+use campana_core::label::{Matcher, Op};
 use serde::Serialize;
 
 use crate::{
@@ -8,7 +9,7 @@ use crate::{
     format,
     model::{Alert, ApiTime, Pairs, to_json},
     server::connect,
-    session::{Failure, OutputFormat, Session},
+    session::{Failure, OutputFormat, Session, now, print},
 };
 
 /// Shows the alerts the server holds.
@@ -64,7 +65,29 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
         generator_url: session.text("generator-url").to_owned(),
     };
     let client: Client = connect(session)?;
-    client.post("/alerts", &to_json(&[alert]))?.check("POST /alerts")?;
+    client.post("/alerts", &to_json(&[&alert]))?.check("POST /alerts")?;
     client.warn_of_skew(session);
-    Ok(())
+    if !session.is_terminal || session.is_amtool() {
+        return Ok(());
+    }
+    let advice = " unless it is posted again. Use --start and --end to keep it firing longer";
+    let format = |at: ApiTime| at.format(session.text("date.format"));
+    print(&match alert.ends_at {
+        Some(end) if end.0.at <= now() => "The alert is resolved.\n".to_owned(),
+        Some(end) => format!("The alert expires at {}.\n", format(end)),
+        None => match stored_end(&client, &alert.labels) {
+            Some(end) => format!("The alert expires at {}{advice}.\n", format(end)),
+            None => format!("The alert expires after the server's resolve_timeout{advice}.\n"),
+        },
+    })
+}
+
+/// Returns the end that the server has given an alert. A sender may lack the permission to read.
+fn stored_end(client: &Client, labels: &Pairs) -> Option<ApiTime> {
+    let mut query = Query::default();
+    for (name, value) in labels {
+        query.push("filter", &Matcher::new(name, Op::Equal, value).ok()?.to_string());
+    }
+    let all: Vec<Alert> = client.get(&format!("/alerts{query}")).ok()?.json("GET /alerts").ok()?;
+    all.into_iter().find(|it| it.labels == *labels).map(|it| it.ends_at)
 }

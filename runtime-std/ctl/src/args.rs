@@ -2,6 +2,7 @@
 
 use campana_core::{
     label::{Matcher, Op, parse, quote::quote, split_labels},
+    on_call::parse_printed_time,
     time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
 };
 
@@ -150,7 +151,8 @@ pub(crate) fn annotations(session: &Session) -> Result<Pairs, Failure> {
 /// Reads a flag that is a time.
 pub(crate) fn time(session: &Session, name: &str) -> Result<Option<ApiTime>, Failure> {
     let Some(text) = session.optional(name) else { return Ok(None) };
-    parse_rfc3339(text).map(|stamp| Some(ApiTime(stamp))).map_err(|e| format!("--{name}: {e}"))
+    let stamp = parse_printed_time(text).map_or_else(|| parse_rfc3339(text), Ok);
+    stamp.map(|stamp| Some(ApiTime(stamp))).map_err(|e| format!("--{name}: {e}"))
 }
 
 /// Reads `--duration`, counted from `start`.

@@ -9,8 +9,9 @@ use campana_core::{
     history::{Gap, HistoryFilter, RecordedHistory, audit::AuditRecord, bundle, on_call::AnyEvent},
     label::Regex,
     limits::REPLAY_TOLERANCE,
+    on_call::parse_printed_time,
     simulation::{compare::verify, excerpt::excerpt, past::repeat},
-    time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
+    time::{Stamp, Timestamp, duration},
     wire::{
         json::{Escape, Json},
         text::export::for_terminal,
@@ -30,10 +31,10 @@ use crate::{
 /// The maximum number of entries that a comparison or report lists.
 pub(crate) const SHOWN_MAX: usize = 50;
 
-/// Parses a time flag: an RFC 3339 timestamp, or a duration before now.
+/// Parses a time flag: a timestamp, or a duration before now.
 pub(crate) fn time_flag(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
-    if let Ok(at) = parse_rfc3339(text) {
+    if let Some(at) = parse_printed_time(text) {
         return Ok(Some(at.at));
     }
     let span = duration::parse_prometheus(text);

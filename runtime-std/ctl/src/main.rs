@@ -22,6 +22,7 @@ mod manual;
 mod model;
 mod ping;
 mod receiver;
+mod reload;
 mod render;
 mod report;
 mod routes;
@@ -132,6 +133,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["receiver", "test"] => receiver::test(session),
         ["template", "render"] => render::render(session),
         ["demo"] => demo::demo(session),
+        ["reload"] => reload::reload(session),
         ["ping"] => ping::ping(session),
         ["whoami"] => whoami::whoami(session),
         ["timeline"] => timeline::timeline(session),

@@ -115,7 +115,11 @@ pub(crate) fn matchers(session: &Session) -> Result<Vec<SilenceMatcher>, Failure
 /// Returns `--comment`, unless it is required and missing.
 pub(crate) fn comment(session: &Session) -> Result<&str, Failure> {
     if session.switch("require-comment") && session.text("comment").is_empty() {
-        return Err("comment required by config".to_owned());
+        let why = match session.is_amtool() {
+            true => " by config",
+            false => "; add --comment=TEXT, or turn the check off with --no-require-comment",
+        };
+        return Err(format!("comment required{why}"));
     }
     Ok(session.text("comment"))
 }

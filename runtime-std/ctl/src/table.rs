@@ -967,6 +967,10 @@ pub(crate) const PROGRAM: Command = Command {
             ..Command::new("whoami", "Show your identity and permissions on the server.")
         },
         Command {
+            examples: &[("reload", "fails if a file is invalid, and the old configuration stays")],
+            ..Command::new("reload", "Make the server reload its configuration files.")
+        },
+        Command {
             examples: &[("ping", "needs only the permission health")],
             ..Command::new("ping", "Check that the server responds at /-/healthy.")
         },

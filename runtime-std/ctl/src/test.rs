@@ -146,20 +146,29 @@ fn load(
     };
     let (config, extensions) = (replacement("config.file")?, replacement(EXTENSIONS_FILE)?);
     let mut templates = Vec::new();
-    let context = Context {
-        path: file,
-        config: config.as_ref().map(|(path, text)| (*path, &**text)),
-        extensions: extensions.as_ref().map(|(path, text)| (*path, &**text)),
-        local_zone: session.local_zone(),
-        read_file: &mut |path| read(path, files),
-        glob: &mut |patterns| {
-            let found = glob(patterns)?;
-            templates
-                .extend(found.iter().map(|file| (file.path.clone(), modified_time(&file.path))));
-            Ok(found)
-        },
+    let mut parse = |text: &str| {
+        let context = Context {
+            path: file,
+            config: config.as_ref().map(|(path, text)| (*path, &**text)),
+            extensions: extensions.as_ref().map(|(path, text)| (*path, &**text)),
+            local_zone: session.local_zone(),
+            read_file: &mut |path| read(path, files),
+            glob: &mut |patterns| {
+                let found = glob(patterns)?;
+                templates.extend(
+                    found.iter().map(|file| (file.path.clone(), modified_time(&file.path))),
+                );
+                Ok(found)
+            },
+        };
+        notation::read_in(text, context)
     };
-    let scenarios = notation::read_in(&text, context);
+    let scenarios = parse(&text).map_err(|mut problems| {
+        campana_core::config::explain_invisible(&text, &mut problems, |it| {
+            parse(it).err().unwrap_or_default()
+        });
+        problems
+    });
     files.extend(templates);
     scenarios.map_err(|problems| {
         let lines = problems.iter().take(CONFIG_PROBLEMS_MAX);
