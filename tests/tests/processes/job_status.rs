@@ -24,6 +24,11 @@ fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
             ("job", &["--head"], "200", "up"),
             ("job/1", &["--head"], "200", "missing"),
             ("job", &["-HSec-Fetch-Site: none"], "200", "up"),
+            ("job?status=down&msg=full", &[], "200", "missing"),
+            ("job?status=up&msg=down", &[], "200", "up"),
+            ("job/0?success=false", &[], "200", "missing"),
+            ("job?success=1", &[], "200", "up"),
+            ("job?exit_code=2", &[], "200", "missing"),
         ],
     );
 }

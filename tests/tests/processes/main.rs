@@ -28,6 +28,7 @@ mod manual;
 mod migration;
 mod moved;
 mod network;
+mod operations;
 mod packaging;
 mod parity;
 mod partition;

@@ -425,6 +425,49 @@ fn commands_of_the_manual_run() {
 }
 
 #[test]
+fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
+    let page = pages().into_iter().find(|it| it.name == "SENDERS.md").expect("the page exists");
+    let directory = campana_tests::tempdir();
+    let home = directory.path();
+    let yaml = page.blocks(&["yaml"]);
+    let block = |key| *yaml.iter().find(|it| it.contains(key)).expect("the page has it");
+    let token = "0123456789abcdef0123456789abcdef";
+    let access = block("access:").replace("  grants:", "  anonymous: [read]\n  grants:");
+    for (name, text) in [
+        ("e.yml", &*(access + block("name: backup"))),
+        ("http.yml", block("credentials_file")),
+        ("monitors.token", token),
+    ] {
+        fs::write(home.join(name), text).expect("the directory is writable");
+    }
+    let launcher = Launcher::new(&built_program("campana"), home);
+    let server = launcher.flags(["--config.extensions-file=e.yml"]).start();
+    // Returns whether an alert fires after the script has run with a job of this exit status.
+    let fires_after = |script: &str, status: u8| {
+        let script = (1..=3).fold(script.to_owned(), |it, n| {
+            it.replace(&format!("http://campana-{n}:9093"), &server.url())
+        });
+        assert!(!script.contains("//campana"), "{script}");
+        let client = built_program("campanactl");
+        let setup =
+            format!("backup.sh() {{ return {status}; }}; campanactl() {{ {client:?} \"$@\"; }}");
+        let mut shell = Command::new("bash");
+        shell.args(["-c", &format!("{setup}\n{script}")]).env("TOKEN", token).env("HOME", home);
+        let output = Output::of(shell.current_dir(home));
+        assert_eq!((output.code, &*output.err), (0, ""), "{script}");
+        server.request("GET", "/api/v2/alerts", b"").expect("a response").text().contains("labels")
+    };
+    let [switch, with_text, with_curl] = page.blocks(&["bash"])[..] else {
+        panic!("three scripts")
+    };
+    for script in [switch, with_text] {
+        assert!(fires_after(script, 1) && !fires_after(script, 0), "{script}");
+    }
+    assert!(fires_after(with_curl, 0));
+    assert!(!fires_after(&with_curl.replace("$(date -u -d '+7 days' +%FT%TZ)", "$now"), 0));
+}
+
+#[test]
 fn configurations_of_the_manual_load() {
     let directory = campana_tests::tempdir();
     let file = directory.path().join("alertmanager.yml");
