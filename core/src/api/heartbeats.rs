@@ -58,10 +58,9 @@ fn write(json: &mut Json, status: &HeartbeatStatus) {
         json.map("expect", heartbeat.expect.iter());
         json.text("state", status.state());
         status.last_beat().inspect(|at| json.text("lastBeatAt", &utc_millis(*at)));
-        if heartbeat.has_timeout() {
-            json.text("dueAt", &utc_millis(status.due_at()));
-            json.text("timeout", &format_prometheus(heartbeat.timeout));
-        }
+        json.text("dueAt", &utc_millis(status.due_at()));
+        let timeout = Some(heartbeat.timeout).filter(|_| heartbeat.has_timeout());
+        json.text("timeout", &format_prometheus(timeout.unwrap_or_default()));
         json.key("matchers");
         write_set(json, heartbeat.matchers.as_slice());
         json.map("labels", heartbeat.alert_labels.iter());

@@ -112,6 +112,12 @@ pub(super) fn read_with_options(
             "receivers" => {
                 at.items(|_, item| {
                     let (receiver, own) = receiver::read_with_options(&item, context)?;
+                    if own.is_optional {
+                        context.warn(
+                            &item,
+                            "optional has no effect here; move it to the extensions file",
+                        );
+                    }
                     options.insert(receiver.name.clone(), own);
                     file.receivers.push(receiver);
                     Ok(())

@@ -116,7 +116,7 @@ fn a_switch_survives_a_kill_and_takes_any_output(executable: &Path) {
     let fires = |server: &Program| get(server, "/api/v2/alerts").contains("HeartbeatMissing");
     let output = "x".repeat(3 << 20);
     let mut server = launcher.start();
-    assert!(!fires(&server) && !get(&server, "/api/v2/heartbeats").contains("dueAt"));
+    assert!(!fires(&server) && get(&server, "/api/v2/heartbeats").contains(r#""timeout":"0s""#));
     let response = server.request("POST", "/api/v2/heartbeats/job/1", output.as_bytes());
     assert_eq!(response.expect("a response").status, 200);
     server.kill();

@@ -74,8 +74,8 @@ impl Addition {
         problems: &mut Vec<Problem>,
     ) -> bool {
         let name = (self.receiver.name.clone(), self.receiver.spot.clone());
-        match (&self.options.optional, &self.main_keys) {
-            (Some(_), None) => {
+        match (self.options.is_optional, &self.main_keys) {
+            (true, None) => {
                 // These must not wait to become errors until a team creates the receiver.
                 for (key, spot) in self.keys.iter().filter(|it| ALERTMANAGER_KEYS.contains(&&*it.0))
                 {
@@ -88,7 +88,7 @@ impl Addition {
                 skipped.add("addition to", &name);
                 return false;
             }
-            (None, Some(_)) => warnings.extend(optional::advice(&name)),
+            (false, Some(_)) => warnings.extend(optional::advice(&name)),
             _ => {}
         }
         true

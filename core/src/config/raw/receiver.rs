@@ -122,9 +122,7 @@ pub(in crate::config) fn read_with_options(
             "notify_acknowledged" => {
                 options.notices = at.boolean().filter(|it| *it).map(|_| at.source_location())
             }
-            "optional" => {
-                options.optional = at.boolean().filter(|it| *it).map(|_| at.source_location())
-            }
+            "optional" => options.is_optional = at.boolean().unwrap_or_default(),
             "resolve_muted" => receiver.resolve_muted = at.boolean().unwrap_or_default(),
             list => {
                 at.items(|_, item| read_entry(list, &item, context, &mut receiver.entries))?;

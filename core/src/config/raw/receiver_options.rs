@@ -19,8 +19,8 @@ pub(in crate::config) struct ReceiverOptions {
     /// Where `acknowledge_by_reply` and `notify_acknowledged` are set to true.
     pub(in crate::config) replies: Option<SourceLocation>,
     pub(in crate::config) notices: Option<SourceLocation>,
-    /// Where `optional` is set to true. A merge drops that of the extensions file.
-    pub(in crate::config) optional: Option<SourceLocation>,
+    /// Whether `optional` is true. It belongs to an entry, so a merge drops it.
+    pub(in crate::config) is_optional: bool,
 }
 
 impl ReceiverOptions {
@@ -44,8 +44,6 @@ impl ReceiverOptions {
     /// Checks the keys against the integrations of both files.
     pub(in crate::config) fn check(&self, receiver: &Receiver, problems: &mut Vec<Problem>) {
         problems.extend(self.limit.as_ref().and_then(|it| Limit::conflict(receiver, &it.1)));
-        let text = "optional has no meaning in the main file; move it to the extensions file";
-        problems.extend(self.optional.as_ref().map(|at| at.problem("", text)));
         let kinds = || receiver.entries.iter().map(|it| &it.kind);
         if let Some(at) = &self.replies
             && !kinds().filter_map(|it| it.follower()).any(|it| it.abilities().replies)
@@ -77,6 +75,9 @@ impl ReceiverOptions {
             if at.is_some() {
                 fields.put(key, Out::boolean(true));
             }
+        }
+        if self.is_optional {
+            fields.put("optional", Out::boolean(true));
         }
     }
 }
