@@ -354,6 +354,8 @@ fn clocks_that_step_by_an_hour(executable: &Path) {
     // A silence's start comes from the wall clock, so create it early enough to be active at every
     // later offset.
     test.shim().step_clock(-2 * HOUR);
+    // The event loop reads the clock once per turn, and its first one may still be running.
+    test.assert_all_silences_exist();
     assert_eq!((test.silence("Quiet"), test.post(&["A", "Quiet"])), (200, 200));
     test.wait("it notifies", |test| test.notification_count("A") == 1);
     let mut names = vec!["A".to_owned()];
