@@ -19,6 +19,7 @@
 mod access;
 mod acknowledge_form;
 mod acknowledgements;
+mod beat_body;
 pub(crate) mod decode;
 pub(crate) mod eviction;
 mod forecast;
@@ -28,7 +29,6 @@ mod head;
 pub(crate) mod health;
 mod heartbeats;
 pub(crate) mod history;
-mod job_result;
 pub(crate) mod json;
 mod maintenance;
 mod mount;
@@ -66,6 +66,7 @@ use alloc::{
 
 pub use self::{
     access::Denial,
+    beat_body::BodyEnds,
     eviction::{ConnectionState, EvictionQueue},
     guard::{Checked, Guard, Login, PasswordCheck},
     head::Head,
@@ -209,10 +210,10 @@ impl Site {
     }
 
     /// Returns whether a request is a beat whose body may exceed the limit, as the output of a job
-    /// can. The runtime then discards the body, and [routes](Self::route) the request without it,
-    /// even if it is incomplete.
+    /// can. The runtime then [routes](Self::route) the request with the [ends](BodyEnds) of the
+    /// body, even if it is incomplete.
     #[doc(hidden)]
-    pub fn discards_body(&self, head: &Head<'_>) -> bool {
+    pub fn shortens_body(&self, head: &Head<'_>) -> bool {
         head.raw_path().contains("/heartbeats/")
             && head.content_length().is_none_or(|it| it > OTHER_BODY_MAX as u64)
             && self.target(head).is_ok_and(|it| it.endpoint == Endpoint::V2(Operation::Beat))

@@ -7,6 +7,7 @@ mod calendar;
 mod duty;
 pub(crate) mod escalation;
 pub(crate) mod heartbeat;
+pub(crate) mod job_result;
 mod maintenance;
 pub(crate) mod manual;
 pub(crate) mod message;

@@ -8,7 +8,7 @@ use std::{
 use async_io::Timer;
 use campana_core::{
     access::{Actor, Peer},
-    api::{Admit, Head, Next, Query, Response, Routed, Site},
+    api::{Admit, BodyEnds, Head, Next, Query, Response, Routed, Site},
     engine::{Input, RequestError, Served, Snapshot},
     metrics::{ConcurrencyLimitReached, Traffic},
 };
@@ -182,9 +182,10 @@ async fn dispatch(
             return Ok((response, None));
         }
     };
-    let (body, held) = if head.with(|head| server.site.discards_body(head)) {
-        drain(body, BODY_WAIT).await;
-        (Some(Bytes::new()), None)
+    let (body, held) = if head.with(|head| server.site.shortens_body(head)) {
+        let mut ends = BodyEnds::default();
+        drain(body, BODY_WAIT, |it| ends.push(it)).await;
+        (Some(ends.finish().into()), None)
     } else {
         let large = body.size_hint().upper().is_none_or(|length| length > LARGE_BODY_BYTES as u64);
         let held = if large { Some(server.large_bodies.acquire().await) } else { None };
@@ -295,16 +296,20 @@ async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Abo
 async fn discard(head: &OwnedHead, body: Incoming) {
     // After `Expect: 100-continue`, reading the body would ask the client to send it.
     if !head.headers.contains_key(header::EXPECT) {
-        drain(body, REFUSED_BODY_WAIT).await;
+        drain(body, REFUSED_BODY_WAIT, |_| ()).await;
     }
 }
 
-/// Reads and drops a body, for no longer than `wait`.
-async fn drain(mut body: Incoming, wait: Duration) {
+/// Passes a body to `take` as it arrives, for no longer than `wait`.
+async fn drain(mut body: Incoming, wait: Duration, mut take: impl FnMut(&[u8])) {
     if body.is_end_stream() {
         return;
     }
-    let rest = async { while let Some(Ok(_)) = body.frame().await {} };
+    let rest = async {
+        while let Some(Ok(frame)) = body.frame().await {
+            frame.data_ref().into_iter().for_each(|it| take(it));
+        }
+    };
     let late = async {
         Timer::after(wait).await;
     };

@@ -18,7 +18,7 @@ use std::{
 use campana_core::{
     access::Peer,
     api::{
-        ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response,
+        BodyEnds, ConnectionState, EvictionQueue, PLAIN_ON_TLS, Response,
         frame::{self, Body, Frame, Refusal},
     },
     event::Event,
@@ -318,10 +318,12 @@ impl FrontEnd {
         client.deadline = Instant::now() + BODY_WAIT;
         let mut held = Share::new(self.budget.clone());
         let mut body = Vec::new();
-        if frame.body != Body::Length(0) && frame.with_head(|head| self.server.discards_body(head))
+        if frame.body != Body::Length(0) && frame.with_head(|head| self.server.shortens_body(head))
         {
-            let skip = |client: &mut Client<'_>, length| client.skip(length);
-            frame.close |= client.body(&frame, skip).is_err();
+            let mut ends = BodyEnds::default();
+            let take = |client: &mut Client<'_>, length| client.take_ends(&mut ends, length);
+            frame.close |= client.body(&frame, take).is_err();
+            body = ends.finish();
         } else {
             let take = |client: &mut Client<'_>, length| {
                 let length = bounded(body_max - body.len(), length)?;
@@ -520,16 +522,18 @@ impl Client<'_> {
         Ok(())
     }
 
-    /// Reads and drops some bytes of a body.
-    fn skip(&mut self, mut left: u64) -> Result<(), CloseReason> {
+    /// Reads some bytes of a body of which only the ends are kept.
+    fn take_ends(&mut self, ends: &mut BodyEnds, mut left: u64) -> Result<(), CloseReason> {
         let buffered = left.min(self.read.len() as u64);
-        self.read.drain(..buffered as usize);
+        ends.push(self.read.drain(..buffered as usize).as_slice());
         left -= buffered;
         let mut buffer = vec![0; 16 * FILL];
         while left > 0 {
             let room = left.min(buffer.len() as u64) as usize;
             self.line.set_due(self.deadline);
-            left -= require_data(self.line.read(&mut buffer[..room]))? as u64;
+            let arrived = require_data(self.line.read(&mut buffer[..room]))?;
+            ends.push(&buffer[..arrived]);
+            left -= arrived as u64;
         }
         Ok(())
     }

@@ -119,9 +119,9 @@ impl Server {
         self.site.reads_history(head)
     }
 
-    /// Returns whether the body of a request is discarded instead of read.
-    pub(crate) fn discards_body(&self, head: &Head<'_>) -> bool {
-        self.site.discards_body(head)
+    /// Returns whether only the ends of the body of a request are kept.
+    pub(crate) fn shortens_body(&self, head: &Head<'_>) -> bool {
+        self.site.shortens_body(head)
     }
 
     /// Logs that a request body exceeded its limit.

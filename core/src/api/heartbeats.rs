@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use super::{
     Response,
+    beat_body::{is_kuma_down, reports_failure},
     head::{Head, parse_query},
-    job_result::reports_failure,
 };
 use crate::{
     label::Labels,
@@ -18,10 +18,12 @@ use crate::{
     wire::json::Json,
 };
 
-/// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels.
+/// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels. Only the
+/// engine can tell an expected label from a result, such as `state=1`.
 pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, Response> {
     let query = parse_query(head.raw_query().unwrap_or_default());
-    let (has_failed, labels) = (reports_failure(&query, body), Labels::from_pairs(query));
+    let has_failed = reports_failure(body) || query.iter().any(|it| is_kuma_down(&it.0, &it.1));
+    let labels = Labels::from_pairs(query);
     let (name, status) = path.split_once('/').unwrap_or((path, "0"));
     match (status, status.parse::<i64>()) {
         (_, Ok(0)) if !has_failed => Ok(Request::Beat { name: name.into(), labels }),

@@ -824,6 +824,9 @@ impl Engine {
         source: BeatSource,
     ) -> Result<Handled, RequestError> {
         let beats = self.select_heartbeats(name, labels)?;
+        let heartbeats = &self.state.config().extensions().heartbeats;
+        let has_failed = heartbeats.reports_failure(&beats, labels);
+        let source = if has_failed { BeatSource::Failure } else { source };
         let (state, records) = (self.state.lend(now), &mut self.records);
         let posts = self.on_call.on_beats(&state, records, &beats, source);
         self.publish_heartbeats(now, &posts);

@@ -1,11 +1,12 @@
 //! The start, failure and exit status of a job, reported to its heartbeat with curl.
 
-use std::path::Path;
+use std::{fs, path::Path};
 
 use crate::heartbeats::assert_curl_steps;
 
 campana_tests::on_both! {
     a_failure_raises_the_alert_until_the_next_beat,
+    a_failure_is_found_in_every_kind_of_body,
 }
 
 fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
@@ -31,4 +32,47 @@ fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
             ("job?exit_code=2", &[], "200", "missing"),
         ],
     );
+}
+
+fn a_failure_is_found_in_every_kind_of_body(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let file = |name: &str, text: String| {
+        let path = directory.path().join(name);
+        fs::write(&path, text).expect("the directory is writable");
+        path.display().to_string()
+    };
+    let output = "copied \"a file\"\n".repeat(100_000);
+    let report = serde_json::json!({"output": output, "status": "failed"}).to_string();
+    let (report, log) = (format!("@{}", file("report", report)), file("log", output));
+    let log = format!("-Flog=@{log}");
+    assert_curl_steps(
+        executable,
+        &[
+            ("job", &["-Fstatus=down"], "200", "missing"),
+            ("job", &[&log, "-Fstatus=up"], "200", "up"),
+            ("job", &[&log, "-Fstatus=down"], "200", "missing"),
+            ("job", &["-HTransfer-Encoding: chunked", "-dstatus=up"], "200", "up"),
+            ("job", &["-HTransfer-Encoding: chunked", "-dstatus=down"], "200", "missing"),
+            ("job", &[&log], "200", "up"),
+            ("job", &["--data-binary", &report], "200", "missing"),
+        ],
+    );
+}
+
+#[test]
+fn an_expected_label_is_not_a_result() {
+    let directory = campana_tests::tempdir();
+    let file = "
+config: {route: {receiver: chat}, receivers: [{name: chat, log_configs: [{}]}]}
+extensions: {heartbeats: [{name: job, timeout: 1h, expect: [{rc: '1'}]}]}
+tests:
+- name: only the second beat reports a failure
+  events:
+  - {at: 0s, beat: {name: job, labels: {rc: '1'}}}
+  - {at: 10m, beat: {name: job, labels: {rc: '1', state: '1'}}}
+  expect: [{at: 10m30s, receiver: chat, firing: HeartbeatMissing}]
+  until: 11m
+";
+    fs::write(directory.path().join("test.yml"), file).expect("the directory is writable");
+    campana_tests::drivers::ctl(&directory, &["test", "test.yml"]).success();
 }
