@@ -190,7 +190,12 @@ impl Engine {
         {
             self.report(now, &Observation::Noted(&pause));
         }
-        self.replication.cluster_mut().into_iter().for_each(|it| it.detect_pause(now.instant));
+        if let Some(cluster) = self.replication.cluster_mut()
+            && cluster.detect_pause(now.instant)
+            && cluster.member_count() > 1
+        {
+            self.notifier.catch_up(self.now.instant, now.instant);
+        }
         let before = core::mem::replace(&mut self.now, now).wall;
         match self.state.wake_up(now.wall).filter(|_| self.phase() != Phase::Stopping) {
             Some(true) => {

@@ -433,12 +433,12 @@ impl Cluster {
     }
 
     /// Notices a pause of the process, and then fetches the state of the peers. Call it before
-    /// each input.
+    /// each input. Returns whether there was a pause.
     #[doc(hidden)]
-    pub fn detect_pause(&mut self, now: Instant) {
-        let Some(due) = self.local.timers.next_at() else { return };
+    pub fn detect_pause(&mut self, now: Instant) -> bool {
+        let Some(due) = self.local.timers.next_at() else { return false };
         if now.since(due.max(self.local.continuity.resumed_at)) <= PAUSE_MIN {
-            return;
+            return false;
         }
         // Further pauses do not prolong the wait.
         let until = self.local.continuity.behind_until;
@@ -446,6 +446,7 @@ impl Cluster {
         self.local.continuity = Continuity::new(now);
         self.local.continuity.behind_until = Some(until);
         self.local.timers.set(Timer::CatchUp, now);
+        true
     }
 
     /// Asks the peers for their state until one has sent it, none is left or the time is up.

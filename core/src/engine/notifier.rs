@@ -76,6 +76,10 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
+/// How long a member waits for the notification log of its peers after a pause. The exchange takes
+/// a few round trips; if it takes longer, the member notifies.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
+
 /// An action for the node to execute, or an event for it to report.
 #[derive(Debug)]
 pub(super) enum Report {
@@ -140,6 +144,8 @@ pub(super) struct Notifier {
     peer_timeout: Duration,
     /// When the process started, or its cluster settled; `None` until then.
     ready_at: Option<Instant>,
+    /// The end of the wait for the peers' log entries after the last pause.
+    catches_up_until: Instant,
     withheld: Withheld,
     /// The recipients of the current attempts of deliveries that have deferred ones.
     audiences: BTreeMap<DeliveryId, Audience>,
@@ -205,6 +211,7 @@ impl Notifier {
             external_url,
             peer_timeout: settings.cluster.peer_timeout,
             ready_at: Some(now.instant),
+            catches_up_until: Instant::default(),
             withheld: Withheld::default(),
             audiences: BTreeMap::new(),
             log_known_until: now.wall,
@@ -233,6 +240,14 @@ impl Notifier {
     /// Holds all notifications until [`settle`](Self::settle).
     pub(super) const fn await_cluster(&mut self) {
         self.ready_at = None;
+    }
+
+    /// Holds all notifications for a moment after a pause, in which the peers have probably sent
+    /// them. A process that is paused again within the wait does not wait twice.
+    pub(super) fn catch_up(&mut self, paused_at: Instant, now: Instant) {
+        if paused_at >= self.catches_up_until {
+            self.catches_up_until = now + CATCH_UP_WAIT;
+        }
     }
 
     /// Returns whether notifications do not wait for the state of the peers.

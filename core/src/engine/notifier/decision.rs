@@ -125,11 +125,16 @@ impl Notifier {
     }
 
     fn cluster_wait(&self, cx: &Context<'_>, since: Instant) -> Option<(Wait, Option<Instant>)> {
+        let now = cx.state.now.instant;
         match self.position_due_at(cx, since) {
             None => Some((Wait::ClusterSync, None)),
             // The next process may not have this disk, and the peers may not have the alerts.
             Some(_) if self.is_stopping => None,
-            Some(at) => (at > cx.state.now.instant).then_some((Wait::PeerPosition, Some(at))),
+            Some(at) if at > now => Some((Wait::PeerPosition, Some(at))),
+            Some(_) if self.catches_up_until > now => {
+                Some((Wait::ClusterSync, Some(self.catches_up_until)))
+            }
+            Some(_) => None,
         }
     }
 

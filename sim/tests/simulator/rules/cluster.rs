@@ -176,3 +176,37 @@ fn a_restored_alert_that_is_not_posted_again_still_repeats() {
     test.until(100.0);
     assert_eq!(test.alerts("pager"), ["+A/a", "+A/a"]);
 }
+
+#[test]
+fn a_member_that_was_paused_does_not_send_what_a_peer_has_sent_meanwhile() {
+    for ends in [HOUR, 30.0] {
+        let mut test = pair();
+        test.post_at(0.0, "A/a", 0.0, HOUR);
+        test.until(0.5);
+        // The gossip to a frozen machine is lost.
+        test.fleet.cut(&[0]);
+        test.fleet.world.pause(test.fleet.host(0));
+        test.until(30.0);
+        test.post(1, "A/a", 0.0, ends);
+        test.until(60.0);
+        let before = test.alerts("pager");
+        assert_eq!(before.len(), if ends < 60.0 { 2 } else { 1 });
+        test.fleet.world.network.heal();
+        test.fleet.world.resume(test.fleet.host(0));
+        test.until(300.0);
+        assert_eq!(test.alerts("pager"), before);
+    }
+}
+
+#[test]
+fn a_member_that_is_paused_again_and_again_still_notifies() {
+    let mut test = pair();
+    test.post(0, "A/a", 0.0, HOUR);
+    for second in [0.5, 4.0, 7.5] {
+        test.until(second);
+        test.fleet.world.pause(test.fleet.host(0));
+        test.until(second + 3.0);
+        test.fleet.world.resume(test.fleet.host(0));
+    }
+    test.assert_delivered("pager", &[(7, "+A/a")]);
+}
