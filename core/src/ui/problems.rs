@@ -440,21 +440,24 @@ pub(super) fn shared_labels<'a>(mut all: impl Iterator<Item = &'a Labels>) -> La
     let Some(first) = all.next() else { return Labels::empty() };
     let mut shared: Vec<(&[u8], &[u8])> = first.iter_bytes().collect();
     for labels in all {
-        shared.retain(|(name, value)| labels.get_bytes(name) == Some(value));
+        // Both are sorted by name, so one pass compares them.
+        let mut pairs = labels.iter_bytes().peekable();
+        shared.retain(|pair| {
+            while pairs.next_if(|it| it.0 < pair.0).is_some() {}
+            pairs.next_if_eq(pair).is_some()
+        });
     }
     first.filter(|name| shared.iter().any(|(it, _)| *it == name.as_bytes()))
 }
 
-/// Sorts alerts by severity, the most severe first, and then by age, the oldest first.
-pub(super) fn worst_first(mut entries: Vec<&Entry>) -> Vec<&Entry> {
-    entries.sort_by_key(|entry| {
-        (
-            rank_of(severity_of(&entry.alert.labels)),
-            entry.alert.starts_at.at,
-            Reverse(entry.fingerprint),
-        )
-    });
-    entries
+/// Returns the `count` most severe alerts, the oldest first among equals.
+pub(super) fn worst<'a>(entries: &[&'a Entry], count: usize) -> Vec<&'a Entry> {
+    let key = |it: &Entry| {
+        (rank_of(severity_of(&it.alert.labels)), it.alert.starts_at.at, Reverse(it.fingerprint))
+    };
+    let mut keyed = Vec::from_iter(entries.iter().map(|it| (key(it), *it)));
+    put_first(&mut keyed, count, |a, b| a.0.cmp(&b.0));
+    keyed.into_iter().take(count).map(|it| it.1).collect()
 }
 
 #[cfg(test)]

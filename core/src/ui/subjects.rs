@@ -9,7 +9,7 @@ use super::{
     formatting::{CHIP_TEXT_MAX, severity_of, short},
     layout::{self, severity_icon},
     paging::PREVIEW_ALERTS_MAX,
-    problems::{shared_labels, worst_first},
+    problems::{shared_labels, worst},
 };
 use crate::{
     alert::Entry,
@@ -38,8 +38,7 @@ pub(super) fn common(shared: &Labels, example: &Labels, grouping: &Labels) -> La
 
 /// Lists the most severe of some alerts. `more` returns the end of an alert's first line.
 pub(super) fn list(cx: Context<'_>, alerts: &[&Entry], more: impl Fn(&Entry) -> Markup) -> Markup {
-    let mut shown = worst_first(alerts.to_vec());
-    shown.truncate(PREVIEW_ALERTS_MAX);
+    let shown = worst(alerts, PREVIEW_ALERTS_MAX);
     let labels = Vec::from_iter(shown.iter().map(|it| &it.alert.labels));
     let all = alerts.iter().map(|it| &it.alert.labels).filter(|_| alerts.len() > 1);
     let shared = shared_labels(all);
