@@ -83,7 +83,8 @@ fn serve(started: Started) -> Result<(), Event> {
     let mailbox: &'static Mailbox = leak(Mailbox::new());
     let web: Option<&'static WebConfig> = started.web.map(|web| leak(web) as _);
     let server: &'static Server = leak(Server {
-        site: Site::with_settings(&settings, &external_url, cores),
+        site: Site::with_settings(&settings, &external_url, cores)
+            .with_manual(campana_manual::FILES),
         mailbox,
         executor,
         compute,

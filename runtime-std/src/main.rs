@@ -63,7 +63,8 @@ fn serve(started: Started) -> Result<(), Event> {
     campana_host::storage::restore_tokens(&mut node, &settings);
 
     let (mailbox, inbox) = Mailbox::new();
-    let site = Site::with_settings(&settings, &external_url, cores);
+    let site =
+        Site::with_settings(&settings, &external_url, cores).with_manual(campana_manual::FILES);
     let server =
         Arc::new(Server::new(site, mailbox.clone(), log, started.web, started.access.clone()));
     let (inner, requests) = Inner::start(&[Path::new(settings.storage_path())])

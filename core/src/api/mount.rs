@@ -16,11 +16,17 @@ pub(super) struct Mount {
     pub(super) route: String,
     /// The path of `--web.external-url`.
     pub(super) external: String,
+    /// The files below `/manual/`: path, media type and content.
+    pub(super) manual: &'static [[&'static str; 3]],
 }
 
 impl Mount {
     pub(super) fn new(url: &ExternalUrl) -> Self {
-        Self { route: url.route_prefix.trim_end_matches('/').into(), external: url.path() }
+        Self {
+            route: url.route_prefix.trim_end_matches('/').into(),
+            external: url.path(),
+            manual: &[],
+        }
     }
 
     /// Returns the decoded path under which the browser that sent `head` reaches `inside`.

@@ -194,7 +194,7 @@ pub(super) fn route<'a>(mount: &Mount, head: &Head<'a>) -> Result<Target<'a>, Re
 /// Returns the prefix that the path of a request is relative to. Links carry the external path, so
 /// that one is served too, for a browser that bypasses the proxy (`kubectl port-forward`).
 pub(super) fn prefix_of<'m>(mount: &'m Mount, head: &Head<'_>) -> &'m str {
-    let Mount { route, external } = mount;
+    let Mount { route, external, .. } = mount;
     if external.is_empty() || external == route {
         return route;
     }
@@ -271,6 +271,15 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
     if head.method == "GET" || head.method == "HEAD" {
         if let Some(asset) = inside.strip_prefix("/assets/").and_then(ui::asset) {
             return Ok(Target::new(Endpoint::Asset(asset), "/assets/*path", Read));
+        }
+        if let Some(path) = inside.strip_prefix("/manual/")
+            && let Some(&[_, content_type, body]) = mount.manual.iter().find(|it| it[0] == path)
+        {
+            return Ok(Target::new(
+                Endpoint::Asset(Asset { content_type, body }),
+                "/assets/*path",
+                Read,
+            ));
         }
         if let Some(page) = Page::find(inside, &[]) {
             let permission = if matches!(page, Page::WhatIf(_)) { Admin } else { Read };

@@ -54,6 +54,14 @@ impl Site {
         }
     }
 
+    /// Serves the manual below `/manual/`. Each file is a path, a media type and the content.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_manual(mut self, files: &'static [[&'static str; 3]]) -> Self {
+        self.mount.manual = files;
+        self
+    }
+
     /// Returns the maximum number of concurrent GET requests.
     pub const fn get_max(&self) -> usize {
         self.get_max

@@ -180,8 +180,7 @@ fn footer(cx: Context<'_>) -> Markup {
             a href=(format!("{}#keys", cx.link("/settings", &[]))) data-keys {
                 "Shortcuts " kbd { "?" }
             }
-            a href="https://prometheus.io/docs/alerting/latest/alertmanager/"
-                rel="noopener noreferrer" target="_blank" { "Alertmanager documentation" }
+            a href=(cx.link("/manual/README.html", &[]) + "#manual") { "Documentation" }
             span { "campana " (cx.about.build.version) }
         }
     }

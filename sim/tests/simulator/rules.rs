@@ -1,4 +1,4 @@
-//! The delivery rules of docs/DELIVERY.md on virtual time, one module per rule.
+//! The delivery rules of docs/reference/delivery.md on virtual time, one module per rule.
 
 mod answers;
 mod cluster;

@@ -1,4 +1,4 @@
-//! The delivery rules of docs/DELIVERY.md on real processes. The simulator checks their details.
+//! The rules of docs/reference/delivery.md on real processes. The simulator checks their details.
 
 use std::{path::Path, thread, time::Duration};
 

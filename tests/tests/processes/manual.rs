@@ -20,6 +20,9 @@ use campana_tests::{
     sink::Sink,
 };
 
+mod served;
+mod timelines;
+
 /// The timeout for an alert to appear in the history on disk.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -100,7 +103,9 @@ fn pages() -> Vec<Page> {
         .filter(|path| path.extension().is_some_and(|ending| ending == "md"))
         .collect();
     paths.sort();
-    paths.extend(["docs/reference/fields.md", "README.md"].map(|path| root.join(path)));
+    let references = ["delivery", "fields", "history", "on-call", "storage", "web-ui"];
+    paths.extend(references.map(|name| root.join(format!("docs/reference/{name}.md"))));
+    paths.push(root.join("README.md"));
     let pages = paths.into_iter().map(|path| Page {
         name: path.file_name().expect("a file").to_string_lossy().into_owned(),
         text: fs::read_to_string(&path).expect("it is text"),

@@ -36,6 +36,7 @@ const ROUTES: &[(&str, &str, &str)] = &[
     ("GET HEAD", "/complete", "read"),
     ("GET HEAD", "/history", "read"),
     ("GET HEAD", "/icon.svg", "read"),
+    ("GET HEAD", "/manual/README.html", "read"),
     ("GET HEAD", "/on-call", "read"),
     ("POST", "/on-call", "override"),
     ("GET HEAD", "/settings", "read"),
