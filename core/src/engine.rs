@@ -82,7 +82,6 @@ use crate::{
     view::{self, ClusterView, View},
 };
 
-pub(crate) use self::resume::state as group_state;
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},
@@ -95,6 +94,7 @@ pub use self::{
     tracing::Served,
     turn::Execute,
 };
+pub(crate) use self::{digest::is_digest, resume::state as group_state};
 #[doc(inline)]
 pub use crate::{
     cli::{Capability, Settings},

@@ -7,6 +7,6 @@ pub(super) const SUMMARY_KEY: &str = "{}/limit:{}";
 pub(super) const PREFIX: &str = "{}/on_failure:";
 
 /// Returns whether a group key is that of a digest.
-pub(super) fn is_digest(group_key: &str) -> bool {
+pub(crate) fn is_digest(group_key: &str) -> bool {
     group_key.starts_with(PREFIX)
 }

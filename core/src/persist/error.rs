@@ -22,7 +22,7 @@ pub(super) enum RecoveryError {
     #[error(
         "{file}: {corruption}. A crash of campana cannot cause this corruption. Restore the file \
          from a backup, or start once with --storage.repair to rename it and recover the readable \
-         records"
+         records. A corrupt checkpoint is lost whole"
     )]
     Corrupt { file: String, corruption: Corruption },
     #[error(

@@ -15,7 +15,7 @@ use crate::{
     cli::Settings,
     cow::Slab,
     decision_log::IntegrationId,
-    engine::{Engine, Input, Output},
+    engine::{Engine, Input, Output, is_digest},
     event::Event,
     group::Group,
     id::{AlertId, CallId, GroupId},
@@ -76,6 +76,8 @@ impl Metered {
     fn take_sent(&mut self) -> Vec<ForecastNotification> {
         let (mut sent, steps) =
             (core::mem::take(&mut self.receivers.told), core::mem::take(&mut self.steps));
+        // A fallback's digest spans groups that the fork lacks, whose alerts would look resolved.
+        sent.retain(|it| !is_digest(&it.group_key));
         for it in sent.iter_mut().filter(|it| it.firing > 0 && !steps.is_empty()) {
             if steps.contains(&(it.at, it.receiver.clone(), it.group_key.clone())) {
                 it.reason = STEP_REASON.into();

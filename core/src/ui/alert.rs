@@ -386,7 +386,9 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
             (_, STEP_REASON) => STEP_REASON,
             _ => "notification",
         };
-        let who = people::paged_by(cx, &Arc::from(&*item.receiver), item.at);
+        // The item is for the receiver's own integrations. The person's channel has another one.
+        let owner = cx.view.config.extensions().schedules.owner(&item.receiver);
+        let who = people::name(owner.map_or(&*item.receiver, |it| it), None);
         let text = match (item.failure(cx.view).is_some(), item.at <= cx.now.max(cx.view.at.wall)) {
             (true, true) => format!("{who}: the {kind} is being retried"),
             (true, false) => format!("{who}: next attempt of the {kind}"),

@@ -158,9 +158,9 @@ events! {
     /// The end of a file was torn, as after a power loss, and was cut off.
     TailDropped { part: Part, file: String, offset: u64, bytes: u64 }
         => Warn, part.as_str(), "Dropped an incomplete record at the end of a file";
-    /// A corrupt file was kept under another name, and its readable records were recovered.
+    /// A corrupt file was kept under another name, and any readable records were recovered.
     FileSetAside { file: String, kept_as as "keptAs": String, err: String }
-        => Warn, "journal", "Renamed a corrupt file and recovered its readable records";
+        => Warn, "journal", "Renamed a corrupt file; its unreadable records are lost, and a checkpoint is lost whole";
     /// Alertmanager's state was imported; its files are unchanged.
     Imported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Imported Alertmanager state; the original file is unchanged";

@@ -59,7 +59,9 @@ impl Labels {
     /// Returns a name's value as bytes, without the cost of a UTF-8 check.
     #[inline]
     pub fn get_bytes(&self, name: &[u8]) -> Option<&[u8]> {
-        self.iter_bytes().find(|(n, _)| *n >= name).filter(|(n, _)| *n == name).map(|(_, v)| v)
+        // The first byte rules out most names without a call of `memcmp`.
+        let is_reached = |n: &[u8]| n.first() >= name.first() && n >= name;
+        self.iter_bytes().find(|(n, _)| is_reached(n)).filter(|(n, _)| *n == name).map(|(_, v)| v)
     }
 
     /// Returns the pairs, sorted by name.

@@ -115,3 +115,15 @@ fn health_counts_only_what_is_still_owed() {
     assert_eq!(waiting(&mut test), Some('0'));
     test.assert_delivered("phone", &[]);
 }
+
+#[test]
+fn a_forecast_does_not_resolve_the_other_alerts_of_the_fallback() {
+    let mut test = failing("group_interval: 5m", "", &[]);
+    ["A/a", "B/a"].into_iter().for_each(|name| test.post(0, name, 0.0, HOUR));
+    test.until(20.0);
+    test.assert_delivered("phone", &[(11, "+A/a +B/a")]);
+    let path = format!("/api/v2/alerts/{}/explain", test.fingerprint("A"));
+    let explanation: serde_json::Value = serde_json::from_str(&test.get(&path)).expect("JSON");
+    let forecast = explanation["forecast"].to_string();
+    assert!(forecast.contains("team") && !forecast.contains("phone"), "{forecast}");
+}

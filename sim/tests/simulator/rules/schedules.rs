@@ -492,3 +492,13 @@ fn a_handoff_message_that_does_not_arrive_makes_its_channel_failing() {
     test.until(320.0);
     assert!(test.get("/api/v2/receivers/health").contains("status undelivered"));
 }
+
+#[test]
+fn the_forecast_names_the_team_channel_and_the_person_once_each() {
+    let mut test = paged(1, &[("- {name: duty}", "- {name: duty, log_configs: [{}]}")]);
+    let path = format!("/alerts/{}", test.fingerprint("A"));
+    let text = visible(&test.get(&path));
+    for line in ["duty: notification, if", "ann: notification, if"] {
+        assert_eq!(text.matches(line).count(), 1, "{line} in {text}");
+    }
+}
