@@ -57,9 +57,10 @@ fn clock(duration: &str) -> String {
 #[test]
 fn each_timeline_has_the_times_of_a_test_that_passes() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+    let directory = campana_tests::tempdir();
     for guide in GUIDES {
         let file = docs.join(format!("timelines/{}.test.yml", guide.to_lowercase()));
-        ctl(campana_tests::tempdir(), &["test", &file.display().to_string()]).success();
+        ctl(&directory, &["test", &file.display().to_string()]).success();
 
         let page = fs::read_to_string(docs.join(format!("{guide}.md"))).expect("the guide exists");
         let tests = fs::read_to_string(file).expect("its tests exist");
