@@ -155,9 +155,18 @@ export const scriptedResponder = {
     const { page, close } = await open(browser, { permissions: ["clipboard-read", "clipboard-write"] });
     const { events } = await get(`${kubernetes}/api/v2/history?kind=resolved&filter=pod="${CRASHED}"`);
     await page.goto(`${kubernetes}/alerts/${events[0].fingerprint}/${Date.parse(events[0].endsAt)}`);
+    // Concurrent tests share the clipboard, so this one records what its own page writes to it.
+    const written = await page.evaluateHandle(() => {
+      const [write, record] = [navigator.clipboard.writeText.bind(navigator.clipboard), { text: "" }];
+      navigator.clipboard.writeText = async (text) => {
+        await write(text);
+        record.text = text;
+      };
+      return record;
+    });
     await page.getByRole("button", { name: "Copy" }).click();
     await see(page, "Copied as Markdown.");
-    const copied = await page.evaluate(() => navigator.clipboard.readText());
+    const copied = await written.evaluate((record) => record.text);
     assert.ok(copied.startsWith(`## KubeContainerOOMKilled ${CRASHED} `), copied);
     assert.match(copied, /^- \d{4}-\d\d-\d\d [\d:]{8} UTC: \*\*Acknowledged by ann\*\*: “Raising the \\\*limit\\\*”$/m);
     assert.ok(copied.endsWith(`<${page.url()}>\n`), copied);
