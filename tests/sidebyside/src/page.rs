@@ -10,6 +10,9 @@ an idle machine, and Alertmanager from `.ci/setup`.
 
     cargo build --profile dist --workspace && target/dist/sidebyside
 
+To measure statically linked binaries, set `CAMPANA_BIN` to the `bin` directory of an
+[archive](INSTALL.md).
+
 Unless stated otherwise, the servers take turns, and a value is the median of three rounds;
 [benchmarks.json](benchmarks.json) has every round. Small differences are noise. Memory is the
 resident set size. Alerts have ten labels and two 100-byte annotations.
