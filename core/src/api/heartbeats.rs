@@ -10,7 +10,7 @@ use super::{
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
-    on_call::HeartbeatStatus,
+    on_call::{HeartbeatStatus, job_result::is_failure},
     request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
     ui::write_set,
@@ -21,7 +21,9 @@ use crate::{
 /// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels. Only the
 /// engine can tell an expected label from a result, such as `state=1`.
 pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, Response> {
-    let query = parse_query(head.raw_query().unwrap_or_default());
+    let mut query = parse_query(head.raw_query().unwrap_or_default());
+    // A label keeps the last value of a repeated name, which must not hide a failure.
+    query.sort_by_key(|(name, value)| is_failure(name, value));
     let has_failed = reports_failure(body) || query.iter().any(|it| is_kuma_down(&it.0, &it.1));
     let labels = Labels::from_pairs(query);
     let (name, status) = path.split_once('/').unwrap_or((path, "0"));

@@ -30,6 +30,10 @@ fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
             ("job/0?success=false", &[], "200", "missing"),
             ("job?success=1", &[], "200", "up"),
             ("job?exit_code=2", &[], "200", "missing"),
+            ("job?status=up&status=up", &[], "200", "up"),
+            ("job?status=down&status=up", &[], "200", "missing"),
+            ("job", &["-dstatus=up&status=up"], "200", "up"),
+            ("job", &["-dstatus=down&status=up"], "200", "missing"),
         ],
     );
 }
