@@ -9,7 +9,6 @@
 mod access;
 mod boot;
 mod context;
-mod digest;
 mod dispatcher;
 mod effects;
 mod exchange;
@@ -82,6 +81,7 @@ use crate::{
     view::{self, ClusterView, View},
 };
 
+pub(crate) use self::resume::state as group_state;
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},
@@ -94,7 +94,6 @@ pub use self::{
     tracing::Served,
     turn::Execute,
 };
-pub(crate) use self::{digest::is_digest, resume::state as group_state};
 #[doc(inline)]
 pub use crate::{
     cli::{Capability, Settings},

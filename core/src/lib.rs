@@ -112,6 +112,7 @@ pub mod config;
 pub mod decision_log;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod delivery;
+mod digest_key;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod group;
 #[cfg_attr(not(clippy), doc(hidden))]

@@ -50,7 +50,6 @@ pub(super) use self::{
 };
 use super::{
     context::Context,
-    digest::is_digest,
     notification_log::{Accepted, Cause, NotificationLog, integration_data, is_same_integration},
     submission::Submission,
 };
@@ -63,6 +62,7 @@ use crate::{
         Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
         Plan, Progress, state::FLUSH_TIME_MIN,
     },
+    digest_key::is_digest,
     health::Checked,
     history::{audit::AuditRecord, detail::IgnoredReply},
     id::{CallId, DeliveryId, GroupId, WorkId},

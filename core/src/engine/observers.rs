@@ -18,7 +18,6 @@ use core::time::Duration;
 use self::what_if::WhatIfs;
 use super::{
     Output, PartResult,
-    digest::is_digest,
     effects::Effects,
     history::History,
     naming::{integration_id, integration_id_of, integration_name},
@@ -34,6 +33,7 @@ use crate::{
     config::{self, Config},
     decision_log::{DecisionKind, DecisionLog, Note, Record},
     delivery::{Deliveries, DeliveryPurpose, End, Finished},
+    digest_key::is_digest,
     event::{Event, Level, Part, SilenceChange},
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},

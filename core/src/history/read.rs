@@ -26,6 +26,7 @@ use super::{
     query::HistoryFilter,
 };
 use crate::{
+    digest_key::failed_receiver,
     hash::xxh64,
     label::{Labels, LabelsBuilder},
     map::Map,
@@ -342,6 +343,12 @@ impl RecordedHistory {
     /// Returns the person or the duty behind a notification, if one is recorded.
     pub fn duty(&self, notification: &NotificationRecord) -> Option<&Duty> {
         self.duties.0.get(notification.duty? as usize)
+    }
+
+    /// Returns the receiver that had failed, if a notification went to its fallback receiver.
+    #[doc(hidden)]
+    pub fn failed_receiver(&self, notification: &NotificationRecord) -> Option<String> {
+        failed_receiver(&self.text(notification.group_key)).map(String::from)
     }
 
     /// Returns the receiver of a notification, and the `on_call` receiver that selected it.

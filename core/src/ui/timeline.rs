@@ -243,7 +243,10 @@ impl Records<'_> {
         }
         let takeover = duty.and_then(|it| people::takeover(it, started_at, self.clock));
         let step = (reason == ESCALATION_REASON).then(|| ESCALATION_REASON.to_owned());
-        let reasons = Vec::from_iter(step.into_iter().chain(takeover).filter(|_| !has_ended));
+        let failed = history.failed_receiver(sent);
+        let fallback = failed.map(|it| format!("fallback for {}", short(&it, 60)));
+        let reasons = [fallback, step, takeover].into_iter().flatten();
+        let reasons = Vec::from_iter(reasons.filter(|_| !has_ended));
         if !reasons.is_empty() {
             more += &format!(": {}", reasons.join(", "));
         }

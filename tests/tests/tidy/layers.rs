@@ -26,6 +26,7 @@ const LAYERS: [&[&str]; 11] = [
         "yaml",
         "schema",
         "nflog",
+        "digest_key",
         "alert",
         "silence",
         "inhibit",

@@ -15,10 +15,8 @@ use super::{Cause, Change, NotificationLog};
 use crate::{
     alert,
     config::{Config, Receiver},
-    engine::{
-        digest::{PREFIX, is_digest},
-        state::StateRef,
-    },
+    digest_key::{PREFIX, is_digest},
+    engine::state::StateRef,
     id::{AlertId, GroupId, RouteId},
     map::Map,
     nflog::{

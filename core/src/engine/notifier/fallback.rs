@@ -12,6 +12,7 @@ use core::time::Duration;
 
 use crate::{
     config::Receiver,
+    digest_key::digest_labels,
     engine::{context::Context, dispatcher},
     id::AlertId,
     label::Labels,
@@ -66,10 +67,6 @@ fn flush_by(timers: &mut Timers<usize>, digest: usize, due: Instant) {
     if timers.get(digest).is_none_or(|at| due < at) {
         timers.set(digest, due);
     }
-}
-
-fn labels_of(receiver: &str) -> Labels {
-    Labels::from_pairs([("undelivered", format!("{receiver} was not reached"))])
 }
 
 impl Digest {
@@ -187,7 +184,7 @@ impl Fallbacks {
                 format!("{name} was failing temporarily, so you were notified instead")
             }
         };
-        let labels = labels_of(name);
+        let labels = digest_labels(name);
         let mark = |copy: &NotificationAlert| {
             let mut copy = copy.clone();
             let alert = &mut copy.alert;

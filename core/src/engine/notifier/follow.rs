@@ -22,9 +22,9 @@ use crate::{
     alert::firing::{self, POST_SPREAD, Status},
     config::Config,
     delivery::{DeliveryPurpose, Ids, Plan, SentMessage},
+    digest_key::SUMMARY_KEY,
     engine::{
         context::Context,
-        digest::SUMMARY_KEY,
         notification_log::{group_key, is_same_integration},
     },
     hash::{Fingerprint, xxh64, xxh64_seeded},

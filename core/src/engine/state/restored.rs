@@ -9,7 +9,8 @@ use super::{Downtime, NewStart, State, StateRef};
 use crate::{
     alert::{Alert, AtStop, Entry, Mark, firing},
     config::Config,
-    engine::{digest::is_digest, notification_log::NotificationLog},
+    digest_key::is_digest,
+    engine::notification_log::NotificationLog,
     id::AlertId,
     map::Map,
     persist::{GroupMark, GroupState, LastRun},

@@ -222,6 +222,8 @@ impl Timeline<'_> {
             text.extend(duty.selected_by.iter().map(|it| format!(", selected by {it}")));
             text.extend(duty.override_by.iter().map(|it| format!(", override by {it}")));
         }
+        let failed = history.failed_receiver(notification);
+        text.extend(failed.map(|it| format!(", fallback for {it}")));
         if !notification.error.is_empty() {
             ("FAILED", format!("{text}: {}", history.text(notification.error)))
         } else if notification.is_by_peer() {

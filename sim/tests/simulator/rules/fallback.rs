@@ -2,7 +2,7 @@
 
 use campana_sim::Behaviour;
 
-use super::{HOUR, Test, config, responds};
+use super::{HOUR, Test, config, responder::visible, responds};
 
 const FALLBACK: &str = "  on_failure: {receiver: phone, after: 10s}
 - {name: phone, webhook_configs: [{url: 'http://phone/'}]}
@@ -126,4 +126,17 @@ fn a_forecast_does_not_resolve_the_other_alerts_of_the_fallback() {
     let explanation: serde_json::Value = serde_json::from_str(&test.get(&path)).expect("JSON");
     let forecast = explanation["forecast"].to_string();
     assert!(forecast.contains("team") && !forecast.contains("phone"), "{forecast}");
+}
+
+#[test]
+fn the_timeline_says_why_the_fallback_was_notified_after_the_receiver_has_recovered() {
+    let mut test = failing("group_interval: 30s", "", &[]);
+    test.post(0, "A/a", 0.0, HOUR);
+    test.until(20.0);
+    test.set("pager", Behaviour::responds(200));
+    test.until(600.0);
+    let path = format!("/alerts/{}", test.fingerprint("A"));
+    let text = visible(&test.page(0, &path));
+    assert!(text.contains("phone was notified: fallback for team"), "{text}");
+    assert_eq!(text.matches("fallback for").count(), 1, "{text}");
 }

@@ -56,7 +56,7 @@ fn an_alert_that_is_renewed_without_a_start_fires_once() {
 }
 
 #[test]
-fn a_fallback_notification_does_not_change_the_alert() {
+fn a_fallback_notification_names_the_failed_receiver_and_does_not_change_the_alert() {
     let config = format!(
         "route: {{receiver: a}}
 receivers:
@@ -66,7 +66,8 @@ receivers:
     let mut recording = Recording::begin_with(&config, 900, |config| config);
     recording.fire(&[("alertname", "A")]).at(900);
     let lines = events(recording.stop().path(), &["A"]);
-    assert!(lines.iter().any(|line| line.starts_with("delivered b log[0]")), "{lines:#?}");
+    let delivered = "delivered b log[0]: firing A, fallback for a (first notification)";
+    assert!(lines.iter().any(|line| line == delivered), "{lines:#?}");
     assert!(!lines.iter().any(|line| line.starts_with("updated")), "{lines:#?}");
 }
 

@@ -13,9 +13,9 @@ use crate::{
         firing::{self, POST_SPREAD},
     },
     config::Receiver,
+    digest_key::is_digest,
     engine::{
         context::Context,
-        digest::is_digest,
         notifier::{draft::OWED_GRACE, due, peer_log::has_outlasted},
     },
     nflog::{Key, Pending, hashes::has},

@@ -2,18 +2,17 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
-    format,
     sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
 
-use super::{CHECK_INTERVAL, Digest, labels_of, overdue::Overdue};
+use super::{CHECK_INTERVAL, Digest, overdue::Overdue};
 use crate::{
     config::{Config, Receiver},
+    digest_key::{digest_key, digest_labels},
     engine::{
         context::Context,
-        digest::PREFIX,
         notification_log::Cause,
         notifier::{Notifier, retention::is_past_retention},
         submission::{NO_FLUSH, Submission, hashes},
@@ -49,7 +48,7 @@ impl Notifier {
                 failed: failed.clone(),
                 channels: schedules.reach([&*on_failure.receiver]),
                 watched: schedules.reach([&**failed]),
-                group_key: format!("{PREFIX}{}", labels_of(failed)).into(),
+                group_key: digest_key(failed).into(),
                 receiver: on_failure.receiver.clone(),
                 after: on_failure.after,
                 quiet_until: now,
@@ -124,7 +123,7 @@ impl Notifier {
             notification: Arc::new(Notification {
                 receiver: receiver.name.clone(),
                 group_key: group_key.clone(),
-                group_labels: labels_of(failed),
+                group_labels: digest_labels(failed),
                 route_labels: Labels::empty(),
                 alerts,
                 external_url: self.external_url.clone(),

@@ -4,7 +4,7 @@ use alloc::{collections::BTreeMap, vec::Vec};
 
 use crate::{
     delivery::Plan,
-    engine::digest::SUMMARY_KEY,
+    digest_key::SUMMARY_KEY,
     label::Labels,
     nflog::{Reason, hashes::sorted},
     notify::{News, NewsKind, Notification, NotificationAlert},

@@ -1,0 +1,32 @@
+//! The group keys of the digests that fallback receivers get, and of summaries.
+
+use alloc::{format, string::String};
+
+use crate::label::Labels;
+
+/// The group key of the summaries of notifications above a limit. No route has such a key.
+pub(crate) const SUMMARY_KEY: &str = "{}/limit:{}";
+
+/// The prefix of the group keys of digests. No route has such a key.
+pub(crate) const PREFIX: &str = "{}/on_failure:";
+
+/// Returns whether a group key is that of a digest.
+pub(crate) fn is_digest(group_key: &str) -> bool {
+    group_key.starts_with(PREFIX)
+}
+
+/// Returns the group labels of the digest for a failed receiver.
+pub(crate) fn digest_labels(failed: &str) -> Labels {
+    Labels::from_pairs([("undelivered", format!("{failed} was not reached"))])
+}
+
+/// Returns the group key of the digest for a failed receiver.
+pub(crate) fn digest_key(failed: &str) -> String {
+    format!("{PREFIX}{}", digest_labels(failed))
+}
+
+/// Returns the failed receiver of a digest's group key, with special characters still escaped.
+pub(crate) fn failed_receiver(group_key: &str) -> Option<&str> {
+    let labels = group_key.strip_prefix(PREFIX)?;
+    labels.strip_prefix("{undelivered=\"")?.strip_suffix(" was not reached\"}")
+}
