@@ -10,6 +10,14 @@ const row = (page, name) => page.locator(`li.row:has(.name bdi:text-is("${name}"
 const names = (page) => page.locator("li.row .name").allInnerTexts();
 const tab = (page, name) => text(page, `#tabs a:has-text("${name}") b`);
 
+// A refresh keeps the rows while one has the focus. Otherwise, on a busy machine, it can replace the row during every
+// attempt to scroll it clear of the navigation bar.
+async function expandWhileRefreshing(page, name) {
+  const summary = row(page, name).locator("summary");
+  await summary.focus();
+  await summary.click();
+}
+
 export const flows = {
   "a problem row shows its summary, age and notified receivers": async ({ browser, url }) => {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
@@ -34,7 +42,7 @@ export const flows = {
     await disk.locator(".to.bad:has-text('database')").waitFor();
     assert.match(await disk.locator(".age b").innerText(), /^4\dm$/);
     assert.equal(await disk.locator("svg.sev").getAttribute("aria-label"), "critical");
-    await row(page, "LinkFlapping").locator("summary").click();
+    await expandWhileRefreshing(page, "LinkFlapping");
     for (const host of ["sw-1", "sw-2", "sw-3"])
       await row(page, "LinkFlapping").locator(`[data-alert] a:has-text("${host}")`).waitFor();
     await inspect(page);
@@ -294,7 +302,7 @@ export const flows = {
     const [title, sign] = [await page.title(), await page.getAttribute("link[rel=icon]", "href")];
     assert.match(title, /^\(\d+\) Alerts · campana$/);
     assert.match(sign, /icon\.svg\?count=\d+$/);
-    await row(page, "LinkFlapping").locator("summary").click();
+    await expandWhileRefreshing(page, "LinkFlapping");
     const labels = { alertname: "AAA", severity: "critical", fresh: name };
     await postAlerts(url, [{ labels, annotations: { summary: "Fresh from the oven" } }]);
     await page.locator(".news button:text-is('1 new problem')").waitFor();

@@ -70,9 +70,10 @@ export async function seedKubernetes(url) {
   const all = RULES.flatMap(([name, severity, count, summary, labels], rule) =>
     Array.from({ length: count }, (_, i) => kubernetesAlert(name, severity, summary, labels(i), 3 + 7 * rule + i)),
   );
-  const crashes = [CRASHED, "orders-5d8f7c9b4-z9m7w"].map((pod) => {
+  // History lists the newest firing first.
+  const crashes = [CRASHED, "orders-5d8f7c9b4-z9m7w"].map((pod, i) => {
     const labels = { ...STATE_METRICS, namespace: "checkout", pod, container: "orders", reason: "OOMKilled" };
-    return kubernetesAlert("KubeContainerOOMKilled", "critical", "Container ran out of memory.", labels, 40);
+    return kubernetesAlert("KubeContainerOOMKilled", "critical", "Container ran out of memory.", labels, 40 + i);
   });
   await postAlerts(url, [...all, ...crashes]);
   await post(url, "/api/v2/overrides", { schedule: "shop", person: "ann", createdBy: "hal", duration: "12h" });
