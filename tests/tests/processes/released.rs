@@ -17,6 +17,7 @@ campana_tests::on_both! {
     data_of_released_versions_loads_completely,
     released_on_call_records_load_completely,
     released_overrides_load_completely,
+    released_deltas_load_completely,
 }
 
 /// How long to wait for unexpected notifications from restored groups.
@@ -60,7 +61,7 @@ fn get(program: &Program, name: &str) -> Value {
 fn data_of_released_versions_loads_completely(executable: &Path) {
     for end in ["clean", "crashed"] {
         let sample = format!("{end}.tar.gz");
-        for release in releases_with(&sample, 4) {
+        for release in releases_with(&sample, 5) {
             open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
         }
     }
@@ -68,25 +69,28 @@ fn data_of_released_versions_loads_completely(executable: &Path) {
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    releases_with("sample.campana", 3).iter().for_each(|release| export(release));
+    for release in releases_with("sample.campana", 4) {
+        let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
+        assert_exports(&release, "--history=sample.campana", &expected);
+    }
 }
 
-fn export(release: &Path) {
-    let mut command = Ctl::new(release).command(&["history", "export", "--history=sample.campana"]);
+fn events(lines: &[u8]) -> Value {
+    let values = serde_json::Deserializer::from_slice(lines).into_iter::<Value>();
+    values.map(|value| value.expect("JSON")).collect()
+}
+
+fn assert_exports(directory: &Path, source: &str, expected: &Value) {
+    let mut command = Ctl::new(directory).command(&["history", "export", source]);
     command.env_clear().args(["--since=2026-01-01T00:00:00Z", "--until=2027-01-01T00:00:00Z"]);
-    let events = |text: &[u8]| -> Value {
-        let values = serde_json::Deserializer::from_slice(text).into_iter::<Value>();
-        values.map(|value| value.expect("JSON")).collect()
-    };
-    let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
     let exported = events(Output::of(&mut command).success().as_bytes());
-    assert!(holds(&exported, &expected), "{exported:#}");
+    assert!(holds(&exported, expected), "{exported:#}");
 }
 
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
     let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/api"));
-    for release in releases_with("openapi.yaml", 1) {
+    for release in releases_with("openapi.yaml", 2) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
         assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
@@ -118,7 +122,7 @@ const WITH_EXTENSIONS: [&str; 2] =
     ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
 
 fn released_on_call_records_load_completely(executable: &Path) {
-    for release in releases_with("on-call.tar.gz", 2) {
+    for release in releases_with("on-call.tar.gz", 3) {
         let sample = release.join("on-call.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("on-call.json"));
@@ -132,7 +136,7 @@ fn released_on_call_records_load_completely(executable: &Path) {
 
 /// The sample has an override, an alert that has paged its person, and a failed heartbeat.
 fn released_overrides_load_completely(executable: &Path) {
-    for release in releases_with("schedules.tar.gz", 1) {
+    for release in releases_with("schedules.tar.gz", 2) {
         let sample = release.join("schedules.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("schedules.json"));
@@ -148,11 +152,32 @@ fn released_overrides_load_completely(executable: &Path) {
     }
 }
 
-fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
+/// The sample has changed annotations and configurations, and an alert that was escalated by hand.
+fn released_deltas_load_completely(executable: &Path) {
+    for release in releases_with("deltas.tar.gz", 1) {
+        let sample = release.join("deltas.tar.gz");
+        let recorded = read_json(&release.join("deltas.json"));
+        assert_exports(unpack(&sample).path(), "--history=data", &recorded["history"]);
+        let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
+        assert_nothing_is_sent(&program, &sample);
+        let alerts = get(&program, "alerts");
+        let texts = alerts.as_array().expect("a list").iter().map(|it| {
+            (it["fingerprint"].as_str().expect("a string"), it["annotations"]["text"].clone())
+        });
+        assert_eq!(Value::from_iter(texts), recorded["alerts"]);
+    }
+}
+
+fn unpack(sample: &Path) -> tempfile::TempDir {
     let directory = campana_tests::tempdir();
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
     assert!(unpack.status().expect("there is tar").success());
+    directory
+}
+
+fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
+    let directory = unpack(sample);
     let launcher = Launcher::new(executable, &directory).flags(flags);
     (launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start(), directory)
 }
@@ -174,7 +199,7 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
-    let released: String = releases_with("metrics", 3).iter().map(read).collect();
+    let released: String = releases_with("metrics", 4).iter().map(read).collect();
     for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
