@@ -255,6 +255,13 @@ impl Config {
         self.limits.get(receiver).copied()
     }
 
+    /// Returns whether the notifications of a log key are calls that take turns.
+    pub(crate) fn queues_calls(&self, key: &nflog::Key) -> bool {
+        let follower =
+            self.limit(&key.receiver).and_then(|_| self.integration(key)?.kind.follower());
+        follower.is_some_and(|it| !it.called_numbers().is_empty())
+    }
+
     /// Returns the integration of a log key.
     pub(crate) fn integration(&self, key: &nflog::Key) -> Option<&Arc<Integration>> {
         let mut all = self.receiver(&key.receiver)?.integrations.iter();

@@ -4,6 +4,7 @@
 //! `campana-core`.
 
 mod answers;
+mod calls;
 mod comparison;
 mod deadline;
 mod delivery;
@@ -16,6 +17,7 @@ mod group_status;
 mod group_wait;
 mod heartbeats;
 mod limit;
+mod manual;
 mod memory;
 mod muting;
 mod operation;
@@ -26,8 +28,9 @@ mod withdrawal;
 pub use self::findings::{Allowance, Findings, Violation};
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 16] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 18] = [
     answers::check,
+    calls::check,
     comparison::check,
     delivery::check,
     duplicates::check,
@@ -38,6 +41,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 16] = [
     group_wait::check,
     heartbeats::check,
     limit::check,
+    manual::check,
     memory::check,
     muting::check,
     receipts::check,

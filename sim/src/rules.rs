@@ -63,14 +63,14 @@ pub const RELEASE_TIME: f64 = 10.0;
 /// Rule 11: the minimum time between two summaries.
 pub const SUMMARY_INTERVAL: f64 = 60.0;
 
-/// Rule 11: the longest time that a notification waits for other calls to its phone.
-pub const CALL_WAIT_MAX: f64 = 300.0;
-
-/// Rule 11: how long a call counts as in progress without a receipt.
+/// Rule 11: how long a call counts as in progress after the last evidence of that.
 pub const CALL_TIME_MAX: f64 = 90.0;
 
 /// How long a simulated call lasts.
 pub const CALL_LENGTH: f64 = 20.0;
+
+/// How long a simulated call rings if nobody answers.
+pub const RINGING_TIME: f64 = 60.0;
 
 /// How long the acknowledgement of a reply lasts.
 pub const ACKNOWLEDGEMENT_DURATION: f64 = 8.0 * 3600.0;

@@ -166,7 +166,7 @@ impl Target {
                     | "Headline" | "IsNew" | "IsRecovery" | "IsSummary" | "LeadingAlerts"
                     | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
                     | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
-                    | "UnchangedAlerts" => None,
+                    | "UnchangedAlerts" | "EscalatedBy" | "EscalationComment" => None,
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };

@@ -2,11 +2,12 @@
 //! ticks when a silence or a maintenance window ends, or the configuration changes.
 
 mod peer_expiries;
+pub(super) mod retries;
 mod window_ends;
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
-use self::{peer_expiries::PeerExpiries, window_ends::WindowEnds};
+use self::{peer_expiries::PeerExpiries, retries::Retries, window_ends::WindowEnds};
 use core::time::Duration;
 
 use super::{
@@ -18,6 +19,7 @@ use super::{
 use crate::{
     alert::{self, Mark, firing::End},
     config::{Config, Receiver},
+    digest_key::is_digest,
     event::Event,
     group::{FlushInProgress, Group},
     id::{AlertId, GroupId},
@@ -39,6 +41,7 @@ pub(super) struct Dispatcher {
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
     window_ends: WindowEnds,
     peer_expiries: PeerExpiries,
+    pub(super) retries: Retries,
 }
 
 /// Runs the alerts of a group through the muting stages, and stores nothing. A check between two
@@ -128,6 +131,7 @@ impl Dispatcher {
             silence_ends: BTreeSet::new(),
             window_ends: WindowEnds::default(),
             peer_expiries: PeerExpiries::default(),
+            retries: Retries::default(),
         }
     }
 
@@ -275,7 +279,8 @@ impl Dispatcher {
 
     /// Returns when the next silence expires, or a maintenance window starts or ends.
     pub(super) fn deadline(&self, now: Now) -> Option<Deadline> {
-        let delayed = self.peer_expiries.next_at().map(|at| Deadline { at, reason: Reason::Group });
+        let delayed = earliest_of([self.peer_expiries.next_at(), self.retries.next_at()]);
+        let delayed = delayed.map(|at| Deadline { at, reason: Reason::Group });
         earliest_of([delayed, self.window_ends.deadline(now), self.silence_deadline(now)])
     }
 
@@ -352,6 +357,10 @@ impl Dispatcher {
                 .retain(|(end, id)| table.get(&id.0).is_some_and(|it| it.ends_at == *end));
         }
         self.peer_expiries.sweep(|id| table.get(&id.0).is_some());
+        self.retries.sweep(|key| {
+            state.config().integration(key).is_some()
+                && (state.groups().has_key(&key.group_key) || is_digest(&key.group_key))
+        });
     }
 
     /// Applies a reload.

@@ -2,6 +2,8 @@
 //! receivers, and from there to the notification log, the journal and the peers. Silences and the
 //! records of peers join this path.
 
+mod retries;
+
 use alloc::{
     boxed::Box,
     collections::BTreeMap,
@@ -358,6 +360,9 @@ impl Engine {
             };
             self.flush(now, id, tick);
         }
+        if self.dispatcher.retries.next_at().is_some_and(|at| at <= now.instant) {
+            self.retry_due(now);
+        }
     }
 
     fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
@@ -524,6 +529,8 @@ impl Engine {
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
             Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
+            Report::Retry(key) => self.retry(now, key),
+            Report::TestFinished(it) => self.retry_refused(now, &it),
             Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
             Report::Undelivered(it) => self.report(now, &Observation::Undelivered(&it)),
             Report::Audited(it) => self.report(now, &Observation::Audited(&it)),
@@ -570,6 +577,9 @@ impl Engine {
         ) {
             let Parts { cx, notifier, .. } = self.parts(now);
             notifier.on_record(&cx, changed);
+        }
+        if changed.old.is_some() || matches!(changed.id, record::Id::AcknowledgedFiring(..)) {
+            self.resume_calls(now, &changed.id);
         }
         self.report(now, &Observation::RecordChanged(changed, (&key, &entry)));
         if changed.is_shared {
@@ -632,7 +642,7 @@ impl Engine {
             }
         }
         self.report(now, &Observation::Finished(finished));
-
+        self.retry_refused(now, finished);
         self.end_delivery(now, plan.flight, finished.failure());
     }
 
@@ -728,6 +738,7 @@ impl Engine {
         }
         while let Some(expired) = self.on_call.pop_expired(now.wall, &self.records) {
             self.report(now, &Observation::AcknowledgementEnded(&expired));
+            self.resume_calls(now, &record::Id::Acknowledgement(expired.id.clone()));
         }
     }
 

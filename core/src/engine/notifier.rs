@@ -102,6 +102,9 @@ pub(super) enum Report {
     ReplyIgnored(Box<IgnoredReply>),
     /// A step of an escalation was delivered.
     Escalated(Key),
+    /// Submit the notification of a key again.
+    Retry(Key),
+    TestFinished(Box<Finished>),
     /// Gossip a lease.
     GossipLease(Box<LeaseMessage>),
     /// The receiver test of a call has ended.
@@ -269,6 +272,11 @@ impl Notifier {
         ids.into_iter().for_each(|id| self.deliveries.decide_now(id));
     }
 
+    /// Flushes the digest of a key at once, if it is one.
+    pub(super) fn hasten_digest(&mut self, now: Instant, key: &Key) {
+        self.fallbacks.hasten(now, key);
+    }
+
     /// Ends the wait for the state of the peers.
     pub(super) fn settle(&mut self, now: Instant) {
         self.ready_at = Some(now);
@@ -419,6 +427,7 @@ impl Notifier {
                     let (now, deliveries) = (cx.state.now, &mut self.deliveries);
                     let call = self.tests.on_finished(now, &it, self.is_stopping, deliveries);
                     call.into_iter().for_each(|call| self.report_test(call));
+                    return Some(Report::TestFinished(it));
                 }
                 Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, *sent),
                 Some(Progress::Polled(id, polled)) => self.on_polled(cx, ids, id, *polled),
@@ -562,8 +571,8 @@ impl Notifier {
         self.failed
             .retain(|key, _| cx.state.groups.has_key(&key.group_key) || is_digest(&key.group_key));
         for id in self.deliveries.ids().filter(|id| self.is_own(*id)).collect::<Vec<_>>() {
-            let Some(plan) = self.deliveries.plan(id) else { continue };
-            let Some(receiver) = config.receiver(&plan.log_key.receiver) else { continue };
+            let is_configured = |it: &&Plan| config.receiver(&it.log_key.receiver).is_some();
+            let Some(plan) = self.deliveries.plan(id).filter(is_configured) else { continue };
             let (mut key, old) = (plan.log_key.clone(), plan.integration.clone());
             // The reload may have given the ID of a removed group to another one.
             let group =
@@ -581,10 +590,7 @@ impl Notifier {
                 self.open.insert(moved.clone(), open);
                 key = moved;
             }
-            let new = receiver
-                .integrations
-                .iter()
-                .find(|it| (it.name, it.index) == (old.name, old.index));
+            let new = config.integration(&key);
             if self.limits.is_summary(id) {
                 // Its members continue under the new configuration.
                 let is_obsolete =

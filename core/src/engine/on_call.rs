@@ -141,7 +141,7 @@ impl OnCall {
                 }
             }
             (_, _, Content::ManualEscalation(new)) => {
-                let hashes = Vec::from_iter(new.leads.iter().map(|it| it.0));
+                let hashes = Vec::from_iter(new.moves.iter().map(|it| it.0));
                 self.escalator.recheck_alerts(now.instant, &hashes);
             }
             (_, _, Content::Override(_)) => self.escalator.recheck(now.instant, config),

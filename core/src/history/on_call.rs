@@ -351,7 +351,7 @@ impl RecordedHistory {
             let Content::ManualEscalation(it) = decode(key, entry)? else { return None };
             let by_hash = by_hash.get_or_insert_with(|| self.selected_by_hash(query));
             let alerts =
-                Vec::from_iter(it.leads.iter().filter_map(|it| by_hash.get(&it.0).copied()));
+                Vec::from_iter(it.moves.iter().filter_map(|it| by_hash.get(&it.0).copied()));
             let has_words = |text: &Arc<str>| contains_words(text, &query.words);
             let is_selected = !alerts.is_empty()
                 || !query.is_about_some() && (has_words(&it.comment) || has_words(&it.created_by));

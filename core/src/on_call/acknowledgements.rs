@@ -114,12 +114,20 @@ impl Acknowledgements {
 
     /// Returns when the last acknowledgement of an alert ends or has ended. A new firing ends one.
     pub(crate) fn last_end(&self, hash: u64, now: Timestamp) -> Option<Timestamp> {
-        let end = |it: &Arc<Acknowledgement>| {
+        self.periods(hash, now).map(|it| it.1).max()
+    }
+
+    /// Returns the start and the end of each acknowledgement of an alert.
+    pub(super) fn periods(
+        &self,
+        hash: u64,
+        now: Timestamp,
+    ) -> impl Iterator<Item = (Timestamp, Timestamp)> {
+        self.naming(hash).map(move |it| {
             let ended_at = self.resolved_at(it, hash);
             // A faster clock of a peer or a sender must not prolong an acknowledgement.
-            ended_at.map_or(it.ends_at, |at| at.min(now).min(it.ends_at))
-        };
-        self.naming(hash).map(end).max()
+            (it.starts_at, ended_at.map_or(it.ends_at, |at| at.min(now).min(it.ends_at)))
+        })
     }
 
     pub(super) fn naming(&self, hash: u64) -> impl Iterator<Item = &Arc<Acknowledgement>> {

@@ -4,10 +4,14 @@
 //! start and the end of the firing. It adopts a mute only from a time in which it did not run: a
 //! mute that only the peer sees must not delay its steps.
 
+mod by_hand;
+
 use alloc::{sync::Arc, vec::Vec};
 use core::{cmp::Reverse, ops::Range, time::Duration};
 
-use super::{Duty, OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep};
+use super::{
+    Duty, Escalation, OnCallStore, Roster, Schedules, StepTable, settings::EscalationStep,
+};
 use crate::{
     alert::{
         Alert,
@@ -46,6 +50,17 @@ pub(crate) struct GroupStart {
     /// The alert's own start at that time. A mute, an acknowledgement or a new firing gives it a
     /// later one, which makes this obsolete.
     pub(crate) own: Timestamp,
+    /// The manual escalation that it has taken over with the start.
+    pub(crate) moved: Option<MovedStart>,
+}
+
+/// The start of a count less its lead. Unlike leads, these do not add up when alerts that have
+/// different starts pass them back and forth.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct MovedStart {
+    pub(crate) to: Timestamp,
+    /// The hash of the alert that was escalated.
+    pub(crate) alert: u64,
 }
 
 impl Count {
@@ -63,6 +78,27 @@ impl Count {
     /// Returns the start for `per: group`, given the alert's `own`.
     pub(crate) fn group_start(self, own: Timestamp) -> Timestamp {
         self.group.filter(|it| it.own >= own).map_or(own, |it| it.since.min(own))
+    }
+
+    /// Returns the manual escalation that the alert has taken over since its `own` start.
+    pub(crate) fn inherited(self, own: Timestamp) -> Option<MovedStart> {
+        self.group.filter(|it| it.own >= own)?.moved
+    }
+
+    /// Returns the start for an escalation, and the *origin* from which its steps count: that
+    /// start after the alert's own `lead` or an inherited escalation.
+    #[inline]
+    fn start_and_origin(
+        self,
+        of: &Escalation,
+        own: Timestamp,
+        lead: Duration,
+    ) -> (Timestamp, Timestamp) {
+        if !of.is_per_group {
+            return (own, own - lead);
+        }
+        let since = self.group_start(own);
+        (since, self.inherited(own).map_or(since - lead, |it| it.to.min(since - lead)))
     }
 
     /// Returns the count after some evidence, if that changes it.
@@ -114,7 +150,7 @@ impl Count {
             own.not_before = own.not_before.max(other.not_before);
             own.ended_since = own.ended_since.max(other.ended_since);
             own.group = core::cmp::max_by_key(own.group, other.group, |it| {
-                it.map(|it| (it.own, Reverse(it.since)))
+                it.map(|it| (it.own, Reverse(it.since), it.moved.map(Reverse)))
             });
         }
         own
@@ -145,13 +181,22 @@ pub struct DueStep {
     pub(crate) since: Timestamp,
     /// Its time within a round.
     pub(crate) after: Duration,
+    /// Its time within the count, with the earlier rounds.
+    position: Duration,
     /// Whether it comes from `repeat`.
     pub(crate) is_repeat: bool,
 }
 
 impl DueStep {
     pub(crate) fn new(receiver: &Arc<str>, since: Timestamp, after: Duration) -> Self {
-        Self { receiver: receiver.clone(), due_at: since + after, since, after, is_repeat: false }
+        Self {
+            receiver: receiver.clone(),
+            due_at: since + after,
+            since,
+            after,
+            position: after,
+            is_repeat: false,
+        }
     }
 
     /// Returns whether it is the first notification of the person whom a route's receiver selects.
@@ -211,26 +256,32 @@ impl<'a> Schedule<'a> {
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
         let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
-        let lead = manual.lead(hash, own);
+        let lead = manual.lead(hash, own..=Timestamp::MAX);
         for escalation in all {
-            let since = if escalation.is_per_group { count.group_start(own) } else { own };
+            let (since, origin) = count.start_and_origin(escalation, own, lead);
             steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));
             for it in &escalation.steps {
                 let mut step = DueStep::new(&it.receiver, since, it.after);
-                step.due_at = step.due_at - lead;
+                step.due_at = origin + it.after;
                 match escalation.repeat {
                     Some(period) => steps.extend(self.rounds(step, period)),
                     None => steps.push(step),
                 }
             }
         }
-        // What a receiver got before the alert's own count began is no step of its group's count.
-        steps.iter_mut().for_each(|it| it.due_at = it.due_at.max(own.min(self.now)));
+        // A start by a faster clock must not delay the first notification at all.
+        let since = if since > self.now { Timestamp::EPOCH } else { since };
+        // A late page for the last firing may have shown this one before a flush counted it.
+        let began = count.not_before.max(firing::start(alert)).min(since);
+        for step in steps.iter_mut().filter(|it| it.due_at <= self.now) {
+            step.due_at = match manual.since(hash, own).any(|it| it.0.passes(step.position)) {
+                // Its receiver is not paged again if it has got this firing.
+                true => began,
+                // What a receiver got before the alert's own count is no step of its group's count.
+                false => step.due_at.max(own.min(self.now)),
+            };
+        }
         if is_on_call {
-            // A start by a faster clock must not delay the first notification at all.
-            let since = if since > self.now { Timestamp::EPOCH } else { since };
-            // A late page for the last firing may have shown this one before a flush counted it.
-            let began = count.not_before.max(firing::start(alert)).min(since);
             let first = DueStep::new(source, self.start(hash, since), Duration::ZERO);
             // Whoever has ended an acknowledgement by calling for help is not paged by that.
             let is_call_for_help = manual.since(hash, own).any(|it| it.1.at == own);
@@ -238,38 +289,6 @@ impl<'a> Schedule<'a> {
             steps.insert(0, DueStep { due_at, ..first });
         }
         steps
-    }
-
-    /// Returns the receivers of an alert's next step under some `sources`, and the lead that makes
-    /// it due now. Acknowledgements are taken to end, and a count that does not run to start.
-    pub(crate) fn next_by_hand(
-        &self,
-        sources: impl Iterator<Item = &'a Arc<str>>,
-        hash: u64,
-        alert: &'a Alert,
-    ) -> Option<(Vec<Arc<str>>, Duration)> {
-        let mut ahead = Vec::new();
-        for source in sources {
-            let since = self.records.count(source, hash).and_then(|it| it.since);
-            let start = since.map(|at| self.start(hash, at)).filter(|at| *at <= self.now);
-            let Some(start) = start else {
-                let all = self.configured(source, alert);
-                ahead.extend(all.map(|it| (it.after, it.after, it.receiver.clone())));
-                continue;
-            };
-            let lead = self.records.manual_escalations().lead(hash, start);
-            let steps = self.steps(source, hash, alert).into_iter();
-            for step in steps.filter(|it| !it.is_first() && it.due_at > self.now) {
-                let wait = step.due_at.since(self.now);
-                ahead.push((wait, lead + wait, step.receiver));
-            }
-        }
-        ahead.sort_unstable();
-        let &(wait, lead, _) = ahead.first()?;
-        let mut receivers =
-            Vec::from_iter(ahead.into_iter().filter(|it| it.0 == wait).map(|it| it.2));
-        receivers.dedup();
-        Some((receivers, lead))
     }
 
     /// Returns the first notification of a person while the warm-up delays the count. It is pending
@@ -303,6 +322,7 @@ impl<'a> Schedule<'a> {
         let times = last.into_iter().chain([last.map_or(step.due_at, |at| at + period)]);
         times.map(move |due_at| DueStep {
             due_at,
+            position: step.after + due_at.since(step.due_at),
             is_repeat: due_at > step.due_at || step.after >= period,
             ..step.clone()
         })

@@ -74,8 +74,15 @@ pub(crate) enum Sign {
     Configured(Timestamp),
     /// Its last beat.
     Beat(Timestamp),
-    /// When its job reported a failure, and the last beat before that.
-    Failed(Timestamp, Option<Timestamp>),
+    /// Its job has reported a failure since the last beat.
+    Failed {
+        /// The last report.
+        at: Timestamp,
+        /// The start of the alert: the first report, or a timeout before that.
+        since: Timestamp,
+        /// The last beat.
+        beat: Option<Timestamp>,
+    },
 }
 
 /// Why a beat is rejected.
@@ -121,20 +128,12 @@ impl Heartbeat {
 impl HeartbeatStatus {
     /// Returns the time of the last beat; `None` if there was none.
     pub const fn last_beat(&self) -> Option<Timestamp> {
-        match self.last {
-            Sign::Configured(_) => None,
-            Sign::Beat(at) => Some(at),
-            Sign::Failed(_, beat) => beat,
-        }
+        self.last.beat()
     }
 
-    /// Returns when the timeout ends or has ended, or when the job failed: the start of the alert.
+    /// Returns when the timeout ends or has ended, or when the job first failed: the alert's start.
     pub fn timeout_at(&self) -> Timestamp {
-        if self.last.is_failure() {
-            self.last.at()
-        } else {
-            self.last.at() + self.heartbeat.timeout
-        }
+        self.last.failing_since().unwrap_or_else(|| self.last.at() + self.heartbeat.timeout)
     }
 
     /// Returns when the alert is raised unless a beat arrives: after the timeout, and not during
@@ -149,7 +148,7 @@ impl HeartbeatStatus {
             _ if self.is_missing => "missing",
             Sign::Configured(_) => "new",
             Sign::Beat(_) => "up",
-            Sign::Failed(..) => "missing",
+            Sign::Failed { .. } => "missing",
         }
     }
 
@@ -160,7 +159,7 @@ impl HeartbeatStatus {
         let since = match self.last {
             Sign::Configured(at) => format!("it was configured at {}", utc_millis(at)),
             Sign::Beat(at) => utc_millis(at),
-            Sign::Failed(at, _) => {
+            Sign::Failed { at, .. } => {
                 return Labels::from_pairs([
                     ("summary", format!("Heartbeat {name}{of} {FAILED}")),
                     ("description", format!("The job reported a failure at {}.", utc_millis(at))),
@@ -177,12 +176,24 @@ impl HeartbeatStatus {
 
 impl Sign {
     pub(crate) const fn at(self) -> Timestamp {
-        let (Self::Configured(at) | Self::Beat(at) | Self::Failed(at, _)) = self;
+        let (Self::Configured(at) | Self::Beat(at) | Self::Failed { at, .. }) = self;
         at
     }
 
     pub(crate) const fn is_failure(self) -> bool {
-        matches!(self, Self::Failed(..))
+        matches!(self, Self::Failed { .. })
+    }
+
+    const fn beat(self) -> Option<Timestamp> {
+        match self {
+            Self::Configured(_) => None,
+            Self::Beat(at) => Some(at),
+            Self::Failed { beat, .. } => beat,
+        }
+    }
+
+    const fn failing_since(self) -> Option<Timestamp> {
+        if let Self::Failed { since, .. } = self { Some(since) } else { None }
     }
 
     /// Moves a time that is in the future to `now`.
@@ -190,7 +201,9 @@ impl Sign {
         match self {
             Self::Configured(at) => Self::Configured(at.min(now)),
             Self::Beat(at) => Self::Beat(at.min(now)),
-            Self::Failed(at, beat) => Self::Failed(at.min(now), beat),
+            Self::Failed { at, since, beat } => {
+                Self::Failed { at: at.min(now), since: since.min(now), beat }
+            }
         }
     }
 
@@ -201,9 +214,18 @@ impl Sign {
             (Self::Beat(a), Self::Beat(b)) => Self::Beat(a.max(b)),
             (Self::Configured(a), Self::Configured(b)) => Self::Configured(a.min(b)),
             (Self::Configured(_), sign) | (sign, Self::Configured(_)) => sign,
-            _ if has_won => other,
-            _ => self,
+            _ if has_won => other.after(self),
+            _ => self.after(other),
         }
+    }
+
+    /// Completes a failure with an `earlier` sign that its member may not have known. The alert
+    /// starts with the first failure that no beat has followed.
+    fn after(self, earlier: Self) -> Self {
+        let Self::Failed { at, since, beat } = self else { return self };
+        let beat = beat.max(earlier.beat());
+        let starts = [Some(since), earlier.failing_since()].into_iter().flatten();
+        Self::Failed { at, since: starts.filter(|it| Some(*it) > beat).fold(at, Ord::min), beat }
     }
 
     pub(crate) const fn of(record: &Record) -> Option<Self> {
@@ -213,7 +235,9 @@ impl Sign {
     /// Returns the record. That of a beat replaces `old`.
     pub(crate) fn to_record(self, now: Timestamp, old: Option<&Record>) -> Record {
         let timestamp = match self {
-            Self::Beat(at) | Self::Failed(at, _) => old.map_or(at, |it| at.max(next(it.timestamp))),
+            Self::Beat(at) | Self::Failed { at, .. } => {
+                old.map_or(at, |it| at.max(next(it.timestamp)))
+            }
             // The later timestamp wins a merge, also on members that only pass records on. This
             // one is on the first day of 1970, so that it loses to every beat, and is the later
             // the earlier the heartbeat was configured.
@@ -307,7 +331,7 @@ mod tests {
         );
         for (sign, field, timestamp) in [
             (Sign::Beat(AT), "beat", AT),
-            (Sign::Failed(AT, None), "failed", AT),
+            (Sign::Failed { at: AT, since: AT, beat: None }, "failed", AT),
             (Sign::Configured(AT), "configured", Timestamp::from_micros(15_379_869_184)),
         ] {
             let fields = [("format", 1), (field, 1_800_000_000_000_000_005)];

@@ -5,7 +5,7 @@
 //! acknowledgement or a new firing.
 
 use alloc::{sync::Arc, vec::Vec};
-use core::time::Duration;
+use core::{ops::RangeInclusive, time::Duration};
 
 use thiserror::Error;
 
@@ -30,9 +30,28 @@ pub struct ManualEscalation {
     pub comment: Arc<str>,
     /// When it was requested.
     pub at: Timestamp,
-    /// The hash of each alert, ascending, with its lead. That includes the leads of earlier
-    /// requests, so two members that get the same request move the steps only once.
-    pub(crate) leads: Vec<(u64, Duration)>,
+    /// The hash of each alert, ascending, with the move of its count.
+    pub(crate) moves: Vec<(u64, Move)>,
+}
+
+/// The effect of a manual escalation on one alert. A *position* is a time within a count: the
+/// `after` of a step, plus any rounds before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Move {
+    /// How much earlier the steps are due. That includes the leads of earlier requests, so two
+    /// members that get the same request move the steps only once.
+    pub(crate) lead: Duration,
+    /// The position of the first step that it goes past; `to` if there is none.
+    pub(crate) from: Duration,
+    /// The position of the step that it makes due. 0.4.0 records no positions, so they are zero.
+    pub(crate) to: Duration,
+}
+
+impl Move {
+    /// Returns whether it goes past the step at a position, which the alert had reached before.
+    pub(crate) fn passes(self, position: Duration) -> bool {
+        (self.from..self.to).contains(&position)
+    }
 }
 
 /// A manual escalation as it was requested. It selects alerts as an acknowledgement does.
@@ -121,15 +140,15 @@ impl EscalationDraft {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ManualEscalations {
     by_id: Sorted<Arc<str>, Arc<ManualEscalation>>,
-    by_alert: Sorted<u64, Vec<(Duration, Arc<ManualEscalation>)>>,
+    by_alert: Sorted<u64, Vec<(Move, Arc<ManualEscalation>)>>,
 }
 
 impl ManualEscalations {
     pub(super) fn insert(&mut self, new: &Arc<ManualEscalation>) {
         self.remove(&new.id);
-        for &(hash, lead) in &new.leads {
+        for &(hash, moved) in &new.moves {
             let mut all = self.by_alert.remove(&hash).unwrap_or_default();
-            all.push((lead, new.clone()));
+            all.push((moved, new.clone()));
             self.by_alert.put(hash, all, |_, _| true);
         }
         self.by_id.put(new.id.clone(), new.clone(), |_, _| true);
@@ -137,7 +156,7 @@ impl ManualEscalations {
 
     pub(super) fn remove(&mut self, id: &Arc<str>) {
         let Some(removed) = self.by_id.remove(id) else { return };
-        for (hash, _) in &removed.leads {
+        for (hash, _) in &removed.moves {
             let mut all = self.by_alert.remove(hash).unwrap_or_default();
             all.retain(|it| it.1.id != *id);
             if !all.is_empty() {
@@ -150,20 +169,21 @@ impl ManualEscalations {
         self.by_id.len()
     }
 
-    /// Returns those of an alert from a time on, each with its lead.
+    /// Returns those of an alert from a time on, each with its move.
     #[inline]
     pub(crate) fn since(
         &self,
         hash: u64,
         start: Timestamp,
-    ) -> impl Iterator<Item = &(Duration, Arc<ManualEscalation>)> {
+    ) -> impl Iterator<Item = &(Move, Arc<ManualEscalation>)> {
         let all = if self.by_id.is_empty() { None } else { self.by_alert.get(&hash) };
         all.into_iter().flatten().filter(move |it| start <= it.1.at)
     }
 
-    /// Returns the lead of an alert's count with this start.
+    /// Returns the lead that an alert's count has got within a period.
     #[inline]
-    pub(crate) fn lead(&self, hash: u64, start: Timestamp) -> Duration {
-        self.since(hash, start).map(|it| it.0).max().unwrap_or_default()
+    pub(crate) fn lead(&self, hash: u64, period: RangeInclusive<Timestamp>) -> Duration {
+        let all = self.since(hash, *period.start()).filter(|it| it.1.at <= *period.end());
+        all.map(|it| it.0.lead).max().unwrap_or_default()
     }
 }

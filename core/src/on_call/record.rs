@@ -17,8 +17,9 @@ use once_cell::race::OnceBox;
 use super::{
     Acknowledgement, ManualEscalation, Override,
     acknowledgement::print,
-    escalation::{Count, GroupStart},
+    escalation::{Count, GroupStart, MovedStart},
     heartbeat::Sign,
+    manual::Move,
     message::{Message, MessageId},
 };
 use crate::{
@@ -44,6 +45,8 @@ const NOTICE: &str = "campana/notice";
 const OVERRIDE: &str = "campana/override";
 
 const FORMAT: i64 = 1;
+
+const MOVE_FIELDS: [&str; 3] = ["leads", "moved-from", "moved-to"];
 
 const CAUSES: [(Cause, &str); 4] = [
     (Cause::Resolved, "resolved"),
@@ -214,15 +217,17 @@ impl Fields {
                 since: self.time("since"),
                 end: self.end(),
                 ended_since: self.time("ended-since"),
-                group: self
-                    .time("group-since")
-                    .and_then(|since| Some(GroupStart { since, own: self.time("group-for")? })),
+                group: self.group_start(),
             }),
             Id::ManualEscalation(id) => {
                 let alerts = codec::take_numbers(&mut self.0, "alerts");
-                let leads = codec::take_numbers(&mut self.0, "leads");
+                let [leads, from, to] = MOVE_FIELDS.map(|it| codec::take_numbers(&mut self.0, it));
                 (alerts.len() == leads.len()).then_some(())?;
-                let leads = alerts.into_iter().zip(leads.into_iter().map(Duration::from_nanos));
+                let moves = alerts.into_iter().enumerate().map(|(at, hash)| {
+                    let [lead, from, to] = [&leads, &from, &to]
+                        .map(|it| Duration::from_nanos(it.get(at).copied().unwrap_or(0)));
+                    (hash, Move { lead, from, to })
+                });
                 let matchers = self.text("matchers")?;
                 Content::ManualEscalation(Arc::new(ManualEscalation {
                     id: id.clone(),
@@ -230,7 +235,7 @@ impl Fields {
                     created_by: self.text("author")?.into(),
                     comment: self.text("comment")?.into(),
                     at: self.time("at")?,
-                    leads: leads.collect(),
+                    moves: moves.collect(),
                 }))
             }
             Id::Message(_) => Content::Message(match self.text("message") {
@@ -250,7 +255,11 @@ impl Fields {
             })),
             Id::Heartbeat(..) => {
                 let beat = self.time("beat");
-                let failure = self.time("failed").map(|at| Sign::Failed(at, beat));
+                let failure = self.time("failed").map(|since| Sign::Failed {
+                    at: self.time("failed-again").unwrap_or(since),
+                    since,
+                    beat,
+                });
                 let last = failure.or(beat.map(Sign::Beat));
                 Content::Heartbeat(last.or(self.time("configured").map(Sign::Configured))?)
             }
@@ -279,6 +288,10 @@ impl Fields {
                 if let Some(group) = count.group {
                     self.put_time("group-since", group.since);
                     self.put_time("group-for", group.own);
+                    if let Some(MovedStart { to, alert }) = group.moved {
+                        self.put_time("group-moved-to", to);
+                        codec::put_numbers(&mut self.0, "group-moved-for", [alert].into_iter());
+                    }
                 }
                 count.end.into_iter().for_each(|end| self.put_end(end));
             }
@@ -287,8 +300,10 @@ impl Fields {
                 self.put_time("since", *since);
             }
             Content::Heartbeat(Sign::Beat(at)) => self.put_time("beat", *at),
-            Content::Heartbeat(Sign::Failed(at, beat)) => {
-                self.put_time("failed", *at);
+            Content::Heartbeat(Sign::Failed { at, since, beat }) => {
+                // Released versions take `failed` as the start of the alert.
+                self.put_time("failed", *since);
+                self.put_time("failed-again", (at != since).then_some(*at));
                 self.put_time("beat", *beat);
             }
             Content::Heartbeat(Sign::Configured(at)) => self.put_time("configured", *at),
@@ -297,9 +312,15 @@ impl Fields {
                 self.put_text("author", &it.created_by);
                 self.put_text("comment", &it.comment);
                 self.put_time("at", it.at);
-                let nanos = |lead: Duration| u64::try_from(lead.as_nanos()).unwrap_or(u64::MAX);
-                codec::put_numbers(&mut self.0, "alerts", it.leads.iter().map(|it| it.0));
-                codec::put_numbers(&mut self.0, "leads", it.leads.iter().map(|it| nanos(it.1)));
+                codec::put_numbers(&mut self.0, "alerts", it.moves.iter().map(|it| it.0));
+                // A record of 0.4.0 is passed on as it was, with only the leads.
+                let has_positions = it.moves.iter().any(|it| !it.1.to.is_zero());
+                let names = if has_positions { &MOVE_FIELDS[..] } else { &MOVE_FIELDS[..1] };
+                for (index, name) in names.iter().enumerate() {
+                    let all = it.moves.iter().map(|(_, it)| [it.lead, it.from, it.to][index]);
+                    let nanos = all.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
+                    codec::put_numbers(&mut self.0, name, nanos);
+                }
             }
             Content::Message(Some(it)) => {
                 self.put_text(
@@ -319,6 +340,13 @@ impl Fields {
             Content::Unknown => return,
         }
         self.0.insert("format".into(), Value::Int(FORMAT));
+    }
+
+    fn group_start(&mut self) -> Option<GroupStart> {
+        let (since, own) = (self.time("group-since")?, self.time("group-for")?);
+        let alert = codec::take_numbers(&mut self.0, "group-moved-for").pop();
+        let moved = self.time("group-moved-to").zip(alert);
+        Some(GroupStart { since, own, moved: moved.map(|(to, alert)| MovedStart { to, alert }) })
     }
 
     fn end(&mut self) -> Option<End> {
@@ -357,49 +385,4 @@ impl Fields {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_handoff_of_format_1_is_read_and_written() {
-        let (group_key, receiver, integration) =
-            ("campana/handoff".into(), "db".into(), "-".into());
-        let key = Key { group_key, receiver, integration, index: 0 };
-        let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
-        let fields = [
-            ("format", Value::Int(1)),
-            ("person", Value::Str("ann".into())),
-            ("since", Value::Int(7)),
-        ];
-        entry.receiver_data.extend(fields.map(|(name, value)| (name.into(), value)));
-        let id = Id::decode(&key).expect("a known key");
-        let record = Record::decode(&id, &entry);
-        assert_eq!(record.content, Content::Handoff("ann".into(), Timestamp::from_nanos(7)));
-        assert_eq!((id.encode(), record.encode()), (key, entry));
-    }
-
-    #[test]
-    fn a_manual_escalation_of_format_1_is_read_and_written() {
-        let (group_key, receiver, integration) =
-            ("campana/manual-escalation".into(), "an-id".into(), "-".into());
-        let key = Key { group_key, receiver, integration, index: 0 };
-        let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
-        let text = |it: &str| Value::Str(it.into());
-        let fields = [
-            ("format", Value::Int(1)),
-            ("matchers", text("{team=\"db\"}")),
-            ("author", text("ann")),
-            ("comment", text("help")),
-            ("at", Value::Int(7)),
-            ("alerts", text("0000000000000001000000000000000a")),
-            ("leads", text("00000000000000200000000000000010")),
-        ];
-        entry.receiver_data.extend(fields.map(|(name, value)| (name.into(), value)));
-        let id = Id::decode(&key).expect("a known key");
-        let record = Record::decode(&id, &entry);
-        let Content::ManualEscalation(it) = &record.content else { panic!("{record:?}") };
-        assert_eq!((&*it.created_by, &*it.comment, it.at.as_nanos()), ("ann", "help", 7));
-        assert_eq!(it.leads, [(1, Duration::from_nanos(32)), (10, Duration::from_nanos(16))]);
-        assert_eq!((id.encode(), record.encode()), (key, entry));
-    }
-}
+mod tests;

@@ -76,7 +76,14 @@ fn overrides_group_counts_and_failed_jobs_in_format_1_are_read_and_expire() {
     let count = records.count("chat", 7).expect("a count");
     assert_eq!([5, 6].map(|it| count.group_start(at(it))), [2, 6].map(at));
     let job = records.get(&Id::Heartbeat("job".into(), None)).map(|it| &it.content);
-    assert_eq!(job, Some(&Content::Heartbeat(heartbeat::Sign::Failed(at(7), Some(at(3))))));
+    assert_eq!(
+        job,
+        Some(&Content::Heartbeat(heartbeat::Sign::Failed {
+            at: at(7),
+            since: at(7),
+            beat: Some(at(3))
+        }))
+    );
     records.sweep(at(432_000), None, 10);
     assert_eq!(records.overrides().iter().count(), 0);
 }

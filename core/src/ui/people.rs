@@ -55,12 +55,9 @@ pub(super) fn takeover(
 
 /// Says why a step is due, unless it is the first notification.
 pub(super) fn step_reason(cx: Context<'_>, entry: &Entry, step: &DueStep) -> Option<String> {
-    let manual = cx.view.manual_escalations(entry, step.since);
-    match manual.last().filter(|it| step.due_at <= it.at) {
+    match cx.view.schedule(cx.now).request_of(entry.nflog_hash, step) {
         _ if step.is_first() => None,
-        Some(it) if step.due_at == it.at => {
-            Some(format!("escalated by {}", short(&it.created_by, NAME_MAX)))
-        }
+        Some(it) => Some(format!("escalated by {}", short(&it.created_by, NAME_MAX))),
         _ if step.is_repeat => Some("repeated escalation".to_string()),
         _ => Some(format!("escalation step after {}", brief(step.after))),
     }

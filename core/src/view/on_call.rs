@@ -54,7 +54,7 @@ impl View {
         covered
     }
 
-    pub(super) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
+    pub(crate) fn schedule(&self, now: Timestamp) -> Schedule<'_> {
         self.config.step_schedule(&self.trail.outlook.records, now)
     }
 

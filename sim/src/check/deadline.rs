@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Allowance, Findings,
+    Allowance, Findings, calls,
     findings::{describe, first},
 };
 use crate::{
     facts::{Facts, NEVER, State},
     rules,
     run::LoggedError,
-    schedule::{Attempt, Medium, OutageKind, Response, Role, Span},
+    schedule::{Attempt, OutageKind, Response, Role, Span},
 };
 
 /// The way of an alert from a member to a webhook.
@@ -56,11 +56,15 @@ impl<'a> Path<'a> {
         name: &'static str,
         due: Span,
         met_at: f64,
-        waiver: impl FnOnce(Span) -> Option<Allowance>,
+        waiver: impl Fn(Span) -> Option<Allowance>,
     ) {
         let Self { facts, webhook, alert, member, .. } = *self;
         if due.from > facts.schedule.end {
             return;
+        }
+        let waiver = |it| waiver(it).or_else(|| self.interruption(due.until, it));
+        if facts.is_phone(webhook) {
+            calls::expect_in_two_calls(self, (due, met_at), waiver, found);
         }
         let (deadline, needed) = self.deadline(due.until, met_at);
         let holds = if met_at <= deadline {
@@ -69,7 +73,7 @@ impl<'a> Path<'a> {
         } else {
             let waiting =
                 Span::new(due.from, self.handover(due).map_or(deadline, |it| it.min(deadline)));
-            found.excuses(waiver(waiting).or_else(|| self.interruption(due.until, waiting)))
+            found.excuses(waiver(waiting))
         };
         found.case(name, deadline, holds, || {
             let (label, more) =
@@ -146,7 +150,8 @@ impl<'a> Path<'a> {
             (Allowance::Muted, state.muted.may.overlaps(waiting)),
             (
                 Allowance::Acknowledged,
-                role.has_duties() && state.acknowledged.may.overlaps(waiting),
+                (role.has_duties() || facts.is_phone(webhook))
+                    && state.acknowledged.may.overlaps(waiting),
             ),
             (
                 Allowance::OffDuty,
@@ -183,6 +188,13 @@ impl<'a> Path<'a> {
     pub(super) fn may_wait_for_service(&self, period: Span) -> bool {
         let of_member = [Allowance::Restart, Allowance::WarmUp, Allowance::Reload];
         self.waits(period.from).iter().any(|it| !of_member.contains(&it.0) && it.1.overlaps(period))
+    }
+
+    /// Returns a reason other than calls and summaries for a notification to wait within a period.
+    pub(super) fn wait_besides_calls(&self, period: Span) -> Option<Allowance> {
+        let waits = self.waits(period.from).into_iter().filter(|it| it.1.overlaps(period));
+        let of_calls = [Allowance::OtherCall, Allowance::Summary, Allowance::InFlight];
+        waits.map(|it| it.0).find(|it| !of_calls.contains(it))
     }
 
     /// Returns the start of a shutdown that must send a due notification, because that waits only
@@ -262,12 +274,9 @@ impl<'a> Path<'a> {
                 let from = facts.finished(it).min(last);
                 waits.push((Allowance::Summary, Span::new(it.at, from + rules::SUMMARY_INTERVAL)));
             }
-            if facts.schedule.webhooks[webhook].medium == Medium::Call {
-                let last = asked + rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX;
-                // A request that fails takes the phone only until its response.
-                let rings = it.response.is_success();
-                let until =
-                    if rings { it.at + rules::CALL_TIME_MAX } else { facts.finished(it) }.min(last);
+            if facts.is_phone(webhook) {
+                let last = asked + rules::SUMMARY_INTERVAL + calls::wait_max(facts, webhook);
+                let until = calls::busy_until(facts, it).min(last);
                 waits.push((Allowance::OtherCall, Span::new(it.at, until)));
             }
             in_flight.retain(|until| *until > it.at);

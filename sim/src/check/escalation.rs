@@ -6,7 +6,7 @@ use super::{
     deadline::{Path, paths},
     delivery::unknown_resolution,
     findings::first,
-    flush, memory,
+    flush, manual, memory,
 };
 use crate::{
     facts::{Duty, Facts, NEVER, PROCESSING},
@@ -176,11 +176,30 @@ fn requested_at(path: &Path<'_>, duty: &Duty, period: Span) -> Option<f64> {
     };
     let all = facts.schedule.escalations.iter().zip(&facts.run.escalations);
     let own = all.filter(|(it, receipt)| {
-        it.member == member
-            && period.contains(it.at)
-            && receipt.steps.iter().any(|it| it.0 == Some(alert) && it.1 == name)
+        it.member == member && period.contains(it.at) && manual::names(receipt, alert, &name)
     });
     own.map(|it| it.0.at).reduce(f64::min)
+}
+
+/// Returns when a count that has `started` takes over the manual escalation of another alert of its
+/// group.
+fn inherited_at(path: &Path<'_>, duty: &Duty, started: f64) -> Option<f64> {
+    let Path { facts, webhook, member, .. } = *path;
+    let applies = duty.is_per_group && !facts.schedule.escalations.is_empty();
+    let times = facts.siblings(path.alert).filter(|_| applies).filter_map(|alert| {
+        let other = Path::new(facts, webhook, alert, member);
+        let running = other.state.notifiable.must.and(&facts.cluster.running[member]);
+        requested_at(&other, duty, running.minus(&resets(&other)).around(started)?)
+    });
+    times.map(|at| at.max(started)).reduce(f64::min)
+}
+
+/// Returns whether a manual escalation within a period may have gone past a webhook's step, because
+/// the alert had reached that before.
+fn may_be_passed(path: &Path<'_>, duty: &Duty, period: Span) -> bool {
+    let Path { facts, alert, .. } = *path;
+    requested_at(path, duty, period).is_none()
+        && facts.escalations(alert).any(|at| period.contains(at))
 }
 
 /// Returns whether a page may fall due again within a period.
@@ -273,6 +292,11 @@ pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
 
 /// Returns the periods after which a member's count may start again.
 fn resets(path: &Path<'_>) -> Times {
+    interruptions(path).or(&path.state.acknowledged.may)
+}
+
+/// As [`resets`], without the acknowledgements.
+pub(super) fn interruptions(path: &Path<'_>) -> Times {
     let Path { facts, alert, state, .. } = *path;
     let reposted =
         |at| state.firing.next_post(at).min(state.firing.valid.must.complement().next(at));
@@ -289,7 +313,6 @@ fn resets(path: &Path<'_>) -> Times {
             .map(|it| Span::new(it.at, facts.finished(it).max(reposted(it.at))))
             .collect())
         .or(&state.muted.may)
-        .or(&state.acknowledged.may)
 }
 
 /// Returns the pages of each period in which a member's count must run.
@@ -325,8 +348,11 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
             && facts
                 .escalations(alert)
                 .any(|at| (restarted - skew..span.from + skew).contains(&at));
-        let restarted = if is_call_for_help { 0.0 } else { restarted };
-        let requested = requested_at(path, duty, span).unwrap_or(NEVER);
+        let waiting = Span::new(restarted - skew, started + duty.after + skew);
+        let is_passed = duty.after > 0.0 && may_be_passed(path, duty, waiting);
+        let restarted = if is_call_for_help || is_passed { 0.0 } else { restarted };
+        let requests = [requested_at(path, duty, span), inherited_at(path, duty, started)];
+        let requested = requests.into_iter().flatten().fold(NEVER, f64::min);
         for shift in duty.shifts.must.iter() {
             let paging = flushing.and(&Times::from_iter([shift]));
             let paging = paging.widened(0.0, -rules::RUNNING_PRECISION);

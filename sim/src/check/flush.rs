@@ -3,7 +3,7 @@
 //! group or from the member's log.
 
 use super::{
-    Findings,
+    Findings, calls,
     deadline::{Path, paths},
     delivery::expect_shown,
 };
@@ -37,7 +37,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
 }
 
 /// Returns when a flush would make an alert pending.
-fn findable(path: &Path<'_>) -> Times {
+pub(super) fn findable(path: &Path<'_>) -> Times {
     let Path { facts, member, state, .. } = *path;
     (state.notifiable.must.and(&facts.cluster.ready[member]))
         .minus(&facts.cluster.reloading[member])
@@ -66,7 +66,8 @@ fn first_flush(path: &Path<'_>, at: f64) -> Option<Span> {
         let is_slow = facts.schedule.webhooks[webhook].rate_limit.is_some()
             || facts.schedule.limit(facts.role(webhook)).is_some();
         let mut own = facts.attempts(webhook, alert).filter(|it| it.at < at);
-        let pause = if is_slow { rules::SUMMARY_INTERVAL + rules::CALL_WAIT_MAX } else { 0.0 };
+        let pause =
+            if is_slow { rules::SUMMARY_INTERVAL + calls::wait_max(facts, webhook) } else { 0.0 };
         facts.siblings(alert).all(|it| {
             // The post of a resolved alert starts a group too.
             let (firing, before) = (&facts.states[it][member].firing, before.widened(pause, 0.0));

@@ -65,9 +65,12 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
                     path.withdrawal(decided)
                         .filter(|it| ![Allowance::Acknowledged, Allowance::OffDuty].contains(it))
                 });
-            // A step's receiver has only the alerts that have reached the step.
+            // A step's receiver has only the alerts that have reached the step, and a phone is not
+            // due to get an acknowledged one.
+            let is_suspended =
+                facts.is_phone(webhook) && path.state.acknowledged.may.overlaps(decided);
             match facts.shown(webhook, other, attempt.at).filter(|it| it.at > firing.from) {
-                _ if facts.role(webhook).is_routed() => found.excuses(excuse),
+                _ if facts.role(webhook).is_routed() && !is_suspended => found.excuses(excuse),
                 Some(shown) => found.excuses(excuse.or_else(|| uncertainty(facts, shown, attempt))),
                 None => true,
             }

@@ -1,11 +1,11 @@
 //! Limits: a process exceeds no limit, and sends a summary at most once a minute. A healthy cluster
-//! sends as few summaries, and its calls to one phone do not overlap (rule 11).
+//! sends as few summaries (rule 11).
 
-use super::Findings;
+use super::{Findings, calls};
 use crate::{
     facts::{Facts, NEVER, State},
     rules,
-    schedule::{Attempt, Layout, Medium, Span},
+    schedule::{Attempt, Layout, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -31,11 +31,11 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let lost = facts
                 .cluster
                 .with_config(member, |it| webhook == 0 && it.layout == Layout::WrongAddress);
-            let is_call = facts.schedule.webhooks[webhook].medium == Medium::Call;
+            let is_call = facts.is_phone(webhook);
             let is_first = |it: &Attempt| {
                 let last = own.clone().rfind(|old| old.at < it.at && old.group == it.group);
-                // A call that got the busy tone is placed again, by any member that has not heard
-                // of a later one.
+                // A call that got the busy tone or no answer is placed again, by any member that
+                // has not heard of a later one.
                 let is_earlier = |old: &&Attempt| {
                     (old.webhook, old.group) == (webhook, it.group) && old.at < it.at
                 };
@@ -47,7 +47,9 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                 let known = calls.clone().rfind(is_known).map_or(0.0, |old| old.at);
                 !lost.may.overlaps(Span::new(last.map_or(0.0, |it| it.at), it.at))
                     && last.is_none_or(|it| facts.is_confirmed(it))
-                    && calls.filter(|old| old.at >= known).all(|old| old.rings_until.is_some())
+                    && calls
+                        .filter(|old| old.at >= known)
+                        .all(|old| old.rings_until.is_some() && !old.is_lost)
             };
             let firing = own.clone().filter(|it| !it.is_summary && !it.is_good_news());
             let counted: Vec<_> = firing.filter(|it| is_first(it)).collect();
@@ -74,28 +76,11 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
     let failure =
         all.clone().find(|it| !it.response.is_success() || it.is_lost).map_or(NEVER, |it| it.at);
     let own = all.filter(|it| it.webhook == webhook && it.at < failure);
-    let is_quick = facts.schedule.webhooks[webhook].response_time
-        + facts.cluster.gossip_time(0.0)
-        + 2.0 * facts.cluster.skew
-        < facts.settings.peer_timeout / 2.0;
-    let is_healthy = |first: &Attempt, last: &Attempt| {
-        let span = Span::new(first.at - facts.lateness(), last.at);
-        // A member that has an alert before the others does not wait for them.
-        let is_shared = |alert: usize| {
-            let since =
-                |it: &State| it.firing.last_post(last.at - facts.lateness()).map(|it| it.fires());
-            facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
-        };
-        facts.is_calm(span.widened(rules::CALL_WAIT_MAX.min(span.from - 70.0), 0.0))
-            && !facts.cluster.reloading[last.member]
-                .overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
-            && (first.member == last.member
-                || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
-    };
     let mut summaries = Vec::from_iter(own.clone().filter(|it| it.is_summary));
     summaries.dedup_by_key(|it| (it.at, it.member));
-    for pair in
-        summaries.windows(2).filter(|it| it[0].member < it[1].member && is_healthy(it[0], it[1]))
+    for pair in summaries
+        .windows(2)
+        .filter(|it| it[0].member < it[1].member && is_healthy(facts, it[0], it[1]))
     {
         let mut parts = own.clone().filter(|it| (it.at, it.member) == (pair[1].at, pair[1].member));
         let holds = pair[1].at - pair[0].at >= rules::SUMMARY_INTERVAL - facts.lateness()
@@ -103,26 +88,26 @@ fn healthy(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
         let name = "limit: a healthy cluster sends one summary a minute";
         found.case(name, pair[1].at, holds, || facts.run.describe(pair[1]));
     }
-    let mut calls = Vec::from_iter(own);
-    calls.dedup_by_key(|it| (it.at, it.member));
-    calls.retain(|_| facts.schedule.webhooks[webhook].medium == Medium::Call);
-    for (index, pair) in calls.windows(2).enumerate().filter(|it| is_healthy(it.1[0], it.1[1])) {
-        // After a long run of calls, the wait of this one may have reached its bound.
-        let mut earlier = calls[..=index + 1].windows(2).rev();
-        let gap = earlier.find(|it| it[1].at - it[0].at > rules::CALL_TIME_MAX + facts.lateness());
-        // Two members can dial before either has heard of the other's call.
-        let is_known = pair[0].member == pair[1].member
-            || pair[1].at > facts.finished(pair[0]) + facts.cluster.gossip_time(pair[0].at);
-        if is_known
-            && pair[1].at - gap.map_or(calls[0].at, |it| it[1].at)
-                < rules::CALL_WAIT_MAX - facts.lateness()
-        {
-            let holds = pair[1].rings_until.is_some();
-            found.case("limit: calls do not overlap", pair[1].at, holds, || {
-                facts.run.describe(pair[1])
-            });
-        }
-    }
+}
+
+/// Returns whether the members could coordinate two attempts at one webhook.
+pub(super) fn is_healthy(facts: &Facts<'_>, first: &Attempt, last: &Attempt) -> bool {
+    let is_quick = facts.schedule.webhooks[last.webhook].response_time
+        + facts.cluster.gossip_time(0.0)
+        + 2.0 * facts.cluster.skew
+        < facts.settings.peer_timeout / 2.0;
+    let span = Span::new(first.at - facts.lateness(), last.at);
+    // A member that has an alert before the others does not wait for them.
+    let is_shared = |alert: usize| {
+        let since =
+            |it: &State| it.firing.last_post(last.at - facts.lateness()).map(|it| it.fires());
+        facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
+    };
+    facts.is_calm(span.widened(calls::wait_max(facts, last.webhook).min(span.from - 70.0), 0.0))
+        && !facts.cluster.reloading[last.member]
+            .overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
+        && (first.member == last.member
+            || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
 }
 
 /// Returns whether an attempt has a change of an alert that has waited for a whole interval.

@@ -1,7 +1,7 @@
-//! Receipts: the page in an SMS that did not arrive is sent again, once per flush. `duplicates`
-//! checks that no other is.
+//! Receipts: the page in a lost SMS or an unanswered call is sent again, the SMS once per flush.
+//! `duplicates` checks that no other is.
 
-use super::{Findings, limit::is_follow_up};
+use super::{Findings, calls, limit::is_follow_up};
 use crate::{
     facts::Facts,
     rules,
@@ -10,10 +10,14 @@ use crate::{
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for it in facts.run.attempts.iter().filter(|it| it.is_lost && !it.is_good_news()) {
-        once_per_flush(facts, it, found);
+        if !facts.is_phone(it.webhook) {
+            once_per_flush(facts, it, found);
+        }
         let role = facts.role(it.webhook);
         let summaries = facts.schedule.limit(role).map_or(0.0, |_| 2.0 * rules::SUMMARY_INTERVAL);
-        let takes = rules::REPLY_TIME + 2.0 * facts.tick() + facts.lateness() + summaries;
+        let calls =
+            if facts.is_phone(it.webhook) { calls::wait_max(facts, it.webhook) } else { 0.0 };
+        let takes = rules::REPLY_TIME + 2.0 * facts.tick() + facts.lateness() + summaries + calls;
         let span = Span::new(facts.decided(it).from, it.at + takes + 2.0 * facts.cluster.skew);
         let mut own = facts.run.attempts.iter().filter(|it| facts.role(it.webhook) == role);
         if span.until > facts.schedule.end
@@ -28,7 +32,9 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let is_wanted = facts.states[alert].iter().enumerate().all(|(member, state)| {
                 state.notifiable.must.minus(&state.acknowledged.may).covers(span)
                     && !state.warming.may.overlaps(span)
-                    && facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span))
+                    && facts.configured(it.webhook, member).must.covers(span)
+                    && (role.is_routed()
+                        || facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span)))
             });
             if is_wanted {
                 let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until;

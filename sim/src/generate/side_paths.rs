@@ -7,8 +7,8 @@ use super::{Bounds, FaultKind};
 use crate::{
     SimRng, rules,
     schedule::{
-        Acknowledgement, Alert, Answer, Escalation, Fault, Form, Medium, Outage, OutageKind,
-        Response, Role, Rota, Schedule, Selector, Sender, Span, Webhook,
+        Acknowledgement, Alert, Answer, Escalation, Fault, Form, Layout, Medium, Outage,
+        OutageKind, Response, Role, Rota, Schedule, Selector, Sender, Span, Webhook,
     },
 };
 
@@ -24,7 +24,7 @@ struct Drawing<'a> {
 /// Adds the side paths. `rota` is the probability of an on-call schedule.
 pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
-    let draws: [(f64, Draw); 8] = [
+    let draws: [(f64, Draw); 11] = [
         (rota, |it| it.rota()),
         (0.5, |it| it.chained_fallback()),
         (0.15, |it| it.flaps()),
@@ -33,6 +33,9 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedul
         (0.1 * may_fail(FaultKind::Crashes), |it| it.crash_loop()),
         (0.6, |it| it.answers()),
         (0.3, |it| it.escalations()),
+        (0.08, |it| it.routed_phone()),
+        (0.6, |it| it.slow_calls()),
+        (0.3, |it| it.call_for_help()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
@@ -154,6 +157,51 @@ impl Drawing<'_> {
                 (Selector::Group(self.below(3)), from + 60.0 * self.rng.unit())
             };
             self.schedule.escalations.push(Escalation { at, member, selector });
+        }
+    }
+
+    /// Lets the receiver of the first step acknowledge an alert, and then escalate it.
+    fn call_for_help(&mut self) {
+        let alerts = self.schedule.alerts.iter().filter(|it| it.group < Rota::GROUPS);
+        let firings = alerts.flat_map(|it| it.episodes.iter().map(|span| (it.group, *span)));
+        let longest = firings.max_by(|a, b| a.1.length().total_cmp(&b.1.length()));
+        let Some(((group, firing), _)) =
+            longest.zip(self.schedule.webhooks_of(Role::Step(1)).next())
+        else {
+            return;
+        };
+        let ([first, second], selector) = (self.schedule.settings.steps, Selector::Group(group));
+        let reached = firing.from + self.schedule.settings.group_wait + first;
+        let from = (reached + (second - first) * self.rng.unit()).ceil();
+        let (member, span) = (self.below(self.schedule.members), Span::new(from, from + 60.0));
+        self.schedule.acknowledgements.push(Acknowledgement { member, selector, span });
+        let (member, at) = (self.below(self.schedule.members), from + 80.0 * self.rng.unit());
+        self.schedule.escalations.push(Escalation { at, member, selector });
+    }
+
+    /// Makes the primary receiver a phone. Its calls have no URL to change, no group labels, and
+    /// no room for the names of a large storm.
+    fn routed_phone(&mut self) {
+        let Schedule { alerts, config, reloads, webhooks, .. } = &mut *self.schedule;
+        let mut layouts = reloads.iter().map(|it| it.1.layout).chain([config.layout]);
+        if webhooks.iter().filter(|it| it.role == Role::Primary).count() == 1
+            && alerts.len() <= 150
+            && webhooks[0].faults.iter().all(|it| it.groups.is_none())
+            && !layouts.any(|it| matches!(it, Layout::WrongAddress | Layout::Regrouped))
+        {
+            webhooks[0].medium = Medium::Call;
+        }
+    }
+
+    /// Lets calls go unanswered, or last longer than a call without a receipt is taken to.
+    fn slow_calls(&mut self) {
+        for index in 0..self.schedule.webhooks.len() {
+            if self.schedule.webhooks[index].medium == Medium::Call {
+                let asleep = self.period(&[40.0, 150.0, 360.0]);
+                let phone = &mut self.schedule.webhooks[index];
+                phone.losses.extend(self.rng.happens(0.6).then_some(asleep));
+                phone.call_length = *self.rng.pick(&[None, Some(5.0), Some(130.0)]);
+            }
         }
     }
 

@@ -151,21 +151,23 @@ impl Phones {
         let (webhook, text) = message(sent).expect("it is a message");
         let (tag, chat) = (parameter(sent, "tags").unwrap_or_default(), chat_body(sent));
         let code = text.rsplit('=').next().unwrap_or_default().to_owned();
-        let mut fate = Fate { tag, code, webhook, member, ..Fate::default() };
+        let phone = self.webhooks.get(webhook);
+        let is_lost = phone.is_some_and(|it| it.losses.iter().any(|it| it.contains(at)));
+        let mut fate = Fate { tag, code, webhook, member, is_lost, ..Fate::default() };
         let receipt = (!fate.tag.is_empty()).then(|| index.to_string());
         if receipt.is_some() {
             fate.rings_until = Some(f64::INFINITY);
         } else if parameter(sent, "Twiml").is_some() {
             let busy_until = self.busy_until.entry(webhook).or_default();
             if *busy_until <= at {
-                *busy_until = at + rules::CALL_LENGTH;
+                let length = phone.and_then(|it| it.call_length).unwrap_or(rules::CALL_LENGTH);
+                *busy_until = at + if is_lost { rules::RINGING_TIME } else { length };
                 fate.rings_until = Some(*busy_until);
             }
         } else if !chat.is_null() {
             fate.thread = chat["ts"].as_str().map_or(Some(index), |it| it.parse().ok());
         }
-        if let Some(it) = self.webhooks.get(webhook) {
-            fate.is_lost = it.losses.iter().any(|it| it.contains(at));
+        if let Some(it) = phone {
             fate.pages = !fate.is_lost && text.contains("firing/");
             let earlier =
                 self.fates.values().filter(|it| it.webhook == webhook && it.pages).count();

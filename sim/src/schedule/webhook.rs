@@ -23,8 +23,10 @@ pub struct Webhook {
     pub faults: Vec<Fault>,
     /// The rate limit, which applies to requests that no fault matches.
     pub rate_limit: Option<RateLimit>,
-    /// The periods in which an SMS is accepted, and then gets a failed receipt.
+    /// The periods in which an SMS or a call is accepted, and then gets a failed receipt.
     pub losses: Vec<Span>,
+    /// How long an answered call lasts, if not [`CALL_LENGTH`](crate::rules::CALL_LENGTH).
+    pub call_length: Option<f64>,
     /// How the person answers. With any, the receiver takes replies and sends notices.
     pub answers: Vec<Answer>,
 }

@@ -1,6 +1,7 @@
 //! The delivery rules of docs/reference/delivery.md on virtual time, one module per rule.
 
 mod answers;
+mod calls;
 mod cluster;
 mod escalation;
 mod fallback;

@@ -259,9 +259,10 @@ impl JiraConfig {
 
     /// Makes an escalation step visible, since an update that changes nothing notifies nobody.
     fn comment_on_step(&self, context: &AttemptContext<'_>, issue: &Issue) -> Request {
-        let template = "Escalation step {{ .EscalationStep }}: unacknowledged for \
-                        {{ .UnacknowledgedFor }}. Acknowledge: {{ .AcknowledgeURL }}";
-        let text = context.render(0).text(template);
+        let format = if self.needs_documents() { "text" } else { "jira" };
+        let cause =
+            format!(r#"{{{{ template "__campana_cause" dict "data" . "format" "{format}" }}}}"#);
+        let text = context.render(0).text(&(cause + " Acknowledge: {{ .AcknowledgeURL }}"));
         let text = if self.needs_documents() { issue::document(&text) } else { json::text(&text) };
         let body = Object::new().raw("body", &text).done();
         self.request("POST", self.url(&format!("{}/comment", issue.path())), Some(body))

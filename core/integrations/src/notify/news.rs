@@ -8,6 +8,7 @@ use crate::{
     label::Severity,
     nflog::Reason,
     template::{Changes, Duty},
+    time::Timestamp,
 };
 
 /// The changes since an integration's last notification of a group. The notifier computes them for
@@ -26,6 +27,8 @@ pub struct News {
     pub step: u32,
     /// How long the alerts of that step have been unacknowledged.
     pub unacknowledged_for: Duration,
+    /// The time, the author and the comment of the manual escalation that made the step due.
+    pub request: Option<(Timestamp, Arc<str>, Arc<str>)>,
     /// The hash of each acknowledged firing alert with the author, in ascending order.
     pub acknowledged: Vec<(u64, Arc<str>)>,
     /// The code with which an SMS reply acknowledges the firing alerts.
@@ -106,6 +109,7 @@ impl News {
         changes.acknowledged.sort_unstable();
         changes.is_recovery = self.is_recovery(data.alerts.iter().copied(), data.reason);
         (changes.step, changes.unacknowledged_for) = (self.step, self.unacknowledged_for);
+        changes.request = self.request.clone().map(|(_, author, comment)| (author, comment));
         changes.is_summary = self.kind == NewsKind::StormSummary;
         changes.duty.clone_from(&self.duty);
         changes.reply_code.clone_from(&self.reply_code);

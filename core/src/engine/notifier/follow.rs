@@ -108,6 +108,12 @@ impl Notifier {
         match (&changed.id, &changed.old, &record.content) {
             (Id::Message(id), old, Content::Message(new)) => {
                 self.schedule_round(now);
+                let sent = new.as_ref().filter(|_| old.is_none() && !changed.is_shared);
+                if let Some(it) =
+                    sent.and_then(|it| integration_of(cx.state.config, it)?.kind.follower())
+                {
+                    self.following.polls.backoff.on_accepted(now.instant, hash_of(&it.account()));
+                }
                 // A returning member takes older failures from the notification log.
                 if let Some(Content::Message(Some(old))) = old
                     && old.awaits_receipt()
@@ -160,6 +166,7 @@ impl Notifier {
     pub(super) fn on_sent(&mut self, cx: &mut Context<'_>, id: DeliveryId, sent: SentMessage) {
         let (now, plan, key) = (cx.state.now, &sent.plan, &sent.plan.log_key);
         let Some(follower) = plan.integration.kind.follower() else { return };
+        self.following.polls.backoff.on_accepted(now.instant, hash_of(&follower.account()));
         let can = follower.abilities();
         let takes_replies = can.replies && cx.state.config.takes_replies(&key.receiver);
         if plan.errand == DeliveryPurpose::Test && !self.is_handoff(id) {

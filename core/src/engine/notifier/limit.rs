@@ -44,7 +44,7 @@ pub(super) struct Limits {
     quiet_until: BTreeMap<Scope, Instant>,
     /// The same by the summaries of peers.
     peers_quiet_until: BTreeMap<Scope, Instant>,
-    calls: Calls,
+    pub(super) calls: Calls,
 }
 
 /// The properties that the notifications of one summary share.
@@ -75,7 +75,7 @@ impl Limits {
     /// Removes the counts and pauses that no longer have an effect.
     pub(super) fn sweep(&mut self, cx: &Context<'_>, deliveries: &Deliveries) {
         let now = cx.state.now.instant;
-        self.calls.sweep(deliveries);
+        self.calls.sweep(cx.state.now.wall, deliveries);
         for pauses in [&mut self.quiet_until, &mut self.peers_quiet_until] {
             // Later members count their lead from the end.
             pauses.retain(|_, until| *until + SUMMARY_INTERVAL > now);
@@ -100,7 +100,7 @@ impl Limits {
             && open.group.is_some()
             && !is_resolution(reason)
             && cx.log.deferred(&plan.log_key).is_empty()
-            && self.is_full(cx.state.now.instant, open.id, plan, limit)
+            && self.is_full(cx.state.now.instant, plan, limit)
     }
 
     /// Returns when a repeat is due, if it is above the limit and that is later: once per window.
@@ -111,22 +111,19 @@ impl Limits {
         plan: &Plan,
     ) -> Option<Timestamp> {
         let (now, limit) = (cx.state.now, cx.state.config.limit(&plan.log_key.receiver)?);
-        let is_excess = match open.admission {
-            Admission::Undecided => {
-                open.group.is_some() && self.is_full(now.instant, open.id, plan, limit)
-            }
-            admission => admission == Admission::Summarized,
-        };
+        let is_excess = open.admission != Admission::Alone
+            && open.group.is_some()
+            && self.is_full(now.instant, plan, limit);
         Some(cx.log.get(&plan.log_key)?.timestamp + limit.per)
             .filter(|at| is_excess && *at > now.wall)
     }
 
-    /// Returns whether a window has no room for a delivery, besides the calls that wait.
-    fn is_full(&self, now: Instant, id: DeliveryId, plan: &Plan, limit: Limit) -> bool {
+    /// Returns whether a window has no room for a delivery.
+    fn is_full(&self, now: Instant, plan: &Plan, limit: Limit) -> bool {
         let times = self.windows.get(&summary_key(&plan.log_key));
         let counted =
             times.map_or(0, |it| it.len() - it.partition_point(|at| now.since(*at) >= limit.per));
-        counted + self.calls.reserved(now, id, plan) >= limit.notifications as usize
+        counted >= limit.notifications as usize
     }
 
     /// Counts a notification that was sent `at` a time.
@@ -166,11 +163,21 @@ impl Notifier {
             Admission::Alone => (true, false),
             Admission::Summarized => (false, false),
             _ if is_resolution(reason) || is_retry => (!entry.is_some_and(is_summarized), false),
-            Admission::Undecided => (!self.limits.is_full(now.instant, open.id, plan, limit), true),
+            Admission::Undecided => (!self.limits.is_full(now.instant, plan, limit), true),
         };
         let urgency = Urgency::of(plan, open.since);
-        if is_alone {
-            if let Some(until) = self.await_phone(cx, (open.id, urgency, is_counted)) {
+        let scope = || Scope {
+            key: key.clone(),
+            destination: self.deliveries.job_for(plan).destination(now.wall),
+            audience: audience.and_then(|it| match it {
+                Audience::AllBut(skipped) => (!skipped.is_empty()).then(|| it.clone()),
+                Audience::Only(to, _) => Some(Audience::Only(to.clone(), [].into())),
+            }),
+        };
+        let joins =
+            || self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope()));
+        if is_alone && !(open.group.is_some() && cx.state.config.queues_calls(&key) && joins()) {
+            if let Some(until) = self.await_phone(cx, open.id, urgency) {
                 return Verdict::Wait(Wait::Call, Some(until));
             }
             if open.wait == Some(Wait::Call)
@@ -192,12 +199,8 @@ impl Notifier {
         }
         open.admission = Admission::Summarized;
         self.throttles.remove(now.instant, open.id);
-        let audience = audience.and_then(|it| match it {
-            Audience::AllBut(skipped) => (!skipped.is_empty()).then(|| it.clone()),
-            Audience::Only(to, _) => Some(Audience::Only(to.clone(), [].into())),
-        });
-        let destination = self.deliveries.job_for(plan).destination(now.wall);
-        let scope = Scope { key, destination, audience };
+        self.limits.calls.leave(open.id);
+        let scope = scope();
         if let Some(until) = self.left_to_peers(cx, &scope, &plan.log_key, open.since) {
             return Verdict::Wait(Wait::Limit, Some(until));
         }
@@ -205,16 +208,6 @@ impl Notifier {
             None => Verdict::Wait(Wait::Limit, None),
             Some(summary) => Verdict::Join(reason, summary),
         }
-    }
-
-    /// Returns when a call is to be decided again, if its phone is not free for it.
-    fn await_phone(
-        &mut self,
-        cx: &Context<'_>,
-        call: (DeliveryId, Urgency, bool),
-    ) -> Option<Instant> {
-        let lead = self.lead(cx);
-        self.limits.calls.hold(cx, &self.deliveries, call, lead).filter(|_| !self.is_stopping)
     }
 }
 

@@ -66,6 +66,9 @@ fn add_on_call(cx: &Context<'_>, plan: &Plan, source: Option<&Arc<str>>, news: &
         let earlier = schedule.configured(source, &copy.alert).filter(|it| it.after < step.after);
         news.step = news.step.max(earlier.count() as u32 + 1);
         news.unacknowledged_for = news.unacknowledged_for.max(now.since(step.since));
+        let request = schedule.request_of(copy.hash, step);
+        let request = request.map(|it| (it.at, it.created_by.clone(), it.comment.clone()));
+        news.request = news.request.take().max(request);
     }
     news.acknowledged.sort_unstable();
 }

@@ -53,8 +53,7 @@ impl OnCall {
     fn add(&mut self, cx: &Context<'_>, key: &Key, hash: u64, duty: Duty) {
         let duty = match duty {
             _ if !is_acknowledged(cx, hash) => duty,
-            // A phone that did not answer is not called again.
-            _ if duty.pages() && receipts::failed_at(cx, key, hash).is_none() => Duty::Acknowledged,
+            _ if duty.pages() && !yields(cx, key, hash) => Duty::Acknowledged,
             _ => Duty::Withdrawn,
         };
         self.duties.extend((duty != Duty::Open).then_some((hash, duty)));
@@ -152,7 +151,7 @@ impl Notifier {
     }
 
     /// Withdraws the pages of alerts that were acknowledged, from every integration, deferred
-    /// recipient and fallback receiver: steps, and retries after a failed receipt. Poll afterwards.
+    /// recipient and fallback receiver: steps, and whatever [`yields`]. Poll afterwards.
     pub(in crate::engine) fn withdraw_acknowledged(
         &mut self,
         cx: &mut Context<'_>,
@@ -160,7 +159,7 @@ impl Notifier {
     ) {
         let (now, config, hashes) = (cx.state.now.wall, cx.state.config, sorted(hashes));
         let has_steps = config.extensions().has_steps();
-        if !has_steps && cx.records.messages().is_empty() {
+        if !has_steps && cx.records.messages().is_empty() && config.limits.is_empty() {
             return;
         }
         let mut pages: BTreeMap<Key, Vec<u64>> = BTreeMap::new();
@@ -172,9 +171,8 @@ impl Notifier {
             }
             for alert in alerts.iter().filter(|it| cx.log.is_pending(key, it.nflog_hash)) {
                 let hash = alert.nflog_hash;
-                let is_retry =
-                    || is_acknowledged(cx, hash) && receipts::failed_at(cx, key, hash).is_some();
-                if has_steps && is_step(alert) || is_retry() {
+                if has_steps && is_step(alert) || is_acknowledged(cx, hash) && yields(cx, key, hash)
+                {
                     pages.entry(key.clone()).or_default().push(hash);
                 }
             }
@@ -203,6 +201,12 @@ impl Notifier {
             && self.failed.remove(&key).is_some();
         self.reports.extend(is_settled.then_some(Report::Settled(key)));
     }
+}
+
+/// Returns whether even a first notification gives way to an acknowledgement: a call that takes
+/// turns, and the retry after a failed receipt.
+fn yields(cx: &Context<'_>, key: &Key, hash: u64) -> bool {
+    cx.state.config.queues_calls(key) || receipts::failed_at(cx, key, hash).is_some()
 }
 
 /// Returns whether the pending page of an alert under a key is a step, and not its first.

@@ -4,9 +4,10 @@
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
+use super::throttle::Urgency;
 use crate::{
-    delivery::Deliveries, engine::context::Context, id::DeliveryId, label::Severity, nflog::Key,
-    notify::Job, time::Instant,
+    delivery::Deliveries, engine::context::Context, id::DeliveryId, nflog::Key, notify::Job,
+    time::Instant,
 };
 
 /// The messages that a robot accepts in a minute. Further ones wait.
@@ -50,12 +51,9 @@ impl Pacing {
         id: DeliveryId,
     ) -> Option<Instant> {
         let (now, job) = (cx.state.now, deliveries.job_for(deliveries.plan(id)?));
-        let firing = job.notification.alerts.iter().filter(|it| !it.resolved);
-        let severity = firing.map(|it| Severity::of(&it.alert.labels)).min();
+        let severity = Urgency::of(deliveries.plan(id)?, now.instant).severity;
         let position = cx.cluster.map_or(0, |it| it.position() as u32);
-        let window = WINDOW
-            + SEVERITY_LEAD * severity.unwrap_or(Severity::Info) as u32
-            + MEMBER_LEAD * position;
+        let window = WINDOW + SEVERITY_LEAD * severity as u32 + MEMBER_LEAD * position;
         let own = job.rate_limit_scope(now.wall);
         let robot_of = |key: &Key| {
             // Peers also send old entries, for example to a member that joins.

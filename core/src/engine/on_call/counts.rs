@@ -1,6 +1,7 @@
 //! Starts, stops, moves and shares the counts of escalations.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::time::Duration;
 
 use crate::{
     alert::{
@@ -16,7 +17,7 @@ use crate::{
     nflog::Notified,
     on_call::{
         Escalation, OnCallStore,
-        escalation::{Count, GroupStart},
+        escalation::{Count, GroupStart, MovedStart},
         record::ON_CALL_RETENTION,
     },
     time::Timestamp,
@@ -165,14 +166,51 @@ fn follow_rename(state: &StateRef<'_>, records: &mut OnCallStore, alert: &alert:
     orphans.iter().for_each(|(name, it)| records.write_count(now, name, hash, it.muted(now)));
 }
 
-/// Gives the unattended alerts of a group the earliest start among those that match the same
-/// escalations with `per: group`. An alert that has ended since the last flush still passes it on.
+/// The count of an alert that nobody has reacted to.
+struct Unattended {
+    hash: u64,
+    count: Count,
+    /// Its own start, and the lead that it has got since.
+    own: Timestamp,
+    lead: Duration,
+    fires: bool,
+}
+
+impl Unattended {
+    /// Returns the furthest of its own and its inherited manual escalations.
+    fn moved(&self) -> Option<MovedStart> {
+        let own = MovedStart { to: self.count.group_start(self.own) - self.lead, alert: self.hash };
+        (!self.lead.is_zero())
+            .then_some(own)
+            .into_iter()
+            .chain(self.count.inherited(self.own))
+            .min()
+    }
+
+    /// Returns its count after it has taken over that of its group, if that is further.
+    fn take_over(&self, since: Timestamp, moved: Option<MovedStart>) -> Option<Count> {
+        let Self { count, own, lead, .. } = *self;
+        // Its lead was measured from its old start, and must not come on top of the group's.
+        let since = count.group_start(own).min(since + lead);
+        let moved = moved.filter(|new| self.moved().is_none_or(|old| new.to < old.to));
+        (since < count.group_start(own) || moved.is_some()).then(|| {
+            let moved = moved.or(count.inherited(own));
+            // It must win a merge with the version that it replaces.
+            let own = count.group.map_or(own, |it| it.own.max(own));
+            Count { group: Some(GroupStart { since, own, moved }), ..count }
+        })
+    }
+}
+
+/// Gives the unattended alerts of a group the earliest start and the furthest manual escalation
+/// among those that match the same escalations with `per: group`. An alert that has ended since the
+/// last flush still passes them on.
 pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, flush: &Flush<'_>) {
     let (now, source) = (state.now.wall, &flush.route.receiver);
     let (schedule, steps) =
         (state.config.step_schedule(records, now), &state.config.extensions().steps);
     // The escalations of a receiver are in one list, so their addresses have the order of the file.
-    let mut sets = BTreeMap::<Vec<*const Escalation>, (Timestamp, Vec<_>)>::new();
+    let mut sets = BTreeMap::<Vec<*const Escalation>, Vec<Unattended>>::new();
     for entry in flush.alerts.iter().map(|id| state.alert(*id)) {
         let (alert, hash) = (&entry.alert, entry.nflog_hash);
         let Some(count) = records.count(source, hash) else { continue };
@@ -188,21 +226,18 @@ pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, fl
         let shared = steps.matching(source, &alert.labels).filter(|it| it.is_per_group);
         let matches = Vec::from_iter(shared.map(core::ptr::from_ref));
         if is_unattended && !matches.is_empty() {
-            let (earliest, firing) = sets.entry(matches).or_insert((own, Vec::new()));
-            *earliest = count.group_start(own).min(*earliest);
-            firing.extend(ended_at.is_none().then_some((hash, count, own)));
+            let lead = records.manual_escalations().lead(hash, own..=Timestamp::MAX);
+            let fires = ended_at.is_none();
+            sets.entry(matches).or_default().push(Unattended { hash, count, own, lead, fires });
         }
     }
-    for (since, firing) in sets.into_values() {
-        for (hash, count, own) in firing.into_iter().filter(|it| since < it.1.group_start(it.2)) {
-            // It must win a merge with the version that it replaces.
-            let own = count.group.map_or(own, |it| it.own.max(own));
-            records.write_count(
-                now,
-                source,
-                hash,
-                Count { group: Some(GroupStart { since, own }), ..count },
-            );
+    for set in sets.into_values() {
+        let since = set.iter().map(|it| it.count.group_start(it.own)).fold(now, Ord::min);
+        let moved = set.iter().filter_map(Unattended::moved).min();
+        for it in set.iter().filter(|it| it.fires) {
+            if let Some(count) = it.take_over(since, moved) {
+                records.write_count(now, source, it.hash, count);
+            }
         }
     }
 }

@@ -65,7 +65,7 @@ pub(in crate::engine) fn create(
     if selected.len() > ACKNOWLEDGED_ALERTS_MAX {
         return Err(AcknowledgementError::TooManyAlerts(selected.len()).into());
     }
-    let (mut unmuted, mut leads, mut steps) = (Unmuted::default(), Vec::new(), Vec::new());
+    let (mut unmuted, mut moves, mut steps) = (Unmuted::default(), Vec::new(), Vec::new());
     let mut obstacle = None;
     for &id in &selected {
         let sources = unmuted.sources(cx, id);
@@ -75,8 +75,9 @@ pub(in crate::engine) fn create(
         let earlier = cx.records.manual_escalations();
         if draft.seen_at.is_some_and(|at| earlier.since(hash, at).any(|it| it.1.at > at)) {
             obstacle = Some(EscalationError::Outdated);
-        } else if let Some((next, lead)) = schedule.next_by_hand(sources.into_iter(), hash, alert) {
-            leads.push((hash, lead));
+        } else if let Some((next, moved)) = schedule.next_by_hand(sources.into_iter(), hash, alert)
+        {
+            moves.push((hash, moved));
             steps.extend(next.into_iter().map(|receiver| EscalatedStep {
                 fingerprint: entry.fingerprint,
                 person: schedule.roster().paged_by(&receiver, now).person,
@@ -87,7 +88,7 @@ pub(in crate::engine) fn create(
             obstacle = schedule.next_by_hand(all, hash, alert).map(|_| EscalationError::Muted);
         }
     }
-    if leads.is_empty() {
+    if moves.is_empty() {
         let plain = if selected.is_empty() {
             EscalationError::NoAlerts
         } else {
@@ -101,12 +102,12 @@ pub(in crate::engine) fn create(
         created_by: draft.created_by.clone(),
         comment: draft.comment.clone(),
         at: now,
-        leads: sorted(leads),
+        moves: sorted(moves),
     });
     // It goes first: a peer that has only the end of an acknowledgement pages its author.
     cx.records.write_manual_escalation(&record, config.extensions().steps.longest);
     start_counts(cx, &record);
-    let hashes = Vec::from_iter(record.leads.iter().map(|it| it.0));
+    let hashes = Vec::from_iter(record.moves.iter().map(|it| it.0));
     let active = hashes.iter().flat_map(|it| cx.records.acknowledgements().all_active(*it, now));
     let ids = sorted(active.map(|it| it.id.clone()).collect());
     let end = |id: &Arc<str>| acknowledge::expire(now, id, Some(&hashes), cx.records).ok()?;
@@ -119,7 +120,7 @@ pub(in crate::engine) fn start_counts(cx: &mut Context<'_>, of: &ManualEscalatio
     if now > of.at + POST_SPREAD {
         return;
     }
-    let is_its = |hash: u64| of.leads.binary_search_by_key(&hash, |it| it.0).is_ok();
+    let is_its = |hash: u64| of.moves.binary_search_by_key(&hash, |it| it.0).is_ok();
     let own = cx.state.alerts.iter().filter(|it| is_its(it.1.nflog_hash));
     let mut unmuted = Unmuted::default();
     for (id, hash) in Vec::from_iter(own.map(|it| (it.0, it.1.nflog_hash))) {

@@ -221,8 +221,10 @@ impl HeartbeatMonitor {
         self.gaps.extend(gap(status, Sign::Beat(now.wall)));
         let has_failed = source == BeatSource::Failure;
         if has_failed {
-            (status.last, schedule.renew_at) =
-                (Sign::Failed(now.wall, status.last_beat()), now.instant);
+            let continues = status.is_missing || status.last.is_failure();
+            let since = if continues { status.timeout_at().min(now.wall) } else { now.wall };
+            status.last = Sign::Failed { at: now.wall, since, beat: status.last_beat() };
+            schedule.renew_at = now.instant;
         } else {
             status.last = Sign::Beat(now.wall);
         }
@@ -244,6 +246,12 @@ impl HeartbeatMonitor {
         }
         let (old, is_missing) = (self.statuses[index].last, self.statuses[index].is_missing);
         let last = old.merge(theirs.at_most(now.wall), has_won);
+        if last.is_failure() && last != old {
+            let schedule = &mut self.schedules[index];
+            // If neither record has all of it, the next start needs a new one.
+            schedule.is_unwritten |= last != theirs.at_most(now.wall);
+            (schedule.write_at, schedule.renew_at) = (now.instant, now.instant);
+        }
         if last != old {
             self.gaps.extend(gap(&self.statuses[index], last));
             Arc::make_mut(&mut self.statuses)[index].last = last;

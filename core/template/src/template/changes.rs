@@ -5,11 +5,19 @@
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::value::{Alert, Data, Text, Value};
+use super::{
+    subject::one_line,
+    value::{Alert, Data, Text, Value},
+};
 use crate::{
     label::Severity,
     time::{Timestamp, duration::format_prometheus},
 };
+
+/// The longest author and comment of a manual escalation in a message. Longer ones are cut, so that
+/// the alerts and the link keep their room.
+const AUTHOR_CHARS_MAX: usize = 40;
+const COMMENT_CHARS_MAX: usize = 200;
 
 /// The facts about one message that are not in its [`Data`]. By default, every alert is new.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +35,8 @@ pub struct Changes {
     pub step: u32,
     /// How long the alerts of the step have been unacknowledged.
     pub unacknowledged_for: Duration,
+    /// The author and the comment, if the step was requested by hand.
+    pub request: Option<(Text, Text)>,
     /// The code with which a reply acknowledges.
     pub reply_code: Option<Text>,
     /// The time of the notification, which its retries keep while they have the same alerts.
@@ -54,12 +64,17 @@ impl Changes {
     /// Returns a field of a notification or of an alert.
     pub(super) fn field(&self, value: &Value, name: &str) -> Option<Value> {
         let duty = || self.duty.as_deref().cloned().unwrap_or_default();
+        let request = || self.request.as_ref().map_or(("", ""), |it| (&*it.0, &*it.1));
         Some(match (value, name) {
             (Value::Data(_), "OnCall") => Value::Str(duty().person),
             (Value::Data(_), "OnCallNext") => Value::Str(duty().next),
             (Value::Data(_), "OnCallSchedule") => Value::Str(duty().schedule),
             (Value::Data(_), "EscalationStep") => Value::int(self.step.into()),
             (Value::Data(_), "UnacknowledgedFor") => Value::text(self.waited()),
+            (Value::Data(_), "EscalatedBy") => Value::text(one_line(request().0, AUTHOR_CHARS_MAX)),
+            (Value::Data(_), "EscalationComment") => {
+                Value::text(one_line(request().1, COMMENT_CHARS_MAX))
+            }
             (Value::Data(_), "ReplyCode") => {
                 Value::Str(self.reply_code.clone().unwrap_or_default())
             }

@@ -137,11 +137,17 @@ fn bodies() -> String {
     };
     let mut out = String::new();
     for (names, body) in [
-        (&["opsgenie.default.description", "victorops.default.state_message"][..], &described),
+        (
+            &["opsgenie.default.description", "victorops.default.state_message"][..],
+            &step("by_hand", &described),
+        ),
         (&["wechat.default.message"], &step("text", &wechat)),
         (&["telegram.default.message"], &step("text", &body)),
         (&["discord.default.message"], &step("markdown", &body)),
-        (&["pushover.default.message", "sns.default.message"], &format!("{VALUES}{body}")),
+        (
+            &["pushover.default.message", "sns.default.message"],
+            &step("by_hand", &format!("{VALUES}{body}")),
+        ),
         (&["webex.default.message"], &step("markdown", &format!("{VALUES}{body}"))),
         (&["jira.default.description"], &markdown),
         (

@@ -207,7 +207,7 @@ fn present<'a>(set: &'a Kv, name: &str) -> Option<&'a str> {
 }
 
 /// Joins lines, and truncates with dots: an ellipsis would double the segments of an SMS.
-fn one_line(text: &str, chars_max: usize) -> String {
+pub(super) fn one_line(text: &str, chars_max: usize) -> String {
     let words = text.split(|c: char| c.is_whitespace() || c.is_control());
     let line = words.filter(|it| !it.is_empty()).take(chars_max).collect::<Vec<_>>().join(" ");
     if line.chars().nth(chars_max).is_none() {

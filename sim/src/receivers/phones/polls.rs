@@ -50,10 +50,12 @@ impl Phones {
             [sid, "Messages"] => {
                 json!({"status": if fate(sid)?.is_lost { "undelivered" } else { "delivered" }})
             }
-            [sid, "Calls"] => json!({"status": match fate(sid)?.rings_until {
-                Some(until) if at < until => "in-progress",
-                Some(_) => "completed",
-                None => "busy",
+            [sid, "Calls"] => json!({"status": match (fate(sid)?.rings_until, fate(sid)?.is_lost) {
+                (Some(until), true) if at < until => "ringing",
+                (Some(until), false) if at < until => "in-progress",
+                (Some(_), true) => "no-answer",
+                (Some(_), false) => "completed",
+                (None, _) => "busy",
             }}),
             [id, "receipts"] => {
                 let is_pressed = fate(id)?.answers().any(|it| it.0 <= at);

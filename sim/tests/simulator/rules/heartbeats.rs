@@ -464,3 +464,37 @@ fn restarts_do_not_extend_the_grace_period_of_a_new_heartbeat() {
     test.until(85.0);
     assert_eq!(missing(&mut test, 0).len(), 1);
 }
+
+#[test]
+fn a_job_that_keeps_failing_is_one_firing() {
+    for story in ["restart", "empty disk", "missing"] {
+        let mut test = start(3, &job(if story == "missing" { "1m" } else { "1d" }));
+        beat(&mut test, 0, if story == "missing" { "job" } else { "job/1" });
+        test.until(100.0);
+        let began = missing(&mut test, 0)[0]["startsAt"].clone();
+        let matchers = json!([{"name": "heartbeat", "value": "job", "isRegex": false}]);
+        let body = json!({"matchers": matchers, "createdBy": "ann"}).to_string();
+        assert_eq!(test.send(0, "POST", "/api/v2/acknowledgements", &body).0, 200);
+        test.until(150.0);
+        if story == "empty disk" {
+            test.replace_at(150.0, 1);
+        }
+        beat(&mut test, 1, "job/1");
+        (0..3).for_each(|member| test.stop_at(200.0, member));
+        (0..3).for_each(|member| test.start_at(220.0, member));
+        test.replace_at(400.0, 2);
+        test.until(HOUR);
+        assert_eq!(test.alerts("pager"), [FIRES], "{story}");
+        for member in 0..3 {
+            assert_eq!(missing(&mut test, member)[0]["startsAt"], began, "{story} {member}");
+        }
+        let (_, all) = call(&mut test, 0, "GET", "/api/v2/acknowledgements");
+        assert_eq!(all[0]["alerts"].as_array().map(Vec::len), Some(1), "{story}");
+
+        beat(&mut test, 2, "job");
+        test.until(HOUR + 50.0);
+        beat(&mut test, 0, "job/1");
+        test.until(2.0 * HOUR);
+        assert_eq!(test.alerts("pager"), [FIRES, RESOLVES, FIRES], "{story}");
+    }
+}

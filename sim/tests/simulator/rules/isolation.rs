@@ -169,3 +169,21 @@ fn a_slow_receiver_has_the_whole_flush_to_respond() {
     test.until(600.0);
     test.assert_delivered("pager", &[(1, "+A/a")]);
 }
+
+#[test]
+fn a_refused_page_is_retried_once_the_service_accepts_another_message() {
+    for (status, is_test) in [(401, false), (400, false), (403, true)] {
+        let mut test = Test::new(1, &config("", ""), &[]);
+        test.set("pager", responds(status, None, 0.0));
+        test.post(0, "A/a", 0.0, 900.0);
+        test.until(50.0);
+        test.set("pager", responds(200, None, 0.0));
+        if is_test {
+            test.send(0, "POST", "/api/v2/receivers/test?receiver=team", "");
+        } else {
+            test.post(0, "B/a", 50.0, 900.0);
+        }
+        test.until(53.0);
+        assert!(test.alerts("pager").contains(&"+A/a".to_owned()), "{status}");
+    }
+}

@@ -142,3 +142,97 @@ fn a_refused_request_says_why_and_changes_nothing() {
     test.until(HOUR);
     test.assert_delivered("phone", &[]);
 }
+
+#[test]
+fn a_backup_who_has_acknowledged_reaches_the_next_step() {
+    for members in [1, 3] {
+        for story in ["by time", "by hand", "twice", "expired", "restart", "repeat"] {
+            let repeat = if story == "repeat" { ", repeat: 2h" } else { "" };
+            let mut test = firing(members, &escalating("", "", &format!("{STEPS}{repeat}")));
+            let first = if story == "by hand" { 20 } else { 101 };
+            if story == "by hand" {
+                test.escalate_at(20.0, 0);
+                test.until(30.0);
+                test.acknowledge(0, "8h");
+            }
+            test.until(110.0);
+            test.acknowledge(0, if story == "expired" { "14m" } else { "8h" });
+            test.until(500.0);
+            if story == "twice" {
+                test.acknowledge(0, "9h");
+            } else if story == "restart" {
+                test.kill(0);
+                test.start(0);
+                test.post_at(600.0, "A/a", 0.0, DAY);
+            }
+            let step = test.escalate_at(1000.0, members as usize - 1);
+            assert_eq!(step["receiver"], "lead", "{story}");
+            test.stop_at(2000.0, 0);
+            test.start(0);
+            test.until(HOUR);
+            test.assert_delivered("pager", &[(1, "+A/a")]);
+            test.assert_delivered("phone", &[(first, "+A/a")]);
+            test.assert_delivered("lead", &[(1000, "+A/a")]);
+        }
+    }
+}
+
+#[test]
+fn after_the_last_step_an_acknowledged_alert_starts_over() {
+    let mut test = standard(1);
+    test.until(400.0);
+    test.acknowledge(0, "8h");
+    assert_eq!(test.escalate_at(500.0, 0)["receiver"], "phone");
+    assert_eq!(test.escalate_at(510.0, 0)["receiver"], "lead");
+    test.until(HOUR);
+    test.assert_delivered("phone", &[(101, "+A/a"), (500, "+A/a")]);
+    test.assert_delivered("lead", &[(301, "+A/a"), (510, "+A/a")]);
+}
+
+const PER_GROUP: &str = "[{after: 1h, receiver: phone}, {after: 65m, receiver: lead}], per: group";
+
+#[test]
+fn an_alert_that_takes_over_a_count_takes_over_its_escalation() {
+    for members in [1, 3] {
+        let mut test = firing(members, &escalating("", "", PER_GROUP));
+        test.escalate_at(20.0, members as usize - 1);
+        for (at, old, new) in [(70.0, "A/a", "A/b"), (190.0, "A/b", "A/c")] {
+            test.post_at(at, old, 0.0, at);
+            test.post_at(at, new, at, DAY);
+        }
+        test.stop_at(280.0, 0);
+        test.start(0);
+        test.until(2.0 * HOUR);
+        assert_eq!(test.alerts("phone"), ["+A/a", "+A/b -A/a", "+A/c -A/b"]);
+        test.assert_delivered("lead", &[(320, "+A/c")]);
+    }
+}
+
+#[test]
+fn an_inherited_step_counts_as_reached() {
+    for acknowledges in [false, true] {
+        let mut test = firing(1, &escalating("", "", PER_GROUP));
+        test.escalate_at(20.0, 0);
+        test.post_at(30.0, "A/a", 0.0, 30.0);
+        test.post_at(30.0, "A/b", 30.0, DAY);
+        test.until(90.0);
+        if acknowledges {
+            test.acknowledge(0, "8h");
+        }
+        assert_eq!(test.escalate_at(100.0, 0)["receiver"], "lead");
+        test.until(2.0 * HOUR);
+        assert_eq!(test.alerts("phone"), ["+A/a", "+A/b -A/a"]);
+        test.assert_delivered("lead", &[(100, "+A/b")]);
+    }
+}
+
+#[test]
+fn the_start_of_another_alert_does_not_add_to_an_escalation() {
+    let mut test = firing(1, &escalating("", "", PER_GROUP));
+    test.acknowledge(0, "8h");
+    test.post_at(30.0, "A/b", 30.0, DAY);
+    test.escalate_at(1000.0, 0);
+    test.until(2.0 * HOUR);
+    test.assert_delivered("phone", &[(1000, "+A/a +A/b")]);
+    test.assert_delivered("lead", &[(1300, "+A/a +A/b")]);
+}

@@ -77,7 +77,7 @@ fn visible(body: &[u8]) -> String {
     };
     let paths = "/markdown/text /at/isAtAll /card/header/template /card/header/title/content \
         /card/elements/0/content /body /formatted_body /title /message /priority \
-        /attachments/0/pretext /attachments/0/title";
+        /attachments/0/pretext /attachments/0/title /text /embeds/0/description";
     let lines = paths.split(' ').filter_map(|path| {
         let value = json.pointer(path)?;
         Some(value.as_str().map_or_else(|| format!("({path}: {value})"), String::from))
@@ -150,6 +150,38 @@ fn the_summaries_of_a_storm_match_the_golden_file() {
         test.fleet.run(70.0);
     }
     assert!(test.texts("sms", 0.0).iter().all(|it| it.len() <= 320));
+}
+
+#[test]
+fn a_call_for_help_has_its_author_and_comment_as_text() {
+    let more = "telegram_configs: [{api_url: 'http://telegram/', bot_token: t, chat_id: 1}]
+  discord_configs: [{webhook_url: 'http://discord/'}]
+  acknowledge_by_reply: true";
+    let steps = [1, 2, 3].map(|it| format!("{{after: {it}h, receiver: team}}")).join(", ");
+    let text = escalating("", "", &format!("[{steps}]"));
+    let text =
+        text.replace(PAGER, &format!("{SERVICES}\n  {more}")).replace("from: f", "from: '+12'");
+    let mut test = Test::new(1, &text, &["--web.external-url=https://alerts.example.org"]);
+    test.post_until(&[json!({"labels": {"alertname": "A", "instance": "a"}})], DAY);
+    let (markup, long) =
+        ("I am *driving*,\n<!channel> [take](this) & {{ . }}", "long ".repeat(3000));
+    let mut out = String::new();
+    for (at, author, comment) in [(100.0, "<b>ann", markup), (200.0, &long[..250], &long)] {
+        test.until(at);
+        let matcher = json!({"name": "alertname", "value": "A", "isRegex": false});
+        let body = json!({"matchers": [matcher], "createdBy": author, "comment": comment});
+        assert_eq!(test.send(0, "POST", "/api/v2/escalations", &body.to_string()).0, 200);
+        test.until(at + 20.0);
+        for service in ["sms", "call", "ntfy", "matrix", "feishu", "slack", "telegram", "discord"] {
+            writeln!(out, "== {service}\n{}\n", test.texts(service, at)[0]).expect("a string");
+        }
+    }
+    for sms in test.texts("sms", 0.0) {
+        assert!(sms.len() <= 320 && sms.contains("Reply "), "{sms}");
+    }
+    assert_golden("help.txt", &out);
+    test.until(4000.0);
+    assert!(test.texts("sms", 3700.0)[0].contains("Unacknowledged for 1h3m"));
 }
 
 fn assert_golden(name: &str, out: &str) {

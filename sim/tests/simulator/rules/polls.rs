@@ -5,6 +5,8 @@ use campana_sim::{Behaviour, phone_settings, schedule::Medium};
 use super::{Test, config, responds};
 
 const PUSHOVER: &str = "api.pushover.net";
+const SERVICES: [(Medium, &str); 3] =
+    [(Medium::Push, PUSHOVER), (Medium::Chat, "slack.com"), (Medium::Sms, "phones")];
 
 fn taking_replies(medium: Medium) -> String {
     let own = format!("  acknowledge_by_reply: true\n{}", phone_settings(medium, &[0], false));
@@ -36,9 +38,8 @@ fn pushover_gets_one_poll_at_a_time() {
 
 #[test]
 fn refused_polls_back_off_and_resume() {
-    let services = [(Medium::Push, PUSHOVER), (Medium::Chat, "slack.com"), (Medium::Sms, "phones")];
     for ((medium, service), (groups, status)) in
-        services.into_iter().flat_map(|it| [(1, 400), (100, 401), (100, 429)].map(|to| (it, to)))
+        SERVICES.into_iter().flat_map(|it| [(1, 400), (100, 401), (100, 429)].map(|to| (it, to)))
     {
         let mut test = Test::new(1, &taking_replies(medium), &[]);
         test.post_groups(0, "A", groups, "critical");
@@ -74,5 +75,39 @@ fn a_receiver_test_fails_if_replies_or_receipts_cannot_be_read() {
         test.fleet.world.receivers_mut().set_behaviour_for_polls(Behaviour::responds(403));
         let failed = test.test_receiver();
         assert!(failed.contains(advice), "{failed}");
+    }
+}
+
+#[test]
+fn an_accepted_message_ends_the_waits_after_refusals() {
+    for (medium, service) in SERVICES {
+        for (members, groups, status) in [(1, 1, 401), (1, 3, 401), (3, 3, 401), (1, 3, 429)] {
+            let polls_after = |status| {
+                let mut test = Test::new(members, &taking_replies(medium), &[]);
+                (0..members as usize).for_each(|it| test.post_groups(it, "A", groups, "critical"));
+                test.until(100.0);
+                test.set(service, Behaviour::responds(status));
+                test.until(900.0);
+                test.set(service, Behaviour::responds(200));
+                test.post_at(900.0, "B/a", 900.0, 2000.0);
+                test.until(960.0);
+                test.polls(service).iter().filter(|at| **at > 920.0).count()
+            };
+            assert_eq!(polls_after(status), polls_after(200), "{service} {groups} {status}");
+        }
+    }
+}
+
+#[test]
+fn polls_that_are_still_refused_get_one_try_per_message() {
+    for (medium, service) in SERVICES {
+        let mut test = Test::new(1, &taking_replies(medium), &[]);
+        test.fleet.world.receivers_mut().set_behaviour_for_polls(Behaviour::responds(403));
+        test.post_groups(0, "A", 20, "critical");
+        for at in [900.0, 1000.0, 1100.0] {
+            test.post_at(at, &format!("B{at}/a"), at, 2000.0);
+        }
+        test.until(1200.0);
+        assert_eq!(test.polls(service).iter().filter(|at| **at > 900.0).count(), 3, "{service}");
     }
 }

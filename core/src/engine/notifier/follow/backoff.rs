@@ -2,7 +2,7 @@
 //! and notifications share that address.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use core::time::Duration;
+use core::{mem::take, time::Duration};
 
 use super::polls::{ROUND, Subject};
 use crate::{
@@ -36,6 +36,10 @@ struct Wait {
     /// The failures in a row.
     failures: u32,
     until: Instant,
+    /// Whether it is a backoff that the account's next success ends. That of a poll is not if
+    /// another poll had succeeded since its previous failure: the cause is then its own.
+    is_revocable: bool,
+    has_seen_success: bool,
 }
 
 impl Wait {
@@ -44,6 +48,13 @@ impl Wait {
         let backoff = (ROUND * 2).saturating_mul(1 << self.failures.min(16)).min(WAIT_MAX);
         self.until = self.until.max(now + asked.unwrap_or(backoff));
         self.failures = self.failures.saturating_add(1);
+        self.is_revocable = !take(&mut self.has_seen_success) && asked.is_none();
+    }
+
+    fn revoke(&mut self, now: Instant) -> bool {
+        let ends = take(&mut self.is_revocable) && now < self.until;
+        self.until = if ends { now } else { self.until };
+        ends
     }
 }
 
@@ -81,8 +92,13 @@ impl Backoff {
         let own = self.polls.entry(subject.clone()).or_default();
         match outcome {
             Outcome::Delivered => {
-                own.failures = 0;
+                *own = Wait { until: own.until, ..Wait::default() };
                 self.destinations.remove(&subject.destination());
+                for (_, wait) in self.polls.iter_mut().filter(|it| it.0.account == subject.account)
+                {
+                    wait.revoke(now);
+                    wait.has_seen_success = wait.failures > 0;
+                }
                 self.accounts.entry(subject.account).and_modify(|it| it.failures = 0);
             }
             Outcome::Retry { cause, retry_after, .. } => {
@@ -103,6 +119,16 @@ impl Backoff {
                     wait.extend(now, None);
                 }
             }
+        }
+    }
+
+    /// Lets one refused poll of each destination be tried again, after an account has accepted a
+    /// message. Only a poll shows that the account may also read, and frees the others.
+    pub(super) fn on_accepted(&mut self, now: Instant, account: u64) {
+        self.accounts.entry(account).and_modify(|it| _ = it.revoke(now));
+        for (key, (_, wait)) in self.destinations.range_mut((account, 0)..=(account, u64::MAX)) {
+            wait.revoke(now);
+            self.polls.iter_mut().any(|(it, wait)| it.destination() == *key && wait.revoke(now));
         }
     }
 

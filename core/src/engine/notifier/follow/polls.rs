@@ -219,6 +219,7 @@ impl Notifier {
                 if copy.receipt == Receipt::Awaited {
                     let priority = match now.since(message.as_of) > RECEIPT_SLOW_AFTER {
                         false => Priority::Recent,
+                        true if self.limits.calls.answered.contains_key(&id) => Priority::Recent,
                         true if round % SLOW_ROUNDS == id.0 % SLOW_ROUNDS => Priority::Older,
                         true => Priority::NotNow,
                     };
@@ -326,12 +327,12 @@ impl Notifier {
         if subject.query == Query::Inbox && !demand.messages.is_empty() {
             return self.on_inbox(cx, subject.origin, &findings.replies);
         }
-        let is_limited =
-            demand.slots.iter().any(|it| cx.state.config.limit(&it.receiver).is_some());
         for &(id, before) in &demand.messages {
             match (&subject.query, &findings.status) {
                 // Under a limit, the next call waits for the end of this one.
-                (Query::Receipt(_), Status::Answered) if is_limited => {}
+                (Query::Receipt(_), Status::Answered) if !cx.state.config.limits.is_empty() => {
+                    self.limits.calls.answered.insert(id, cx.state.now.wall);
+                }
                 (Query::Receipt(it), Status::Answered | Status::Delivered) => {
                     self.set_receipt(cx, id, Some(it), &Receipt::Delivered);
                 }

@@ -1,61 +1,185 @@
-//! Calls under a limit: a phone gets one at a time, the most severe first.
+//! Calls under a limit: a phone gets one at a time. Those that would queue up join the summary, so
+//! at most one call of an integration waits in front of that.
 //!
 //! A phone is busy from an attempt until the receipt of its call is final. Receipts are shared, so
 //! the calls of peers count too.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
-use core::time::Duration;
+use core::{cmp::Reverse, time::Duration};
 
 use crate::{
     delivery::{Deliveries, Plan},
     engine::{
         context::Context,
-        notifier::{follow::integration_of, throttle::Urgency},
+        notification_log::is_same_integration,
+        notifier::{
+            Notifier, Report,
+            follow::{integration_of, receipts},
+            throttle::Urgency,
+        },
     },
     id::DeliveryId,
+    label::Severity,
     notify::Integration,
-    on_call::message::Receipt,
-    time::Instant,
+    on_call::message::{MessageId, Receipt},
+    time::{Instant, Timestamp},
 };
 
-/// How long a call waits for more severe ones of the same burst, and how often it checks again.
+/// How long a call waits for the others of its burst, and how often it checks again.
 const RECHECK: Duration = Duration::from_secs(1);
 
-/// How long a call keeps its phone busy at most: a minute of ringing, and its text.
-const CALL_TIME_MAX: Duration = Duration::from_secs(90);
+/// How long a call counts as running after it was placed, or a poll found it in progress.
+const EVIDENCE_LIFE: Duration = Duration::from_secs(90);
 
-/// How long a notification waits for other calls at most.
-const WAIT_MAX: Duration = Duration::from_secs(5 * 60);
+/// How long a call keeps its phone busy at most: ringing, and the longest text twice.
+const CALL_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
-/// The deliveries that are calling, or wait to.
+/// The pause between two calls, besides the lead of the members before this one. A delivery skips
+/// both once [`PASSED_MAX`] calls have gone first, since those members probably lack its alerts.
+const PAUSE: Duration = Duration::from_secs(3);
+const PASSED_MAX: u8 = 2;
+
+/// The deliveries that are calling or wait to, and when calls were last found in progress.
 #[derive(Debug, Default)]
-pub(super) struct Calls(BTreeMap<DeliveryId, Call>);
-
-#[derive(Debug)]
-struct Call {
-    integration: Arc<Integration>,
-    urgency: Urgency,
-    /// Whether it will count towards the limit.
-    is_counted: bool,
-    turn: Turn,
+pub(in crate::engine::notifier) struct Calls {
+    turns: BTreeMap<DeliveryId, Turn>,
+    pub(in crate::engine::notifier) answered: BTreeMap<MessageId, Timestamp>,
 }
 
 /// A delivery's wait for its phone.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Turn {
-    first_asked: Instant,
+    integration: Arc<Integration>,
+    urgency: Urgency,
     /// One that has stopped asking waits for something else, and holds up no other.
     last_asked: Instant,
-    /// When it last found the phone in a call. An attempt that fails is none.
-    blocked_at: Option<Instant>,
-    /// The number of its attempts when it was let through. From then on it holds up no other. If it
-    /// asks again without a further attempt, it has waited for its lease, and the turn continues.
-    granted: Option<u32>,
+    /// How many calls have gone first. The most passed is next, so that none waits for ever.
+    passed: u8,
+    state: State,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    New,
+    /// The phone has been free since the delivery came. It may call from this time on.
+    Gathering(Instant),
+    Busy,
+    /// As `Gathering`, after another call.
+    Freed(Instant),
+    /// It was let through after this many attempts, and holds up others only during another.
+    Granted(u32),
 }
 
 impl Turn {
-    const fn new(now: Instant) -> Self {
-        Self { first_asked: now, last_asked: now, blocked_at: None, granted: None }
+    fn is_waiting(&self, now: Instant) -> bool {
+        !matches!(self.state, State::Granted(_)) && now < self.last_asked + 2 * RECHECK
+    }
+
+    fn pass(&mut self) {
+        let was_free = !matches!(self.state, State::New | State::Busy);
+        (self.passed, self.state) = (self.passed.saturating_add(was_free.into()), State::Busy);
+    }
+}
+
+impl Calls {
+    /// Returns whether a call joins the summary, given the severity of a `summary` that waits.
+    pub(super) fn joins(
+        &self,
+        now: Instant,
+        id: DeliveryId,
+        plan: &Plan,
+        summary: Option<Severity>,
+    ) -> bool {
+        let is_own = |it: &Turn| Arc::ptr_eq(&it.integration, &plan.integration);
+        let others = self.turns.iter().filter(|it| *it.0 != id && it.1.is_waiting(now));
+        let mut others = others.map(|it| it.1).filter(|it| shares(it, numbers(&plan.integration)));
+        match self.turns.get(&id).map(|it| (it.state, it.urgency.severity)) {
+            // The first of a burst goes alone, unless that delays a more severe or a third call.
+            Some((State::Gathering(_), own)) => {
+                summary.is_some_and(|it| it < own || !others.all(is_own))
+            }
+            _ => summary.is_some() || others.any(is_own),
+        }
+    }
+
+    pub(super) fn leave(&mut self, id: DeliveryId) {
+        self.turns.remove(&id);
+    }
+
+    /// Removes the deliveries and the calls that have ended.
+    pub(super) fn sweep(&mut self, now: Timestamp, deliveries: &Deliveries) {
+        self.turns.retain(|id, _| deliveries.plan(*id).is_some());
+        self.answered.retain(|_, at| now.since(*at) < EVIDENCE_LIFE);
+    }
+
+    /// Returns whether a call to one of some numbers may be in progress.
+    fn is_ringing(&self, cx: &Context<'_>, own: &[String]) -> bool {
+        cx.records.messages().iter().any(|(id, call)| {
+            let age = cx.state.now.wall.since(call.as_of);
+            age < if self.answered.contains_key(&id) { CALL_TIME_MAX } else { EVIDENCE_LIFE }
+                && call
+                    .copies
+                    .iter()
+                    .any(|it| it.receipt == Receipt::Awaited && own.contains(&it.to))
+                && integration_of(cx.state.config, call).is_some_and(|it| !numbers(it).is_empty())
+        })
+    }
+}
+
+impl Notifier {
+    /// Returns when a call is to be decided again, if its phone is not free for it.
+    pub(super) fn await_phone(
+        &mut self,
+        cx: &Context<'_>,
+        id: DeliveryId,
+        urgency: Urgency,
+    ) -> Option<Instant> {
+        let (now, plan) = (cx.state.now.instant, self.deliveries.plan(id)?);
+        let own = Some(numbers(&plan.integration)).filter(|it| !it.is_empty())?;
+        let (lead, calls) = (self.lead(cx), &mut self.limits.calls);
+        calls.sweep(cx.state.now.wall, &self.deliveries);
+        let attempts = self.deliveries.attempts(id);
+        let (passed, state) =
+            calls.turns.remove(&id).map_or((0, State::New), |it| match it.state {
+                State::Granted(before) if before < attempts => (0, State::Freed(now)),
+                state => (it.passed, state),
+            });
+        let integration = plan.integration.clone();
+        let mut turn = Turn { integration, urgency, last_asked: now, passed, state };
+        let mut others = calls.turns.iter().filter(|it| shares(it.1, own));
+        if calls.is_ringing(cx, own)
+            || others.clone().any(|it| self.deliveries.is_in_attempt(*it.0))
+        {
+            turn.pass();
+        } else if matches!(state, State::New | State::Busy) {
+            turn.state = match state {
+                State::New => State::Gathering(now + RECHECK),
+                _ if passed < PASSED_MAX => State::Freed(now + PAUSE + lead),
+                _ => State::Freed(now),
+            };
+            // Whoever answers the next call also hears the alerts of the unanswered ones.
+            let unanswered = cx.log.all_pending().filter(|(key, it)| {
+                is_same_integration(key, &plan.log_key)
+                    && !self.open.contains(key)
+                    && it.owed.iter().any(|hash| receipts::failed_at(cx, key, *hash).is_some())
+            });
+            self.reports.extend(unanswered.map(|it| Report::Retry(it.0.clone())));
+        }
+        let rank = |id: DeliveryId, it: &Turn| (Reverse(it.passed), it.urgency, id);
+        let is_next = others.all(|it| !it.1.is_waiting(now) || rank(id, &turn) < rank(*it.0, it.1));
+        let may_call = match turn.state {
+            State::Gathering(at) | State::Freed(at) => at <= now && is_next || self.is_stopping,
+            State::New | State::Busy => false,
+            // It has only waited for its lease.
+            State::Granted(_) => true,
+        };
+        if may_call && state != State::Granted(attempts) {
+            let waiting = calls.turns.values_mut().filter(|it| it.is_waiting(now));
+            waiting.filter(|it| shares(it, own)).for_each(Turn::pass);
+            turn.state = State::Granted(attempts);
+        }
+        calls.turns.insert(id, turn);
+        (!may_call).then_some(now + RECHECK)
     }
 }
 
@@ -63,90 +187,6 @@ fn numbers(integration: &Integration) -> &[String] {
     integration.kind.follower().map_or(&[], |it| it.called_numbers())
 }
 
-impl Call {
-    fn is_waiting(&self, now: Instant) -> bool {
-        self.turn.granted.is_none() && now < self.turn.last_asked + 2 * RECHECK
-    }
-}
-
-impl Calls {
-    /// Returns how many other deliveries wait for a place within the limit of a plan's integration.
-    pub(super) fn reserved(&self, now: Instant, id: DeliveryId, plan: &Plan) -> usize {
-        let others = self.0.iter().filter(|it| *it.0 != id).map(|it| it.1);
-        others
-            .filter(|it| {
-                it.is_counted
-                    && it.is_waiting(now)
-                    && Arc::ptr_eq(&it.integration, &plan.integration)
-            })
-            .count()
-    }
-
-    /// Returns when a delivery is to ask again, if it must not call now. Once a phone is free, the
-    /// members before this one get a `lead`.
-    pub(super) fn hold(
-        &mut self,
-        cx: &Context<'_>,
-        deliveries: &Deliveries,
-        (id, urgency, is_counted): (DeliveryId, Urgency, bool),
-        lead: Duration,
-    ) -> Option<Instant> {
-        let (now, integration) = (cx.state.now.instant, &deliveries.plan(id)?.integration);
-        let own = Some(numbers(integration)).filter(|it| !it.is_empty())?;
-        self.sweep(deliveries);
-        let old = self.0.remove(&id);
-        let rings = is_ringing(cx, own);
-        let (mut is_busy, mut is_next) = (rings, true);
-        for (other, call) in &self.0 {
-            if numbers(&call.integration).iter().any(|it| own.contains(it)) {
-                is_busy |= deliveries.is_in_attempt(*other);
-                is_next &= !call.is_waiting(now) || (urgency, id) < (call.urgency, *other);
-            }
-        }
-        let (old, attempts) = (old.map(|it| it.turn), deliveries.attempts(id));
-        let is_retry = old.is_some_and(|it| it.granted.is_some());
-        let old = old.filter(|it| it.granted.is_none_or(|it| it == attempts));
-        let Turn { first_asked, blocked_at, .. } = old.unwrap_or(Turn::new(now));
-        let blocked_at = rings.then_some(now).or(blocked_at);
-        let is_free = !is_busy && blocked_at.is_none_or(|at| now >= at + lead);
-        let waited = now.since(first_asked);
-        let waits = waited < RECHECK && !is_retry || waited < WAIT_MAX && !(is_free && is_next);
-        let turn = Turn {
-            first_asked,
-            last_asked: now,
-            blocked_at,
-            granted: (!waits).then_some(attempts),
-        };
-        self.0.insert(id, Call { integration: integration.clone(), urgency, is_counted, turn });
-        waits.then_some(now + RECHECK)
-    }
-
-    /// Gives a summary that is about to ask its place among the calls that wait.
-    pub(super) fn announce(&mut self, now: Instant, id: DeliveryId, plan: &Plan, urgency: Urgency) {
-        if !numbers(&plan.integration).is_empty() {
-            let turn = Turn::new(now);
-            let integration = plan.integration.clone();
-            self.0
-                .entry(id)
-                .or_insert(Call { integration, urgency, is_counted: false, turn })
-                .urgency = urgency;
-        }
-    }
-
-    /// Removes the deliveries that have ended.
-    pub(super) fn sweep(&mut self, deliveries: &Deliveries) {
-        self.0.retain(|id, _| deliveries.plan(*id).is_some());
-    }
-}
-
-/// Returns whether a call to one of some numbers may be in progress.
-fn is_ringing(cx: &Context<'_>, own: &[String]) -> bool {
-    cx.records.messages().iter().any(|(_, message)| {
-        cx.state.now.wall.since(message.as_of) < CALL_TIME_MAX
-            && message
-                .copies
-                .iter()
-                .any(|it| it.receipt == Receipt::Awaited && own.contains(&it.to))
-            && integration_of(cx.state.config, message).is_some_and(|it| !numbers(it).is_empty())
-    })
+fn shares(turn: &Turn, own: &[String]) -> bool {
+    numbers(&turn.integration).iter().any(|it| own.contains(it))
 }

@@ -35,6 +35,7 @@ pub(super) fn merge<'a>(
         news.is_for_person = own.is_for_person;
         news.step = news.step.max(own.step);
         news.unacknowledged_for = news.unacknowledged_for.max(own.unacknowledged_for);
+        news.request = news.request.take().max(own.request.clone());
         news.acknowledged.extend_from_slice(&own.acknowledged);
     }
     let reason = match alerts.values().filter(|it| it.resolved).count() {

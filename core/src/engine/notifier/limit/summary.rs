@@ -13,7 +13,7 @@ use core::{mem::take, time::Duration};
 
 use campana_integrations::nflog::DEFERRED;
 
-use super::{Admission, Scope, content, peers};
+use super::{Admission, Limits, Scope, content, peers};
 use crate::{
     delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX},
     engine::{
@@ -55,6 +55,14 @@ pub(super) struct Summary {
     is_collecting: bool,
 }
 
+impl Limits {
+    /// Returns the severity of a scope's summary, if members wait for its next attempt.
+    pub(super) fn waiting(&self, scope: &Scope) -> Option<Severity> {
+        let summary = self.summaries.get(self.by_scope.get(scope)?)?;
+        (!summary.waiting.is_empty()).then_some(summary.urgency.severity)
+    }
+}
+
 impl Notifier {
     /// Adds a delivery to the summary of a scope. Returns the summary if its attempt begins now.
     pub(super) fn join_summary(
@@ -71,7 +79,9 @@ impl Notifier {
             let mut own =
                 Plan { flight: NO_FLUSH, since: due, due, deadline, log_key, ..plan.clone() };
             Arc::make_mut(&mut own.notification).group_key = scope.key.group_key.clone();
-            self.deliveries.open(now, own)
+            let id = self.deliveries.open(now, own);
+            self.deliveries.wait(id, (due > now).then_some(now));
+            id
         });
         let summary = self.limits.summaries.entry(id).or_insert(Summary {
             scope,
@@ -81,9 +91,6 @@ impl Notifier {
             is_collecting: false,
         });
         summary.urgency = summary.urgency.min(urgency);
-        if self.deliveries.plan(id).is_some_and(|it| it.due <= now + GATHER_TIME) {
-            self.limits.calls.announce(now, id, plan, summary.urgency);
-        }
         if summary.is_collecting {
             summary.attached.push((member, reason));
         } else {
@@ -101,8 +108,12 @@ impl Notifier {
         if take(&mut summary.is_collecting) {
             return self.send_summary(cx, id);
         }
-        if now.instant < plan.due && !self.is_stopping {
-            return self.deliveries.wait(id, Some(plan.due));
+        let (due, own) = (plan.due, summary.urgency);
+        if now.instant < due && !self.is_stopping {
+            // A call takes its place in the line while it gathers its members.
+            let in_line = (due <= now.instant + GATHER_TIME).then(|| self.await_phone(cx, id, own));
+            let until = in_line.map_or(due.before(GATHER_TIME), |_| due);
+            return self.deliveries.wait(id, Some(until));
         }
         let target = Target::of(&self.deliveries.job_for(plan), now.wall);
         let urgency = Urgency { severity: Severity::Critical, since: plan.since };
@@ -110,16 +121,14 @@ impl Notifier {
         let paced = Pacing::applies_to(&plan.log_key)
             .then(|| self.pacing.hold(cx, &self.deliveries, id))
             .filter(Option::is_some);
-        match paced
+        let held = paced
             .or_else(|| Some(self.throttles.hold(now.instant, id, &target, urgency, None)?.1))
-        {
+            .map(|until| (Wait::RateLimit, until))
+            .or_else(|| Some((Wait::Call, Some(self.await_phone(cx, id, own)?))));
+        match held {
             Some(_) if self.is_stopping => return self.deliveries.cancel(now.instant, id),
-            Some(until) => return self.deliveries.wait(id, until),
+            Some((wait, until)) => return self.wait(cx, id, wait, until),
             None => {}
-        }
-        let call = (id, summary.urgency, false);
-        if let Some(until) = self.await_phone(cx, call) {
-            return self.wait(cx, id, Wait::Call, Some(until));
         }
         if !self.is_stopping
             && let Some((wait, until)) = self.await_lease(cx, id, false)

@@ -1,0 +1,119 @@
+//! Chooses the step that a manual escalation makes due, and finds the request behind a step.
+
+use alloc::{sync::Arc, vec::Vec};
+use core::{ops::RangeInclusive, time::Duration};
+
+use super::{DueStep, Schedule};
+use crate::{
+    alert::Alert,
+    nflog::hashes::sorted,
+    on_call::{Escalation, ManualEscalation, manual::Move},
+    time::Timestamp,
+};
+
+/// How far an alert has come in one escalation, as [positions](Move).
+#[derive(Default)]
+struct Progress {
+    /// The position of its count; zero if that does not run.
+    position: Duration,
+    /// The lead of that count.
+    lead: Duration,
+    /// The furthest position, also before an acknowledgement.
+    reached: Duration,
+}
+
+/// The next time at which a step falls due.
+struct Ahead<'a> {
+    receiver: &'a Arc<str>,
+    /// Whether the alert has had this step, before an acknowledgement or in an earlier round.
+    was_reached: bool,
+    wait: Duration,
+    /// The move that makes it due now.
+    moved: Move,
+}
+
+impl<'a> Schedule<'a> {
+    /// Returns the receivers of an alert's next step under some `sources`, and the move that makes
+    /// it due now. That is the first step which the alert has not reached, or else the next one of
+    /// its count. Acknowledgements are taken to end, and a count that does not run to start.
+    pub(crate) fn next_by_hand(
+        &self,
+        sources: impl Iterator<Item = &'a Arc<str>>,
+        hash: u64,
+        alert: &'a Alert,
+    ) -> Option<(Vec<Arc<str>>, Move)> {
+        let mut ahead = Vec::new();
+        for source in sources {
+            for escalation in self.escalations.matching(source, &alert.labels) {
+                ahead.extend(self.progress(source, hash, escalation).ahead(escalation));
+            }
+        }
+        let next = ahead.iter().min_by_key(|it| (it.was_reached, it.wait, it.moved))?;
+        let passed = ahead.iter().filter(|it| it.wait < next.wait);
+        let from = passed.map(|it| it.moved.to).fold(next.moved.to, Ord::min);
+        let receivers = ahead.iter().filter(|it| it.wait == next.wait);
+        let receivers = sorted(receivers.map(|it| it.receiver.clone()).collect());
+        Some((receivers, Move { from, ..next.moved }))
+    }
+
+    /// Returns the manual escalation that has made a step of an alert due, itself or through the
+    /// alert whose count it has taken over.
+    pub(crate) fn request_of(&self, hash: u64, step: &DueStep) -> Option<&'a ManualEscalation> {
+        let manual = Some(self.records.manual_escalations()).filter(|it| it.len() > 0)?;
+        let counts = self.records.counts(hash).filter_map(|(_, count, _)| {
+            let own = self.start(hash, count.since?);
+            Some([Some((hash, own)), count.inherited(own).map(|it| (it.alert, it.to))])
+        });
+        let all = counts.flatten().flatten().flat_map(|(alert, start)| manual.since(alert, start));
+        let own = all.filter(|(it, _)| it.to == step.position);
+        own.map(|it| &*it.1).max_by_key(|it| (it.at, &it.id)).filter(|_| !step.is_first())
+    }
+
+    fn progress(&self, source: &str, hash: u64, escalation: &Escalation) -> Progress {
+        let count = self.records.count(source, hash).unwrap_or_default();
+        let Some(mut start) = count.since else { return Progress::default() };
+        let during = |period: RangeInclusive<Timestamp>| {
+            let lead = self.records.manual_escalations().lead(hash, period.clone());
+            count.start_and_origin(escalation, *period.start(), lead)
+        };
+        let mut reached = Duration::ZERO;
+        // Each acknowledgement stops the count, and its end starts the next one.
+        for (from, until) in
+            sorted(self.records.acknowledgements().periods(hash, self.now).collect())
+        {
+            if start <= from {
+                reached = reached.max(from.since(during(start..=from).1));
+            }
+            start = start.max(until);
+        }
+        if start > self.now {
+            return Progress { reached, ..Progress::default() };
+        }
+        let (since, origin) = during(start..=Timestamp::MAX);
+        let position = self.now.since(origin);
+        Progress { position, lead: since.since(origin), reached: reached.max(position) }
+    }
+}
+
+impl Progress {
+    fn ahead(self, escalation: &Escalation) -> impl Iterator<Item = Ahead<'_>> {
+        escalation.steps.iter().filter_map(move |step| {
+            let wait = match self.position.checked_sub(step.after) {
+                None => step.after - self.position,
+                Some(past) => {
+                    let round = escalation.repeat?;
+                    round - Duration::from_nanos((past.as_nanos() % round.as_nanos()) as u64)
+                }
+            };
+            // The step at the end of a round is the first notification again.
+            let is_repeat = escalation.repeat.is_some_and(|round| step.after >= round);
+            let to = self.position + wait;
+            Some(Ahead {
+                receiver: &step.receiver,
+                was_reached: step.after <= self.reached || is_repeat,
+                wait,
+                moved: Move { lead: self.lead + wait, from: to, to },
+            })
+        })
+    }
+}

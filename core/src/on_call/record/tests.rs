@@ -1,0 +1,64 @@
+//! Samples of records in format 1.
+
+use alloc::vec::Vec;
+
+use super::*;
+
+/// Reads a sample, and asserts that it is written back unchanged.
+#[track_caller]
+fn read(kind: &str, hash: &str, times: &[(&str, i64)], texts: &[(&str, &str)]) -> Content {
+    let key =
+        Key { group_key: kind.into(), receiver: "x".into(), integration: hash.into(), index: 0 };
+    let mut entry = Entry::of_nothing(Timestamp::EPOCH, Timestamp::MAX);
+    let numbers = times.iter().chain(&[("format", 1)]);
+    entry.receiver_data.extend(numbers.map(|it| (it.0.into(), Value::Int(it.1))));
+    entry.receiver_data.extend(texts.iter().map(|it| (it.0.into(), Value::Str(it.1.into()))));
+    let id = Id::decode(&key).expect("a known key");
+    let record = Record::decode(&id, &entry);
+    assert_eq!((id.encode(), record.encode()), (key, entry));
+    record.content
+}
+
+#[test]
+fn a_handoff_is_read_and_written() {
+    let content = read("campana/handoff", "-", &[("since", 7)], &[("person", "ann")]);
+    assert_eq!(content, Content::Handoff("ann".into(), Timestamp::from_nanos(7)));
+}
+
+#[test]
+fn a_manual_escalation_is_read_and_written_with_and_without_positions() {
+    let texts = [
+        ("matchers", "{team=\"db\"}"),
+        ("author", "ann"),
+        ("comment", "help"),
+        ("alerts", "0000000000000001000000000000000a"),
+        ("leads", "00000000000000200000000000000010"),
+        ("moved-from", "00000000000000020000000000000003"),
+        ("moved-to", "00000000000000040000000000000005"),
+    ];
+    for (count, [first, second]) in [(5, [[32, 0, 0], [16, 0, 0]]), (7, [[32, 2, 4], [16, 3, 5]])] {
+        let content = read("campana/manual-escalation", "-", &[("at", 7)], &texts[..count]);
+        let Content::ManualEscalation(it) = &content else { panic!("{content:?}") };
+        assert_eq!((&*it.created_by, &*it.comment, it.at.as_nanos()), ("ann", "help", 7));
+        let nanos = |it: Move| [it.lead, it.from, it.to].map(|it| it.as_nanos());
+        let moves = Vec::from_iter(it.moves.iter().map(|it| (it.0, nanos(it.1))));
+        assert_eq!(moves, [(1, first), (10, second)]);
+    }
+}
+
+#[test]
+fn an_inherited_escalation_is_read_and_written() {
+    let times = [("not-before", 0), ("group-since", 2), ("group-for", 3), ("group-moved-to", 1)];
+    let hash = "000000000000000a";
+    let content = read("campana/escalation", hash, &times, &[("group-moved-for", hash)]);
+    let [to, since, own] = [1, 2, 3].map(Timestamp::from_nanos);
+    let group = GroupStart { since, own, moved: Some(MovedStart { to, alert: 10 }) };
+    assert!(matches!(content, Content::Count(it) if it.group == Some(group)), "{content:?}");
+}
+
+#[test]
+fn a_repeated_failure_is_read_and_written() {
+    let content = read("campana/heartbeat", "-", &[("failed", 1), ("failed-again", 2)], &[]);
+    let [since, at] = [1, 2].map(Timestamp::from_nanos);
+    assert_eq!(content, Content::Heartbeat(Sign::Failed { at, since, beat: None }));
+}

@@ -1,0 +1,160 @@
+//! Rule 11: calls under a limit take turns.
+
+use campana_sim::{
+    check::check,
+    generate::empty,
+    phone_settings,
+    play::play,
+    schedule::{Alert, Medium, Role, Sender, Span, Webhook},
+};
+
+use super::{DAY, HOUR, Test, config, responds};
+
+/// Returns the settings of a receiver that calls one phone. A call lasts 20 seconds.
+fn phone() -> String {
+    phone_settings(Medium::Call, &[0], false) + "  limit: {notifications: 5, per: 15m}\n"
+}
+
+fn calling(route: &str, rest: &str) -> String {
+    config(route, rest).replace("  webhook_configs: [{url: 'http://pager/'}]\n", &phone())
+}
+
+impl Test {
+    /// Asserts the alerts of all calls, and that none began during another.
+    #[track_caller]
+    fn assert_calls(&self, expected: &[&str]) {
+        let calls = self.delivered("pager");
+        let names = calls.iter().map(|it| it.1.replace("/a", "").replace('+', ""));
+        assert_eq!(Vec::from_iter(names), expected, "{calls:?}");
+        assert!(calls.windows(2).all(|it| it[1].0 - it[0].0 >= 20), "{calls:?}");
+    }
+}
+
+/// Fires one group at each time, and returns when a person first hears each. No call is refused.
+fn heard_at(members: usize, starts: &[f64], phone: Webhook) -> Vec<f64> {
+    let mut schedule = empty(1, members);
+    (schedule.settings.limit, schedule.end) = (Some((5, 900.0)), 1500.0);
+    schedule.webhooks.push(Webhook { medium: Medium::Call, role: Role::Primary, ..phone });
+    for (group, at) in starts.iter().enumerate() {
+        schedule.alerts.push(Alert::new(group, 0, vec![Span::new(*at, HOUR)]));
+    }
+    Sender::prometheus(0..members).post(&mut schedule, 0..starts.len(), || 0.001);
+    let run = play(&schedule).expect("it can be played");
+    assert_eq!(check(&run).violations.first(), None);
+    assert!(run.attempts.iter().all(|it| it.rings_until.is_some()));
+    let heard = |alert| run.attempts.iter().find(|it| !it.is_lost && it.fires(alert));
+    (0..starts.len()).map(|it| heard(it).expect("it is heard").at).collect()
+}
+
+#[test]
+fn whoever_answers_after_six_minutes_hears_the_whole_storm_in_one_call() {
+    for members in [1, 3] {
+        // The first flush is at second 130, and the third at 730.
+        let asleep = Webhook { losses: vec![Span::new(0.0, 490.0)], ..Webhook::default() };
+        let heard = heard_at(members, &[100.0; 12], asleep);
+        assert!(heard.iter().all(|at| *at == heard[0] && *at < 735.0), "{heard:?}");
+    }
+}
+
+#[test]
+fn the_next_call_has_the_alerts_of_an_unanswered_one() {
+    let asleep = Webhook { losses: vec![Span::new(0.0, 140.0)], ..Webhook::default() };
+    let heard = heard_at(1, &[100.0, 200.0], asleep);
+    assert!(heard.iter().all(|at| *at < 265.0), "{heard:?}");
+}
+
+#[test]
+fn a_long_call_is_not_interrupted() {
+    for members in [1, 3] {
+        let phone = Webhook { call_length: Some(400.0), ..Webhook::default() };
+        let heard = heard_at(members, &[100.0, 110.0], phone);
+        assert!((400.0..415.0).contains(&(heard[1] - heard[0])), "{heard:?}");
+    }
+}
+
+#[test]
+fn calls_that_wait_together_become_one() {
+    for members in [1, 3] {
+        let mut test = Test::new(members, &calling("", ""), &[]);
+        for (at, name) in [(0.0, "A/a"), (5.0, "B/a"), (6.0, "C/a"), (9.0, "D/a"), (40.0, "E/a")] {
+            test.post_at(at, name, at, DAY);
+        }
+        test.until(HOUR);
+        test.assert_calls(&["A", "B C D", "E"]);
+    }
+}
+
+#[test]
+fn two_receivers_with_one_number_get_the_next_two_calls() {
+    let route = "routes: [{matchers: [severity=critical], receiver: urgent}]";
+    let mut test = Test::new(1, &calling(route, &format!("- name: urgent\n{}", phone())), &[]);
+    test.post_groups(0, "W", 3, "warning");
+    test.post_groups(0, "C", 3, "critical");
+    test.until(10.0);
+    test.post_groups(0, "D", 1, "critical");
+    test.until(600.0);
+    test.assert_calls(&["C0 C1 C2", "W0 W1 W2", "D0"]);
+}
+
+#[test]
+fn a_waiting_call_is_suspended_while_its_alert_is_acknowledged() {
+    for (members, end) in [1, 3].into_iter().flat_map(|it| [(it, "expiry"), (it, "request")]) {
+        let mut test = Test::new(members, &calling("", ""), &[]);
+        test.post_at(0.0, "B/a", 0.0, DAY);
+        test.post_at(5.0, "A/a", 5.0, DAY);
+        test.until(10.0);
+        let last = members as usize - 1;
+        let id = test.acknowledge(last, if end == "expiry" { "990s" } else { "8h" });
+        test.stop_at(100.0, 0);
+        test.start(0);
+        test.post_at(130.0, "A/a", 5.0, DAY);
+        test.until(1000.0);
+        test.assert_calls(&["B"]);
+        if end == "request" {
+            assert_eq!(
+                test.send(last, "DELETE", &format!("/api/v2/acknowledgements/{id}"), "").0,
+                200
+            );
+        }
+        test.until(1005.0);
+        test.assert_calls(&["B", "A"]);
+    }
+}
+
+#[test]
+fn an_acknowledged_alert_that_resolves_while_it_waits_causes_no_call() {
+    let mut test = Test::new(1, &calling("", ""), &[]);
+    for (at, name) in [(0.0, "B/a"), (4.0, "C/a"), (5.0, "A/a")] {
+        test.post_at(at, name, at, DAY);
+    }
+    test.until(10.0);
+    test.acknowledge(0, "8h");
+    test.post_at(12.0, "A/a", 5.0, 12.0);
+    test.until(HOUR);
+    test.assert_calls(&["B", "C"]);
+}
+
+#[test]
+fn the_call_of_a_fallback_is_suspended_too() {
+    let rest = format!("  on_failure: {{receiver: other, after: 30s}}\n- name: other\n{}", phone());
+    let mut test = Test::new(1, &config("", &rest).replace("pager", "chat"), &[]);
+    test.set("chat", responds(500, None, 0.0));
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.until(31.5);
+    test.acknowledge(0, "10m");
+    test.until(630.0);
+    test.assert_calls(&[]);
+    test.until(700.0);
+    test.assert_calls(&["A"]);
+}
+
+#[test]
+fn a_shutdown_does_not_dial_into_a_call() {
+    let mut test = Test::new(1, &calling("", ""), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    test.post_at(5.0, "B/a", 5.0, DAY);
+    test.stop_at(10.0, 0);
+    test.start(0);
+    test.until(40.0);
+    test.assert_calls(&["A", "B"]);
+}
