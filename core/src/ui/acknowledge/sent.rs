@@ -15,6 +15,7 @@ use crate::{
         Entry,
         firing::{self, POST_SPREAD},
     },
+    nflog::Key,
     template::{LinkStamp, ShortLink},
     time::Timestamp,
     view::View,
@@ -31,7 +32,7 @@ const DELAY_MAX: Duration = Duration::from_secs(60);
 const PAIRS_UP_TO: usize = 100;
 
 /// The times of the last notifications that had each alert, by its hash.
-struct Deliveries(BTreeMap<u64, Vec<Timestamp>>);
+struct Deliveries<'a>(BTreeMap<u64, Vec<(Timestamp, &'a Key)>>);
 
 /// Returns the hashes of those `alerts` that match a link which fire and were in its notification.
 /// Without a stamp, these are all that the link's receiver was sent. `routed` are those that the
@@ -58,8 +59,10 @@ pub(super) fn find(
             let earlier = Vec::from_iter(earlier);
             let routed = firing.iter().copied().filter(|it| routed.contains(&it.nflog_hash));
             let routed = Vec::from_iter(routed);
+            let prompt = sent.by_integration(stamp, &firing);
             let guesses = [&own, &routed, &firing]
                 .into_iter()
+                .chain(&prompt)
                 .flat_map(|it| [&earlier[..], &[]].map(|gone| [it, gone].concat()));
             let candidates = [&firing[..], &gone].concat();
             let set = guesses.into_iter().find_map(|it| by_digest(link, stamp, &it, &candidates));
@@ -99,19 +102,22 @@ fn by_time(
     link: &ShortLink<'_>,
     stamp: LinkStamp,
     firing: &[&Entry],
-    sent: &Deliveries,
+    sent: &Deliveries<'_>,
 ) -> BTreeSet<u64> {
-    // The stamp is rounded up to a millisecond.
-    let period = stamp.sent_at - Duration::from_millis(1)..=stamp.sent_at + PROMPT_DELAY_MAX;
-    let time = firing.iter().flat_map(|it| sent.times(it)).filter(|at| period.contains(at)).min();
+    let time = firing.iter().flat_map(|it| sent.times(it)).filter(|at| is_prompt(stamp, *at)).min();
     let own = firing.iter().filter(|it| sent.times(it).any(|at| Some(at) == time));
     let own = BTreeSet::from_iter(own.map(|it| it.nflog_hash));
     if own.len() <= link.count { own } else { BTreeSet::new() }
 }
 
+/// Returns whether a log entry is from the time of a stamp, which is rounded up to a millisecond.
+fn is_prompt(stamp: LinkStamp, at: Timestamp) -> bool {
+    (stamp.sent_at - Duration::from_millis(1)..=stamp.sent_at + PROMPT_DELAY_MAX).contains(&at)
+}
+
 /// Returns whether an alert has fired at every flush since the notification. After a flap it has a
 /// later start, but its escalation has kept counting, or no notification has had that start.
-fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries) -> bool {
+fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliveries<'_>) -> bool {
     let mut counts = view.trail.outlook.records.counts(entry.nflog_hash);
     let has_peers = view.cluster.as_ref().is_some_and(|it| it.peers.len() > 1);
     let spread = if has_peers { POST_SPREAD } else { Duration::ZERO };
@@ -121,15 +127,16 @@ fn is_same_firing(view: &View, stamp: LinkStamp, entry: &Entry, sent: &Deliverie
             && sent.times(entry).all(|at| at < firing::start(&entry.alert))
 }
 
-impl Deliveries {
+impl<'a> Deliveries<'a> {
     /// Reads the log entries of a link's receiver, or of all receivers if it names none.
-    fn find(view: &View, link: &ShortLink<'_>, alerts: &[&Entry]) -> Self {
+    fn find(view: &'a View, link: &ShortLink<'_>, alerts: &[&Entry]) -> Self {
         let mut found = BTreeMap::from_iter(alerts.iter().map(|it| (it.nflog_hash, Vec::new())));
         let all = view.nflog.all();
-        for (_, entry) in all.filter(|it| link.is_complete() || link.has_receiver(&it.0.receiver)) {
+        for (key, entry) in all.filter(|it| link.is_complete() || link.has_receiver(&it.0.receiver))
+        {
             for hash in entry.open() {
                 if let Some(own) = found.get_mut(&hash) {
-                    own.push(entry.sent_at(hash));
+                    own.push((entry.sent_at(hash), key));
                 }
             }
         }
@@ -137,6 +144,19 @@ impl Deliveries {
     }
 
     fn times(&self, alert: &Entry) -> impl Iterator<Item = Timestamp> {
-        self.0.get(&alert.nflog_hash).into_iter().flatten().copied()
+        self.0.get(&alert.nflog_hash).into_iter().flatten().map(|it| it.0)
+    }
+
+    /// Returns the alerts that each integration has got at the time of a link. The summaries of a
+    /// call and an SMS are sent together, but differ.
+    fn by_integration<'e>(&self, stamp: LinkStamp, alerts: &[&'e Entry]) -> Vec<Vec<&'e Entry>> {
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        for &alert in alerts {
+            let all = self.0.get(&alert.nflog_hash).into_iter().flatten();
+            for (_, key) in all.filter(|it| is_prompt(stamp, it.0)) {
+                found.entry((&key.integration, key.index)).or_default().push(alert);
+            }
+        }
+        found.into_values().collect()
     }
 }
