@@ -21,6 +21,7 @@ mod heartbeats;
 pub(crate) mod history;
 mod layout;
 mod maintenance;
+mod markdown;
 mod notified;
 mod on_call;
 pub(crate) mod paging;

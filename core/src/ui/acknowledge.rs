@@ -20,7 +20,9 @@ use super::{
     conditions::write_set,
     context::{About, Context, link},
     cover::cover,
-    formatting::{ANNOTATION_TEXT_MAX, and, linked, long, of_total, part_prefix, plural, short},
+    formatting::{
+        ANNOTATION_TEXT_MAX, and, excerpt, linked, long, of_total, part_prefix, plural, short,
+    },
     layout::{self, Head, Tab},
     on_call,
     paging::PREVIEW_ALERTS_MAX,
@@ -287,7 +289,7 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
             form.card method="post" action=(action) {
                 p { (on_call::sentence(cx, it)) }
                 @if !it.comment.is_empty() {
-                    p.text { bdi { (linked(&short(&it.comment, ANNOTATION_TEXT_MAX))) } }
+                    p.text { bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } }
                 }
                 @if cx.may_change(Permission::Acknowledge, &it.matcher_sets) {
                     @let others = on_call::other_alerts(it, &shown).count();
@@ -332,7 +334,7 @@ fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
             "Escalated by " bdi { (short(&it.created_by, 60)) } " at " (cx.time(it.at))
             @if let Some(part) = of_total(*count, firing.len()) { " for " (part) " alerts" }
             @if it.comment.is_empty() { "." } @else {
-                ": “" bdi { (linked(&short(&it.comment, ANNOTATION_TEXT_MAX))) } "”"
+                ": “" bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } "”"
             }
         } }
     } }

@@ -8,8 +8,11 @@ use maud::{Markup, html};
 use super::{
     alert_parts::{self, episode_link, problem_list, title_of},
     context::Context,
-    formatting::{ANNOTATION_TEXT_MAX, exact, external_link, is_link, long, severity_of, short},
+    formatting::{
+        ANNOTATION_TEXT_MAX, exact, excerpt, external_link, is_link, long, severity_of, short,
+    },
     layout::{self, Head, Tab, labelled_icon, severity_icon},
+    markdown::{escape, with_links},
     rendered::Rendered,
     timeline::{self, Records, Step},
 };
@@ -224,7 +227,9 @@ impl Firing<'_> {
     /// Returns the firing as Markdown, with times in UTC.
     fn markdown(&self, title: &str) -> String {
         let (start, steps) = (self.start(), self.steps(&exact));
-        let (subject, title) = (escape(&subject_of(self.labels)), escape(&short(title, 200)));
+        let (subject, title) = (escape(&subject_of(self.labels)), with_links(&excerpt(title, 200)));
+        // Indented text would be a code block.
+        let title = title.trim_start();
         let mut text = format!("## {subject}\n\n{title}\n\n- Started: {}\n", exact(start));
         text += &match self.end() {
             Some(end) => format!("- Resolved: {}, after {}\n", exact(end), long(end.since(start))),
@@ -233,38 +238,17 @@ impl Firing<'_> {
         text.extend(self.why_not_notified(&steps).map(|it| format!("- {}\n", escape(it))));
         text += "\n### Timeline\n\n";
         for Step { at, what, more, detail, .. } in &steps {
-            let detail = detail.as_ref().map(|it| format!(" ({})", short(it, 200)));
-            let more = escape(&format!("{more}{}", detail.unwrap_or_default()));
+            let detail = detail.as_ref().map(|it| format!(" ({})", excerpt(it, 200)));
+            let more = with_links(&format!("{more}{}", detail.unwrap_or_default()));
             text += &format!("- {}: **{}**{more}\n", exact(*at), escape(what).trim());
         }
         for (heading, set) in [("Labels", self.labels), ("Annotations", &self.annotations)] {
             text.extend((!set.is_empty()).then(|| format!("\n### {heading}\n\n")));
             for (name, value) in set.iter() {
-                let value = escape(&short(value, ANNOTATION_TEXT_MAX));
-                text += &format!("- {}: {value}\n", escape(name));
+                let value = with_links(&excerpt(value, ANNOTATION_TEXT_MAX));
+                text += &format!("- {}: {value}\n", escape(name).trim_start());
             }
         }
         text
     }
-}
-
-/// Keeps a text on one line, and from being read as markup or HTML.
-fn escape(text: &str) -> String {
-    let (mut out, chars) = (String::new(), Vec::from_iter(text.chars()));
-    for (index, &c) in chars.iter().enumerate() {
-        let is_word = |at: Option<usize>| {
-            chars.get(at.unwrap_or(usize::MAX)).is_some_and(|it| it.is_alphanumeric())
-        };
-        match c {
-            // An underscore within a word is text, as in most label names.
-            '_' if is_word(index.checked_sub(1)) && is_word(Some(index + 1)) => out.push(c),
-            '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '&' | '~' | '|' => {
-                out.extend(['\\', c])
-            }
-            '#' | '-' | '+' | '=' if index == 0 => out.extend(['\\', c]),
-            _ if c.is_control() => out.push(' '),
-            _ => out.push(c),
-        }
-    }
-    out
 }

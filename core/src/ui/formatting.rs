@@ -210,6 +210,18 @@ pub(super) fn short(text: &str, max: usize) -> String {
     }
 }
 
+/// As [`short`], but finishes a URL, which would be useless without its end.
+pub(super) fn excerpt(text: &str, max: usize) -> String {
+    /// A longer URL is truncated after all. Common servers accept no more.
+    const URL_CHARS_MAX: usize = 8192;
+    let Some((at, _)) = text.char_indices().nth(max) else { return text.to_owned() };
+    let is_in_url =
+        text[..at].rsplit(char::is_whitespace).next().is_some_and(|it| it.contains("://"));
+    let rest = text[at..].chars().take_while(|it| !it.is_whitespace()).take(URL_CHARS_MAX);
+    // The space after the URL separates it from the ellipsis.
+    short(text, if is_in_url { max + rest.count() + 1 } else { max })
+}
+
 /// Returns a count with its noun.
 pub(super) fn plural(count: usize, what: &str) -> String {
     if count == 1 { format!("1 {what}") } else { format!("{} {what}s", grouped(count)) }

@@ -10,7 +10,7 @@ use super::{
     context::{Context, filters},
     filter::Filters,
     form,
-    formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, linked, plural, short},
+    formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, excerpt, linked, plural, short},
     layout::{self, Head, Tab, errors, icon, keep},
     maintenance, notified,
     paging::Part,
@@ -354,7 +354,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
                         dt { "ID" } dd { code { (id) } }
                         @for (name, value) in &silence.annotations {
                             dt { bdi { (name) } }
-                            dd { bdi { (linked(&short(value, ANNOTATION_TEXT_MAX))) } }
+                            dd { bdi { (linked(&excerpt(value, ANNOTATION_TEXT_MAX))) } }
                         }
                     }
                 }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::{
     context::Context,
-    formatting::{and, plural, severity_of, short},
+    formatting::{and, excerpt, plural, severity_of, short},
     layout::icon,
     notified, people,
 };
@@ -60,7 +60,7 @@ fn quoted(comment: &str) -> String {
     if comment.is_empty() {
         String::new()
     } else {
-        format!(": “{}”", short(comment, COMMENT_MAX))
+        format!(": “{}”", excerpt(comment, COMMENT_MAX))
     }
 }
 
