@@ -45,12 +45,10 @@ use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
 use core::fmt;
 
-pub(crate) use self::acknowledge::{
-    PATH as ACKNOWLEDGE_PATH, acknowledge_link, parse_matcher_sets,
-};
+pub(crate) use self::acknowledge::{Outcome, PATH as ACKNOWLEDGE_PATH, parse_matcher_sets};
 pub(crate) use self::conditions::write_set;
 use self::context::Context;
-pub(crate) use self::schedules::{PATH as ON_CALL_PATH, schedule_link};
+pub(crate) use self::schedules::{PATH as ON_CALL_PATH, changed_schedule_link};
 pub use self::{
     alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
     rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
@@ -206,9 +204,10 @@ impl Page {
             "/what-if" => Self::WhatIf(WhatIfChoice::read(&last)),
             _ => {
                 if let Some(token) = path.strip_prefix(crate::template::ShortLink::PATH) {
-                    let name = crate::template::LinkStamp::PARAMETER;
+                    let names =
+                        [crate::template::LinkStamp::PARAMETER, acknowledge::Purpose::PARAMETER];
                     let mut query = Vec::from([("link".into(), token.into())]);
-                    query.extend(last(name).map(|it| (name.into(), it)));
+                    query.extend(pairs.iter().filter(|it| names.contains(&&*it.0)).cloned());
                     return Self::find(acknowledge::PATH, &query);
                 }
                 if let Some(fingerprint) = path.strip_prefix("/alerts/") {

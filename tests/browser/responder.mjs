@@ -93,7 +93,7 @@ export const responder = {
     await close();
   },
 
-  "from a link, one tap acknowledges and one tap escalates": async (world) => {
+  "from a link, one tap acknowledges and two taps escalate": async (world) => {
     const { page, close } = await open(world.browser, { memory: { defaultCreator: "gus" } });
     const url = world.kubernetes;
     const { next } = await schedule(url, "platform");
@@ -112,6 +112,8 @@ export const responder = {
     await see(page, "Acknowledged by gus");
     assert.deepEqual([await listed("acknowledged"), await listed("unacknowledged")], [1, 0]);
     await page.goto(link);
+    await page.getByRole("link", { name: `Escalate to ${next}` }).click();
+    await page.waitForLoadState();
     await page.fill("#comment", "<b>help</b>");
     await tap(`Escalate now to ${next} (backup)`);
     await see(page, "“<b>help</b>”");

@@ -6,9 +6,9 @@ use super::{Head, Response, Site, decode::limit_to_seen, head::parse_query};
 use crate::{
     label::Mode,
     on_call::{AcknowledgementDraft, EscalationDraft, EscalationError},
-    request::{Request, RequestError, RequestResult},
+    request::{self, Request, RequestError, RequestResult},
     time::duration::parse_prometheus,
-    ui::{self, About},
+    ui::{self, About, Outcome},
 };
 
 /// Parses a submitted form, which creates an acknowledgement, expires one, or escalates.
@@ -38,16 +38,18 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
 /// Responds to a submitted form, usually by returning to its page. Returns `None` for the errors
 /// that any request can get.
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
-    let is_late = match result {
-        // The page shows who has escalated meanwhile.
-        Ok(_)
-        | Err(RequestError::NotFound | RequestError::Escalation(EscalationError::Outdated)) => {
-            false
-        }
+    let (outcome, record) = match result {
+        Ok(request::Response::Acknowledged(id)) => (Outcome::ACKNOWLEDGED, Some(&**id)),
+        // The replies of the released `Node` report an acknowledgement as a silence.
+        Ok(request::Response::SilenceStored(id)) => (Outcome::ACKNOWLEDGED, Some(&*id.0)),
+        Ok(request::Response::Escalated(it)) => (Outcome::ESCALATED, Some(&*it.id)),
+        Ok(_) => (Outcome::UNACKNOWLEDGED, None),
+        Err(RequestError::NotFound) => (Outcome::NOT_FOUND, None),
+        Err(RequestError::Escalation(EscalationError::Outdated)) => (Outcome::OUTDATED, None),
         Err(
             RequestError::NothingToAcknowledge
             | RequestError::Escalation(EscalationError::NoAlerts),
-        ) => true,
+        ) => (Outcome::LATE, None),
         Err(RequestError::Escalation(why)) => {
             return Some(Response::text(400, format!("Nothing was escalated: {why}.\n")));
         }
@@ -57,9 +59,12 @@ pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> O
     let prefix = &site.mount.link_prefix(head);
     let about = About { prefix, mode: site.mode, build: &site.build };
     let query = parse_query(head.raw_query().unwrap_or_default());
-    Some(Response::redirect(303, ui::acknowledge_link(about, &query, is_late), false))
+    Some(Response::redirect(303, outcome.link(about, &query, record), false))
 }
 
 fn refuse(why: &str) -> Response {
-    Response::text(400, format!("Nothing was acknowledged: {why}. Go back and try again.\n"))
+    Response::text(
+        400,
+        format!("Nothing was acknowledged or escalated: {why}. Go back and try again.\n"),
+    )
 }

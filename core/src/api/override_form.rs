@@ -5,7 +5,7 @@ use alloc::{boxed::Box, format, string::String};
 use super::{Head, Response, Site, head::parse_query};
 use crate::{
     on_call::{OverrideDraft, parse_shift_time},
-    request::{Request, RequestError, RequestResult},
+    request::{self, Request, RequestError, RequestResult},
     ui::{self, About},
 };
 
@@ -35,17 +35,17 @@ pub(super) fn read(body: &[u8]) -> Result<Request, Response> {
 /// Responds to a submitted form, usually by returning to its schedule. Returns `None` for the
 /// errors that any request can get.
 pub(super) fn respond(site: &Site, head: &Head<'_>, result: &RequestResult) -> Option<Response> {
-    match result {
-        Ok(_) => {}
+    let is_created = match result {
+        Ok(it) => matches!(it, request::Response::OverrideCreated(_)),
         Err(RequestError::NotFound) => return Some(refuse("this server has no such override")),
         Err(RequestError::Invalid(error)) => return Some(refuse(error)),
         Err(_) => return None,
-    }
+    };
     let prefix = &site.mount.link_prefix(head);
     let about = About { prefix, mode: site.mode, build: &site.build };
     let query = parse_query(head.raw_query().unwrap_or_default());
     let schedule = query.iter().find(|it| it.0 == "schedule").map(|it| &*it.1);
-    Some(Response::redirect(303, ui::schedule_link(about, schedule), false))
+    Some(Response::redirect(303, ui::changed_schedule_link(about, schedule, is_created), false))
 }
 
 fn refuse(why: &str) -> Response {

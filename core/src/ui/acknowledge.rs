@@ -1,6 +1,8 @@
 //! The page that acknowledges or escalates alerts. Links in notifications lead to it, so opening it
-//! changes nothing: it shows the alerts and a plain form.
+//! changes nothing: it shows the alerts and a plain form for one of the two actions.
 
+mod form;
+mod outcome;
 mod sent;
 
 use alloc::{
@@ -10,19 +12,16 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
 
 use maud::{Markup, html};
 
+pub(super) use self::form::Purpose;
+pub(crate) use self::outcome::Outcome;
 use super::{
     access,
     alert_parts::firing_link,
-    conditions::write_set,
-    context::{About, Context, link},
-    cover::cover,
-    formatting::{
-        ANNOTATION_TEXT_MAX, and, excerpt, linked, long, of_total, part_prefix, plural, short,
-    },
+    context::Context,
+    formatting::{ANNOTATION_TEXT_MAX, excerpt, linked, of_total, plural, short},
     layout::{self, Head, Tab},
     on_call,
     paging::PREVIEW_ALERTS_MAX,
@@ -35,20 +34,12 @@ use crate::{
     alert::Entry,
     id::AlertId,
     label::{Matcher, Matchers, Mode, parse},
-    on_call::acknowledgement::{ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX, ACKNOWLEDGEMENT_TEXT_BYTES_MAX},
+    on_call::acknowledgement::ACKNOWLEDGEMENT_TEXT_BYTES_MAX,
     template::{LinkStamp, ShortLink},
-    time::duration::format_prometheus,
-    wire::json::Json,
 };
 
 /// The path of the page, and of its forms.
 pub(crate) const PATH: &str = "/acknowledge";
-
-/// The query parameter which says that a form was submitted after its alerts had resolved.
-const LATE: &str = "late";
-
-/// The durations that the form offers besides the configured one, in hours.
-const HOURS: [u64; 4] = [1, 4, 24, 72];
 
 /// The maximum number of manual escalations that the page lists.
 const ESCALATIONS_MAX: usize = 3;
@@ -56,11 +47,8 @@ const ESCALATIONS_MAX: usize = 3;
 /// The decoded query of the page.
 type Query = [(String, String)];
 
-/// Returns the link to the page with a query.
-pub(crate) fn acknowledge_link(about: About<'_>, query: &Query, is_late: bool) -> String {
-    let kept = query.iter().filter(|(name, _)| name != LATE).map(|(name, it)| (&**name, &**it));
-    link(about, PATH, &kept.chain(is_late.then_some((LATE, "true"))).collect::<Vec<_>>())
-}
+/// The filters of the alert list that the page applies only to a row of that list.
+const LIST_FILTERS: [&str; 3] = ["q", "person", "state"];
 
 /// The reason why the matchers of a link or a form are refused.
 #[derive(Debug, thiserror::Error)]
@@ -93,11 +81,14 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let link = all("link").next_back().map(ShortLink::parse);
     let stamp = all(LinkStamp::PARAMETER).next_back().map(LinkStamp::parse);
     if matches!(link, Some(None)) || matches!(stamp, Some(None)) {
-        return damaged(cx, "it is incomplete");
+        return damaged(cx, query, "it is incomplete");
+    }
+    if let Some(name) = LIST_FILTERS.into_iter().find(|it| last(query, it).is_some()) {
+        return damaged(cx, query, &format!("the parameter {name} works only in the alert list"));
     }
     let filter: Vec<Matcher> = match parse_matcher_sets(cx.about.mode, all("filter")) {
         Ok(sets) => sets.iter().flat_map(Matchers::iter).cloned().collect(),
-        Err(why) => return damaged(cx, &why.to_string()),
+        Err(why) => return damaged(cx, query, &why.to_string()),
     };
     let alert = all("alert").next_back();
     let is_selected = |(_, entry): &(AlertId, &Entry)| {
@@ -110,13 +101,11 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
     let mut note = None;
     if let Some(Some(link)) = &link {
         let later = retain_notified(cx, link, stamp.flatten(), &mut alerts);
-        let unstamped =
-            Vec::from_iter(query.iter().filter(|it| it.0 != LinkStamp::PARAMETER).cloned());
         note = (later > 0).then(|| {
             html! {
                 "This link does not cover " (plural(later, "similar alert"))
                 " from a later firing, or not known to be in its message. "
-                a href=(acknowledge_link(cx.about, &unstamped, false)) { "Show all" }
+                a href=(cx.link(PATH, &without(query, &[LinkStamp::PARAMETER]))) { "Show all" }
             }
         });
     } else if let Some(receiver) = all("receiver").next_back() {
@@ -125,10 +114,15 @@ pub(super) fn of_link(cx: Context<'_>, query: &Query) -> Markup {
         if alerts.iter().any(&mut is_reached) {
             alerts.retain(is_reached);
         } else if !alerts.is_empty() {
-            note = Some(html! { "The alerts that match this link now go to another receiver." });
+            note = Some(html! {
+                @if cx.view.config.receiver(receiver).is_none() {
+                    "No receiver is named “" bdi { (short(receiver, 60)) } "”. "
+                }
+                "The alerts that match this link now go to another receiver."
+            });
         }
     }
-    page_with_note(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
+    page(cx, query, &filter, &alerts.iter().map(|it| it.0).collect::<Vec<_>>(), note)
 }
 
 /// Keeps the alerts of a link's notification. Returns how many more it would have without a stamp.
@@ -160,8 +154,8 @@ fn retain_notified(
     similar.difference(&own).count()
 }
 
-fn damaged(cx: Context<'_>, why: &str) -> Markup {
-    frame(cx, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
+pub(super) fn damaged(cx: Context<'_>, query: &Query, why: &str) -> Markup {
+    frame(cx, query, &html! { p.error #verdict role="alert" { "The link is damaged: " (why) "." } })
 }
 
 /// Returns a test of whether a receiver gets an alert: from a route, a step or a schedule, or as
@@ -194,25 +188,30 @@ fn reaches<'a>(
     }
 }
 
-/// Renders the page for some alerts, all of which satisfy `filter`.
-pub(super) fn page(cx: Context<'_>, query: &Query, filter: &[Matcher], ids: &[AlertId]) -> Markup {
-    page_with_note(cx, query, filter, ids, None)
+/// Renders the page for a row of the alert list. An action can take a row out of its filtered list,
+/// so without one the page shows the alerts of the last action.
+pub(super) fn of_row(cx: Context<'_>, query: &Query, row: Option<&[AlertId]>) -> Markup {
+    let ids = row.map_or_else(|| outcome::alerts(cx, query), <[_]>::to_vec);
+    let note = html! { "This problem is resolved or no longer matches the search." };
+    page(cx, query, &[], &ids, ids.is_empty().then_some(note))
 }
 
-fn page_with_note(
+/// Renders the page for some alerts, all of which satisfy `filter`.
+fn page(
     cx: Context<'_>,
     query: &Query,
     filter: &[Matcher],
     ids: &[AlertId],
     note: Option<Markup>,
 ) -> Markup {
+    let purpose = Purpose::of(query);
     let entries = ids.iter().filter_map(|id| cx.view.alerts.get(id.0));
     let (resolved, mut firing): (Vec<&Entry>, Vec<&Entry>) =
         entries.partition(|it| it.alert.is_resolved(cx.now));
     if firing.is_empty() {
         let main = html! {
             p #verdict role="status" {
-                b { "Nothing to acknowledge. " }
+                b { "Nothing to " (purpose.verb()) ". " }
                 @if let Some(note) = note {
                     (note)
                 } @else if let Some(at) = resolved.iter().map(|it| it.alert.ends_at.at).max() {
@@ -227,66 +226,82 @@ fn page_with_note(
                 p { a.btn.main href=(history_link(cx, query, &resolved)) { "See what happened" } }
             }
         };
-        return frame(cx, &main);
+        return frame(cx, query, &main);
     }
-    let last = |name| query.iter().rfind(|(key, _)| key == name).map(|(_, it)| &**it);
     // The script names the alerts of the row or page whose button was clicked.
-    if let Some((token, at)) = last("seen").zip(last("seenAt")) {
+    if let Some((token, at)) = last(query, "seen").zip(last(query, "seenAt")) {
         seen::retain(&mut firing, token, at);
         if firing.is_empty() {
-            return frame(cx, &html! { p #verdict data-changed { "The alerts have changed." } });
+            return frame(
+                cx,
+                query,
+                &html! { p #verdict data-changed { "The alerts have changed." } },
+            );
         }
     }
-    let action = acknowledge_link(cx.about, query, false);
+    let action = cx.link(PATH, &without(query, &[]));
     let mut allowed = firing.clone();
     allowed.retain(|it| cx.is_in_scope(Permission::Acknowledge, &it.alert.labels));
     let outside = firing.len() - allowed.len();
-    let is_open = cx.may(Permission::Acknowledge)
-        && allowed.iter().any(|it| cx.view.acknowledgement(it, cx.now).is_none());
-    let next = next_by_hand(cx, ids, &allowed);
+    let button = purpose.button(cx, ids, &allowed);
     let main = html! {
-        @if query.iter().any(|(name, _)| name == LATE) {
-            p.error role="alert" { "Nothing was acknowledged or escalated: the alerts had resolved. These fire now." }
-        }
         @if let Some(note) = note { p role="status" { (note) } }
         (access::limits(cx, Permission::Acknowledge))
         @if outside > 0 {
             // The script shows the verdict if the page has no form.
-            p id=[(!is_open).then_some("verdict")] {
+            p id=[button.is_none().then_some("verdict")] {
                 (plural(outside, "alert")) (if outside == 1 { " is" } else { " are" })
-                " outside your scope, and cannot be acknowledged by you."
+                " outside your scope, and cannot be " (purpose.verb()) "d by you."
             }
         }
-        (acknowledgements(cx, &firing, &action))
+        (acknowledgements(cx, &firing, query))
         (manual_escalations(cx, &firing))
         div.split {
             div { (list(cx, &firing, ids)) }
-            @if is_open || next.is_some() {
-                div { (form(cx, filter, &allowed, &action, (is_open, next))) }
+            div {
+                @if let Some(button) = &button {
+                    (form::form(cx, (purpose, button), filter, &allowed, &action))
+                } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
+                    p { "These alerts have no next step that you can escalate to." }
+                }
+                @if purpose == Purpose::Acknowledge { p { (on_call::escalate_link(cx, ids, &action)) } }
             }
         }
     };
-    frame(cx, &main)
+    frame(cx, query, &main)
 }
 
-fn frame(cx: Context<'_>, main: &Markup) -> Markup {
+fn last<'a>(query: &'a Query, name: &str) -> Option<&'a str> {
+    query.iter().rfind(|it| it.0 == name).map(|it| &*it.1)
+}
+
+/// Returns a query without some parameters, and without the outcome of the last action.
+fn without<'a>(query: &'a Query, names: &[&str]) -> Vec<(&'a str, &'a str)> {
+    let pairs = query.iter().map(|(name, value)| (&**name, &**value));
+    pairs.filter(|it| it.0 != outcome::DONE && !names.contains(&it.0)).collect()
+}
+
+fn frame(cx: Context<'_>, query: &Query, main: &Markup) -> Markup {
+    let title = Purpose::of(query).title();
     let main = html! {
-        h1 { "Acknowledge alerts" }
+        h1 { (title) }
+        (outcome::show(cx, query))
         (main)
         p { a href=(cx.link("/", &[])) { "All alerts" } }
     };
-    layout::frame(cx, Head::new(Tab::Alerts, "Acknowledge alerts"), &main)
+    layout::frame(cx, Head::new(Tab::Alerts, title), &main)
 }
 
 /// Shows the active acknowledgements of alerts, with a button for each that the user may expire.
-fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup {
+fn acknowledgements(cx: Context<'_>, firing: &[&Entry], query: &Query) -> Markup {
     let known = cx.view.acknowledgements();
     let all = firing.iter().flat_map(|it| known.all_active(it.nflog_hash, cx.now));
     let all: BTreeMap<_, _> = all.map(|it| ((it.starts_at, &it.id), it)).collect();
     let shown = firing.iter().map(|it| it.nflog_hash).collect();
     html! {
         @for it in all.values().take(PREVIEW_ALERTS_MAX) {
-            form.card method="post" action=(action) {
+            form.card method="post" action=(cx.link(PATH, &outcome::about(query, &it.id)))
+                aria-label="Unacknowledge" {
                 p { (on_call::sentence(cx, it)) }
                 @if !it.comment.is_empty() {
                     p.text { bdi { (linked(&excerpt(&it.comment, ANNOTATION_TEXT_MAX))) } }
@@ -309,8 +324,7 @@ fn acknowledgements(cx: Context<'_>, firing: &[&Entry], action: &str) -> Markup 
 
 /// Returns the link to the past firings that the page's query is about.
 fn history_link(cx: Context<'_>, query: &Query, resolved: &[&Entry]) -> String {
-    let alert = query.iter().rfind(|it| it.0 == "alert").map(|it| &it.1);
-    let alert = alert.filter(|it| u64::from_str_radix(it, 16).is_ok());
+    let alert = last(query, "alert").filter(|it| u64::from_str_radix(it, 16).is_ok());
     if let [one] = resolved {
         return firing_link(cx, one.fingerprint, one.alert.ends_at.at);
     } else if let Some(fingerprint) = alert {
@@ -340,22 +354,6 @@ fn manual_escalations(cx: Context<'_>, firing: &[&Entry]) -> Markup {
     } }
 }
 
-/// Returns the label of the button that escalates the `allowed` alerts, if any has a next step.
-fn next_by_hand(cx: Context<'_>, ids: &[AlertId], allowed: &[&Entry]) -> Option<String> {
-    if cx.view.config.extensions().escalations.is_empty() || !cx.may(Permission::Acknowledge) {
-        return None;
-    }
-    let hashes = BTreeSet::from_iter(allowed.iter().map(|it| it.nflog_hash));
-    let entries = ids.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
-    let entries = entries.filter(|it| hashes.contains(&it.1.nflog_hash));
-    let next = entries.map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
-    let next = Vec::from_iter(next.filter(|it| !it.is_empty()));
-    let receivers = BTreeSet::from_iter(next.iter().flatten());
-    let names = BTreeSet::from_iter(receivers.iter().map(|it| people::paged_by(cx, it, cx.now)));
-    let part = part_prefix(next.len(), allowed.len());
-    (!next.is_empty()).then(|| format!("Escalate {part}now to {}", and(&Vec::from_iter(names))))
-}
-
 fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
     let more = |entry: &Entry| {
         html! {
@@ -376,79 +374,6 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
             @if let Some(holder) = holder { p.holder { (holder) } }
             @if let Some(step) = cx.view.next_step(&ids, cx.now) {
                 p { "Next: " (on_call::step(cx, &step)) "." }
-            }
-        }
-    }
-}
-
-/// Renders the form, with the matcher sets that select exactly the alerts in `firing`. The script
-/// reads them from `data-covers`. It can acknowledge if it `is_open`, and `escalate` is the label
-/// of its other button.
-fn form(
-    cx: Context<'_>,
-    filter: &[Matcher],
-    firing: &[&Entry],
-    action: &str,
-    (is_open, escalate): (bool, Option<String>),
-) -> Markup {
-    let shown: BTreeSet<u64> = firing.iter().map(|it| it.nflog_hash).collect();
-    let others = cx.view.alerts.iter().map(|(_, entry)| entry);
-    let others =
-        others.filter(|it| !it.alert.is_resolved(cx.now) && !shown.contains(&it.nflog_hash));
-    let selected = firing.iter().map(|it| &it.alert.labels).collect();
-    let required = cx.scope_labels(Permission::Acknowledge);
-    let Some(sets) =
-        cover(filter, &required, selected, others.map(|it| &it.alert.labels).collect())
-    else {
-        return html! {
-            p.error #verdict role="alert" {
-                "One acknowledgement cannot select exactly these alerts, because it would need too \
-                many matchers. Acknowledge fewer at a time, or use campanactl with your own matchers."
-            }
-        };
-    };
-    let mut json = Json::default();
-    json.list(&sets, |json, set| write_set(json, set.as_slice()));
-    let settings = &cx.view.config.extensions().acknowledgements;
-    let hours = HOURS.into_iter().map(|it| Duration::from_secs(it * 3600));
-    let durations: BTreeSet<_> =
-        hours.filter(|it| *it <= settings.max_duration).chain([settings.duration]).collect();
-    html! {
-        form.card #acknowledge method="post" action=(action)
-            data-covers=[is_open.then_some(json.text)] {
-            @for set in &sets { input type="hidden" name="matchers" value=(set.to_string()); }
-            input type="hidden" name="fingerprints" value=(seen::fingerprints(firing));
-            input type="hidden" name="seenAt" value=(seen::time(firing, cx.now));
-            div.field {
-                label for="author" { "Your name" }
-                input.in #author name="author" required autocomplete="name"
-                    value=[cx.user()] readonly[cx.user().is_some()]
-                    maxlength=(ACKNOWLEDGEMENT_AUTHOR_BYTES_MAX);
-            }
-            div.field {
-                label for="comment" { "Comment (optional)" }
-                input.in #comment name="comment" autocomplete="off"
-                    maxlength=(ACKNOWLEDGEMENT_TEXT_BYTES_MAX);
-            }
-            @if is_open {
-                div.field {
-                    label for="duration" { "For" }
-                    select.in #duration name="duration" {
-                        @for it in durations {
-                            option value=(format_prometheus(it)) selected[it == settings.duration] {
-                                (long(it))
-                            }
-                        }
-                    }
-                }
-                div.acts {
-                    button.main type="submit" { "Acknowledge " (plural(firing.len(), "alert")) }
-                }
-                p.soft { "Stops repeats and escalation. New alerts and resolutions are still sent." }
-            }
-            @if let Some(label) = escalate {
-                div.acts { button.escalate type="submit" name="escalate" value="now" { bdi { (label) } } }
-                p.soft { "Ends any acknowledgement, and sends the next step without its wait." }
             }
         }
     }

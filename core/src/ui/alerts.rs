@@ -271,7 +271,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     let mut gathered = gather(cx, &query);
     if let Some(query) = &choice.acknowledge {
         let row = gathered.problems.iter().find(|it| it.id(cx.view) == choice.open);
-        return acknowledge::page(cx, query, &[], row.map_or(&[], |it| &it.alerts));
+        return acknowledge::of_row(cx, query, row.map(|it| &*it.alerts));
     }
     let acks = notified::acks(cx.view, cx.now);
     let data = ListData { cx, choice, filters, words, acks };
@@ -476,6 +476,7 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
     let by_rank = choice.order == Order::Worst;
     html! {
         form.pickable #chosen method="get" action=(cx.link("/silences/new", &[])) {
+            (layout::no_default_button())
             div.list #list tabindex="-1" {
                 @if by_rank {
                     @for (rank, class) in SEVERITIES.iter().enumerate() {
@@ -594,6 +595,7 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
     let controls = controls(data, problem, &shared, &silences[0]);
     html! {
         form.pickable #chosen method="get" action=(data.cx.link("/silences/new", &[])) {
+            (layout::no_default_button())
             div.list #list tabindex="-1" {
                 ul { (row(data, problem, &head, &controls, &lines, true)) }
             }

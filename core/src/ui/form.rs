@@ -299,7 +299,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         form.split #silence method="get" action=(cx.link("/silences/new", &[]))
             data-id=[&prefill.edits] {
             div {
-                // The default button, which Enter activates.
+                // The default button, which Enter activates. It only updates the preview.
                 button.hide type="submit" tabindex="-1" aria-hidden="true" name="show" value="" {
                     "Show"
                 }
@@ -417,7 +417,8 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
 fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
     let chosen = if is_edited { "own" } else { "2h" };
     html! {
-        section.card #times data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
+        // Only the script reads these fields.
+        section.card.only-script #times data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
             data-ends=(crate::time::rfc3339::utc_millis(fields.ends)) {
             fieldset.field {
                 legend { "Duration" }
@@ -429,7 +430,7 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                         }
                     }
                 }
-                div.own.only-script {
+                div.own {
                     label for="duration" { "Custom duration: " }
                     input.in #duration autocomplete="off" spellcheck="false"
                         placeholder="90m, 1d 12h";
@@ -455,7 +456,7 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                             value=(datetime_local(cx, fields.ends));
                     }
                 }
-                p.only-script { button type="button" data-calendar { "Calendar" } }
+                p { button type="button" data-calendar { "Calendar" } }
             }
         }
     }

@@ -215,6 +215,12 @@ pub(super) fn keep(pairs: &[(&str, &str)]) -> Markup {
     html! { @for (name, value) in pairs { input type="hidden" name=(name) value=(value); } }
 }
 
+/// Makes Enter in a field do nothing, in a form whose buttons are a choice. It must come first,
+/// because Enter presses the first submit button.
+pub(super) fn no_default_button() -> Markup {
+    html! { button type="submit" disabled hidden {} }
+}
+
 /// Shows the number of items omitted from a truncated list.
 pub(super) fn and_more(count: usize, what: &str) -> Markup {
     html! {

@@ -6,6 +6,7 @@ use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use maud::{Markup, html};
 
 use super::{
+    acknowledge::Purpose,
     context::{Context, encode},
     formatting::{grouped, plural, short},
     notified::Ack,
@@ -154,7 +155,7 @@ pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> 
         entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
     let next = next.find(|it| !it.is_empty()).filter(|_| cx.may(Permission::Acknowledge));
     html! { @if let Some(next) = next {
-        a.btn.escalate href=(format!("{link}#acknowledge")) {
+        a.btn.escalate href=(Purpose::Escalate.link(link)) {
             @match (alerts, &*next) {
                 ([_], [one]) => span { "Escalate to " bdi { (people::paged_by(cx, one, cx.now)) } "…" },
                 _ => "Escalate…",

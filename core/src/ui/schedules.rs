@@ -26,23 +26,39 @@ pub(crate) const PATH: &str = "/on-call";
 /// Maximum shifts listed for each of several schedules. A link leads to all of them.
 const OVERVIEW_SHIFTS_MAX: usize = 6;
 
+/// What a form can do to an override, as values of the query parameter `done`.
+const OUTCOMES: [&str; 2] = ["ended", "created"];
+
 /// The query of the page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     schedule: Option<String>,
     /// The start and the end of the shift to take.
     shift: Option<(Timestamp, Timestamp)>,
+    /// What the last form did to an override: one of [`OUTCOMES`].
+    outcome: Option<&'static str>,
 }
 
 impl Choice {
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>) -> Self {
         let time = |name| Some(parse_rfc3339(&last(name)?).ok()?.at);
-        Self { schedule: last("schedule"), shift: time("start").zip(time("end")) }
+        let outcome = OUTCOMES.into_iter().find(|it| last("done").as_deref() == Some(it));
+        Self { schedule: last("schedule"), shift: time("start").zip(time("end")), outcome }
     }
 }
 
+/// Returns the link to the page that says that an override was created, or else ended.
+pub(crate) fn changed_schedule_link(
+    about: About<'_>,
+    name: Option<&str>,
+    is_created: bool,
+) -> String {
+    let done = ("done", OUTCOMES[usize::from(is_created)]);
+    link(about, PATH, &[name.map(|it| ("schedule", it)).as_slice(), &[done]].concat())
+}
+
 /// Returns the link to one schedule, or to all.
-pub(crate) fn schedule_link(about: About<'_>, name: Option<&str>) -> String {
+fn schedule_link(about: About<'_>, name: Option<&str>) -> String {
     link(about, PATH, name.map(|it| ("schedule", it)).as_slice())
 }
 
@@ -55,6 +71,9 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
         ([schedule], Some(shift)) => form::form(cx, schedule, shift),
         _ => html! {
             h1 { "On-call" }
+            @if let Some(done) = choice.outcome {
+                p.card #outcome role="status" { b { "You " (done) " an override." } }
+            }
             @for warning in cx.view.roster().warnings(cx.now) {
                 p.warning { "Warning: " (warning) "." }
             }

@@ -142,7 +142,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
                 @else { "No silences match the search." }
             } } }
         } @else {
-            form.pickable #chosen {
+            div.pickable #chosen {
                 div.list #list tabindex="-1" {
                     @if choice.state == State::Active && soon > 0 {
                         h2 { "Expiring within 24 hours " span.soft { (soon) } }

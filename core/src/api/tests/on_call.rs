@@ -386,8 +386,9 @@ fn the_form_acknowledges_only_the_alerts_that_its_page_shows() {
     assert_eq!(server.json(LIST), json!([]));
 
     let response = server.submit(link, OWN, &form);
-    assert_eq!((response.status, value(&response, "Location")), (303, Some(link)));
     let made = server.json(LIST)[0].clone();
+    let back = format!("{link}&record={}&done=acknowledged", made["id"].as_str().expect("an ID"));
+    assert_eq!((response.status, value(&response, "Location")), (303, Some(&*back)));
     assert_eq!(made["alerts"], json!([server.fingerprint("Disk", "a")]));
     assert!(server.read(link).contains("Acknowledged by ann at 08:02, until 09:02."));
     let expire = format!("expire={}", made["id"].as_str().expect("an ID"));

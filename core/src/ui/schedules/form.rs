@@ -9,7 +9,11 @@ use crate::{
     access::Permission,
     on_call::{OnCallSchedule, Person},
     time::Timestamp,
-    ui::{access, context::Context, layout::keep},
+    ui::{
+        access,
+        context::Context,
+        layout::{keep, no_default_button},
+    },
 };
 
 pub(super) fn form(
@@ -29,8 +33,7 @@ pub(super) fn form(
         (access::limits(cx, Permission::Override))
         @if cx.may(Permission::Override) {
             form.card #take method="post" action=(back) {
-                // Otherwise the Enter key in a field would choose the first person.
-                button type="submit" disabled hidden {}
+                (no_default_button())
                 (keep(&[("schedule", &schedule.name), ("zone", zone)]))
                 (keep(&[("start", &exact(start)), ("end", &exact(end))]))
                 details {

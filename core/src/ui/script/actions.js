@@ -45,7 +45,7 @@ async function carryOut(items, act, said, undo) {
   notice(text || said, "Undo", async () => {
     const back = await each(done.flat(), undo);
     await refresh(true);
-    notice(back.text);
+    notice(back.text || "Undone.");
   });
   // A failure stays visible.
   if (text) clearTimeout(shutting);

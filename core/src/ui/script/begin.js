@@ -6,12 +6,15 @@ function dress(within) {
 }
 
 function dressSettings(form) {
+  // Each change is saved at once, so there is nothing to submit.
+  form.addEventListener("submit", (event) => event.preventDefault());
   for (const input of form.elements) {
     input.value = recall(input.name, input.options?.[0].value ?? "");
     input.addEventListener("change", () => {
       remember(input.name, input.value);
       paint();
       nameZone();
+      notice("Saved.");
     });
   }
 }
@@ -75,13 +78,17 @@ async function bringDays(link) {
 function begin() {
   const main = one("#main");
   if (root.dataset.unknown) notice(`Page not found: ${root.dataset.unknown}`);
+  if (recall("notice", "")) {
+    notice(recall("notice", ""));
+    remember("notice", "");
+  }
   dress(main);
   nameZone();
   stamp();
   for (const details of every("li.row > details[open]")) fill(details);
   for (const [selector, work] of /** @type {[string, any][]} */ ([
     ["#silence", dressSilenceForm],
-    ["#acknowledge", dressAuthor],
+    ["#acknowledge, #escalate", dressAuthor],
     ["#take", dressTake],
     ["#settings", dressSettings],
     ["#what-if", dressWhatIf],

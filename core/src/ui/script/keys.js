@@ -30,6 +30,8 @@ function choose(row, isRange) {
 
 function onKey(event) {
   const target = event.target;
+  // The Enter that has opened a dialog must not confirm it by being held down.
+  if (event.key === "Enter" && event.repeat && one("dialog[open]")) event.preventDefault();
   if (event.ctrlKey || event.metaKey || event.altKey || one("dialog[open]")) return;
   if (/^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName) && target.type !== "checkbox") {
     // In an empty field, Backspace reopens the last filter for editing, unless the key is held down.
@@ -60,11 +62,12 @@ function onKey(event) {
     },
     Escape: () => (row ? one("details", row)?.removeAttribute("open") : undefined),
   };
-  const isGoing = began === "g" && event.key in PLACES;
+  // A mistyped destination must not become an action, such as `i`.
+  const isGoing = began === "g" && /^[a-z]$/i.test(event.key);
   began = "";
   if (isGoing) {
     event.preventDefault();
-    location.href = prefix + PLACES[event.key];
+    if (event.key in PLACES) location.href = prefix + PLACES[event.key];
     return;
   }
   const key = keys[event.key];

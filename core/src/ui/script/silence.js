@@ -137,6 +137,8 @@ function dressSilenceForm(form) {
   });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
+    // Enter in another field than a matcher leaves the focus there.
+    if (event.submitter?.name === "show" && !one("#must").contains(document.activeElement)) return;
     clearTimeout(timer);
     document.activeElement instanceof HTMLElement && document.activeElement.blur();
     readSafely(event.submitter);
@@ -177,8 +179,9 @@ function dressSilenceForm(form) {
         throw new Error(CHANGED);
       }
       remember("defaultCreator", creator.value.trim());
+      const all = JSON.parse(sets);
       let id;
-      for (const [i, matchers] of JSON.parse(sets).entries()) {
+      for (const [i, matchers] of all.entries()) {
         const body = {
           startsAt: span.from.toISOString(),
           endsAt: span.to.toISOString(),
@@ -190,6 +193,8 @@ function dressSilenceForm(form) {
         if (form.dataset.id && i === 0) Object.assign(body, { id: form.dataset.id });
         id = (await json("POST", "/api/v2/silences", body)).silenceID;
       }
+      // The next page shows this.
+      remember("notice", all.length > 1 ? `${all.length} silences saved. This is the last one.` : "Silence saved.");
       location.href = `${prefix}/silences/${encodeURIComponent(id)}`;
     } catch (error) {
       if (error.status === 404 && form.dataset.id) {
