@@ -13,7 +13,7 @@ use maud::{Markup, html};
 use super::{
     acknowledge,
     context::{Context, filters},
-    filter::Filters,
+    filter::{Filters, of_parameters, unknown_receiver},
     formatting::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
         part_prefix, plural, short,
@@ -114,9 +114,10 @@ impl Choice {
             flag("muted", false),
         ];
         let state = last("state");
-        let answered = state.as_ref().filter(|it| it.ends_with("acknowledged"));
-        filters.extend(answered.map(|it| format!("@state={it}")));
         let tab = TABS.iter().find(|(_, word, _)| Some(*word) == state.as_deref());
+        let other = state.as_ref().filter(|it| tab.is_none() && *it != "firing");
+        filters.extend(other.map(|it| format!("@state={it}")));
+        filters.extend(of_parameters(last, &["person"]));
         let states = match (tab, flags) {
             (Some((states, ..)), _) => *states,
             (None, [true, false, false, false]) => States::Firing,
@@ -257,6 +258,8 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
     filters.identify(cx.user());
+    let mut unknown =
+        filters.unknown_names(cx.view, cx.view.alerts.iter().map(|it| &it.1.alert.labels));
     let (receiver, receiver_error) = match &*choice.receiver {
         "" => (None, None),
         text => match Regex::anchored(text) {
@@ -264,12 +267,21 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
             Err(why) => (None, Some(why.to_string())),
         },
     };
+    if let Some(regex) = &receiver
+        && !cx.view.config.receivers.iter().any(|it| regex.is_match(it.name.as_bytes()))
+    {
+        unknown.push(unknown_receiver(&choice.receiver));
+    }
     let filter =
         AlertFilter { matchers: filters.matchers.clone(), receiver, ..AlertFilter::default() };
     let query =
         ListQuery { filter: &filter, filters: &filters, states: choice.states, rows: &choice.rows };
     let mut gathered = gather(cx, &query);
     if let Some(query) = &choice.acknowledge {
+        // Without one of its filters, the row could have alerts that the user has not seen.
+        if let Some((text, why)) = filters.errors.first() {
+            return acknowledge::damaged(cx, query, &format!("{text}: {why}"));
+        }
         let row = gathered.problems.iter().find(|it| it.id(cx.view) == choice.open);
         return acknowledge::of_row(cx, query, row.map(|it| &*it.alerts));
     }
@@ -280,6 +292,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         (warnings::show(cx))
         (search(&data))
         (errors(&data.filters.errors))
+        (layout::filter_warnings(&unknown))
         @if let Some(why) = receiver_error {
             p.error role="alert" {
                 code { (choice.receiver) } " is not a valid receiver regex: " (why)

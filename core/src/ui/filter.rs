@@ -1,4 +1,8 @@
 //! Search filters: plain words, label matchers, and `@` filters on other properties of an alert.
+//!
+//! A page applies each filter or refuses it with an error. None is shown as active and ignored.
+
+mod unknown;
 
 use alloc::{
     borrow::ToOwned as _,
@@ -10,7 +14,10 @@ use core::time::Duration;
 
 use thiserror::Error;
 
+pub(super) use self::unknown::unknown_receiver;
+use super::formatting::equals;
 use crate::{
+    history::{NotificationRecord, RecordedHistory},
     id::AlertId,
     label::{
         Labels, Matcher, Mode, Op, contains_ignore_case, lookalike,
@@ -28,13 +35,13 @@ use crate::{
 pub(super) struct Filters {
     /// The label matchers.
     pub(super) matchers: Vec<Matcher>,
-    /// The `@` filters.
-    at_filters: Vec<AtFilter>,
+    /// The `@` filters, each with its display form.
+    at_filters: Vec<(String, AtFilter)>,
     /// Lowercase words that must each occur in a label or annotation value.
     words: Vec<String>,
     /// The display form of each filter.
     pub(super) shown: Vec<String>,
-    /// The invalid filters, each with its error.
+    /// The invalid and the refused filters, each with its error.
     pub(super) errors: Vec<(String, String)>,
 }
 
@@ -78,38 +85,32 @@ enum FilterError {
     PersonPattern,
     #[error("you are not signed in; use the button Mine, or @person=NAME")]
     Anonymous,
+    #[error("an @ filter stands alone; separate filters with spaces")]
+    Several,
+    #[error("a search has at most {FILTERS_MAX} filters")]
+    TooMany,
+    #[error(
+        "history has no current state or age; it supports @person, @mine, @receiver and @fingerprint"
+    )]
+    NotInHistory,
+    #[error("silences do not support @ filters; use label matchers")]
+    NotForSilences,
 }
 
 impl Filters {
     /// Parses filter strings. Each holds one or more comma-separated filters, with optional braces.
     pub(super) fn parse(mode: Mode, texts: &[String]) -> Self {
         let mut filters = Self::default();
-        for text in texts.iter().take(FILTERS_MAX) {
-            let text = text.trim();
-            if let Some(at_filter) = text.strip_prefix('@') {
-                match parse_at_filter(at_filter) {
-                    Ok(_) if filters.shown.iter().any(|shown| shown == text) => {}
-                    Ok(at_filter) => {
-                        filters.at_filters.push(at_filter);
-                        filters.shown.push(text.to_owned());
-                    }
-                    Err(why) => filters.errors.push((text.to_owned(), why.to_string())),
-                }
-                continue;
-            }
-            match read_matchers(mode, text) {
-                Ok(matchers) => {
-                    for matcher in matchers {
-                        let text = format!("{matcher}");
-                        if !filters.shown.contains(&text) {
-                            filters.shown.push(text);
-                            filters.matchers.push(matcher);
-                        }
-                    }
-                }
-                Err(why) => filters.errors.push((text.to_owned(), why.to_string())),
-            }
-        }
+        texts.iter().take(FILTERS_MAX).for_each(|text| filters.add(mode, text));
+        let excess = texts.get(FILTERS_MAX);
+        filters.errors.extend(excess.map(|it| (it.clone(), FilterError::TooMany.to_string())));
+        filters
+    }
+
+    /// As [`parse`](Self::parse), for silences, which have only label matchers.
+    pub(super) fn for_silences(mode: Mode, texts: &[String]) -> Self {
+        let mut filters = Self::parse(mode, texts);
+        filters.refuse(|_| true, &FilterError::NotForSilences);
         filters
     }
 
@@ -152,32 +153,77 @@ impl Filters {
     }
 
     fn add(&mut self, mode: Mode, text: &str) {
-        let one = Self::parse(mode, core::slice::from_ref(&text.to_owned()));
-        for (shown, matcher) in one.shown.iter().zip(one.matchers) {
-            if !self.shown.contains(shown) {
-                self.shown.push(shown.clone());
-                self.matchers.push(matcher);
-            }
+        let text = text.trim();
+        let mut is_new = |shown: String| {
+            let is_new = !self.shown.contains(&shown);
+            self.shown.extend(is_new.then_some(shown));
+            is_new
+        };
+        let result = match text.strip_prefix('@') {
+            Some(rest) => parse_at_filter(rest).map(|it| {
+                self.at_filters.extend(is_new(text.into()).then(|| (text.into(), it)));
+            }),
+            None => read_matchers(mode, text).map(|all| {
+                self.matchers.extend(all.into_iter().filter(|it| is_new(it.to_string())));
+            }),
+        };
+        self.errors.extend(result.err().map(|why| (text.into(), why.to_string())));
+    }
+
+    /// Turns some `@` filters into errors.
+    fn refuse(&mut self, is_refused: impl Fn(&AtFilter) -> bool, why: &FilterError) {
+        for (text, _) in self.at_filters.extract_if(.., |it| is_refused(&it.1)) {
+            self.shown.retain(|it| *it != text);
+            self.errors.push((text, why.to_string()));
         }
-        if !one.at_filters.is_empty() && !self.shown.contains(&one.shown[0]) {
-            self.shown.extend(one.shown);
-            self.at_filters.extend(one.at_filters);
-        }
-        self.errors.extend(one.errors);
     }
 
     /// Makes `@mine` select the alerts of the signed-in user. Without one, it is an error.
     pub(super) fn identify(&mut self, user: Option<&str>) {
-        let Some(at) = self.at_filters.iter().position(|it| matches!(it, AtFilter::Mine)) else {
-            return;
-        };
-        if let Some(name) = user {
-            self.at_filters[at] = AtFilter::Person { is: true, name: name.into() };
-        } else {
-            self.at_filters.remove(at);
-            self.shown.retain(|it| it != "@mine");
-            self.errors.push(("@mine".into(), FilterError::Anonymous.to_string()));
+        let is_mine = |it: &AtFilter| matches!(it, AtFilter::Mine);
+        let Some(name) = user else { return self.refuse(is_mine, &FilterError::Anonymous) };
+        if let Some((_, mine)) = self.at_filters.iter_mut().find(|it| is_mine(&it.1)) {
+            *mine = AtFilter::Person { is: true, name: name.into() };
         }
+    }
+
+    /// Refuses the `@` filters that history cannot apply.
+    pub(super) fn limit_to_history(&mut self) {
+        let is_applied =
+            |it: &AtFilter| it.is_about_recipient() || matches!(it, AtFilter::Fingerprint(_));
+        self.refuse(|it| !is_applied(it), &FilterError::NotInHistory);
+    }
+
+    /// Returns whether a filter selects people or receivers.
+    pub(super) fn has_recipient(&self) -> bool {
+        self.at_filters.iter().any(|it| it.1.is_about_recipient())
+    }
+
+    /// Returns whether a past notification satisfies the filters on people and receivers.
+    pub(super) fn admits_notification(
+        &self,
+        view: &View,
+        history: &RecordedHistory,
+        sent: &NotificationRecord,
+    ) -> bool {
+        self.at_filters.iter().all(|(_, filter)| match filter {
+            AtFilter::Receiver(matcher) => matches_receivers(matcher, history.receivers_of(sent)),
+            AtFilter::Person { is, name } => {
+                let owner =
+                    || view.config.extensions().schedules.owner(&history.text(sent.receiver));
+                let person = history.duty(sent).and_then(|it| it.person.as_ref()).or_else(owner);
+                person.is_some_and(|it| it.eq_ignore_ascii_case(name)) == *is
+            }
+            _ => true,
+        })
+    }
+
+    /// Returns whether the labels of a past alert satisfy the filters on fingerprints.
+    pub(super) fn admits_fingerprint(&self, labels: &Labels) -> bool {
+        self.at_filters.iter().all(|(_, filter)| match filter {
+            AtFilter::Fingerprint(matcher) => matcher.matches_value(&labels.fingerprint().digits()),
+            _ => true,
+        })
     }
 
     /// Returns whether every search word occurs in an alert's labels or annotations.
@@ -207,7 +253,7 @@ impl Filters {
         let alert = &entry.alert;
         let is_found = self.finds(&alert.labels, &alert.annotations);
         is_found
-            && self.at_filters.iter().all(|at_filter| match at_filter {
+            && self.at_filters.iter().all(|(_, at_filter)| match at_filter {
                 AtFilter::Age { older, than } => {
                     let age = now.since(entry.alert.starts_at.at);
                     if *older { age > *than } else { age < *than }
@@ -227,10 +273,10 @@ impl Filters {
                 AtFilter::Receiver(matcher) => {
                     let routes = view.routes(id, entry);
                     let routes = routes.iter().map(|route| view.config.tree.route(*route));
-                    let mut receivers = routes.flat_map(|route| {
+                    let receivers = routes.flat_map(|route| {
                         core::iter::once(&route.receiver).chain(view.escalated_to(route, entry))
                     });
-                    receivers.any(|receiver| matcher.matches_value(receiver.as_bytes()))
+                    matches_receivers(matcher, receivers)
                 }
                 AtFilter::Person { is, name } => view.belongs_to(name, id, entry, now) == *is,
                 AtFilter::Mine => false,
@@ -239,6 +285,30 @@ impl Filters {
                 }
             })
     }
+}
+
+impl AtFilter {
+    const fn is_about_recipient(&self) -> bool {
+        matches!(self, Self::Person { .. } | Self::Receiver(_))
+    }
+}
+
+/// Converts query parameters such as `person=eli` to `@` filters.
+pub(super) fn of_parameters(last: &dyn Fn(&str) -> Option<String>, names: &[&str]) -> Vec<String> {
+    let filter = |name: &&str| {
+        last(name).filter(|it| !it.is_empty()).map(|it| format!("@{}", equals(name, &it)))
+    };
+    names.iter().filter_map(filter).collect()
+}
+
+/// Returns whether a matcher names one of some receivers or, if it is negative, excludes none.
+fn matches_receivers(matcher: &Matcher, receivers: impl Iterator<Item = impl AsRef<str>>) -> bool {
+    let mut results = receivers.map(|it| matcher.matches_value(it.as_ref().as_bytes()));
+    if matcher.op().is_positive() { results.any(|it| it) } else { results.all(|it| it) }
+}
+
+fn is_person(view: &View, name: &str) -> bool {
+    view.config.extensions().schedules.people().any(|it| it.name.eq_ignore_ascii_case(name))
 }
 
 /// Splits the input at whitespace outside quotes and braces.
@@ -271,7 +341,7 @@ fn as_at_filter(view: &View, text: &str) -> Option<String> {
     let value = rest.trim_start_matches(['=', '!', '~']).trim_end_matches(',').trim_matches('"');
     let is_known = match name {
         "state" => STATES.contains(&value),
-        "person" => view.config.extensions().schedules.person(value).is_some(),
+        "person" => is_person(view, value),
         "receiver" => view.config.receivers.iter().any(|receiver| *receiver.name == *value),
         _ => false,
     };
@@ -316,9 +386,11 @@ fn parse_at_filter(text: &str) -> Result<AtFilter, FilterError> {
         return Ok(AtFilter::Mine);
     }
     // The names after `@` are valid label names, so the matcher parser can read them.
-    let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
-        return Err(FilterError::Empty);
-    };
+    let mut matchers = read_matchers(Mode::Classic, text)?;
+    let matcher = matchers.pop().ok_or(FilterError::Empty)?;
+    if !matchers.is_empty() {
+        return Err(FilterError::Several);
+    }
     match matcher.name() {
         "receiver" => Ok(AtFilter::Receiver(matcher)),
         "person" if matches!(matcher.op(), Op::Equal | Op::NotEqual) => Ok(AtFilter::Person {

@@ -174,12 +174,8 @@ impl Sets {
                     }
                 }
             }
-            let read = Filters::parse(cx.about.mode, &typed.filters);
+            let read = Filters::for_silences(cx.about.mode, &typed.filters);
             errors.extend(read.errors.iter().cloned());
-            if read.at_filters() > 0 {
-                let why = "silences do not support @ filters; use label matchers".to_owned();
-                errors.push((typed.filters.join(", "), why));
-            }
             set.extend(read.matchers);
             sets.push(set);
         }

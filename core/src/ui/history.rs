@@ -5,7 +5,7 @@ mod firings;
 pub(crate) mod lanes;
 mod noise;
 
-use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
+use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use maud::{Markup, html};
@@ -14,13 +14,13 @@ use self::{chart::SHAPES, lanes::Selection};
 use super::{
     alert_parts::{gap_list, problem_list},
     context::{Context, filters},
-    filter::Filters,
+    filter::{Filters, of_parameters},
     formatting::{CHIP_TEXT_MAX, datetime_local, grouped, short},
     layout::{self, Head, Tab, errors, icon, keep},
     rendered::Rendered,
 };
 use crate::{
-    history::{HistoryFilter, StoredHistory},
+    history::{HistoryFilter, RecordedHistory, StoredHistory},
     template::LinkStamp,
     time::{
         Timestamp,
@@ -36,7 +36,8 @@ pub struct Choice {
     filters: Vec<String>,
     typed: String,
     range: Range,
-    receiver: String,
+    /// A parameter of the period that cannot be read.
+    invalid_range: Option<String>,
     /// Set if single firings are listed.
     firings: Option<firings::Choice>,
 }
@@ -62,10 +63,17 @@ const RANGES: [(Range, &str, &str); 3] = [
 
 impl Choice {
     /// Parses the query parameters.
-    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
+    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, mut filters: Vec<String>) -> Self {
         let word = last("range").unwrap_or_default();
         let known = RANGES.iter().find(|(_, name, _)| *name == word);
-        let own = last("from").filter(|from| !from.is_empty()).zip(last("to"));
+        let [from, to] = ["from", "to"].map(|it| last(it).unwrap_or_default());
+        let invalid_range = [("from", &from), ("to", &to)]
+            .into_iter()
+            .filter(|it| read_time(it.1, 0).is_none())
+            .chain(known.is_none().then_some(("range", &word)))
+            .find(|it| !it.1.is_empty())
+            .map(|(name, value)| format!("{name}={value}"));
+        let own = (!from.is_empty() || !to.is_empty()).then_some((from, to));
         let stamp = last(LinkStamp::PARAMETER).and_then(|it| LinkStamp::parse(&it));
         let range = match (stamp, known, own) {
             (Some(stamp), ..) => Range::Around(stamp.sent_at),
@@ -74,8 +82,8 @@ impl Choice {
             (_, None, None) => Range::Day,
         };
         let typed = last("q").unwrap_or_default();
-        let receiver = last("receiver").unwrap_or_default();
-        Self { filters, typed, range, receiver, firings: firings::Choice::read(last) }
+        filters.extend(of_parameters(last, &["person", "receiver", "state"]));
+        Self { filters, typed, range, invalid_range, firings: firings::Choice::read(last) }
     }
 
     /// Returns the selected period for a user whose UTC offset is `offset` minutes.
@@ -100,14 +108,8 @@ impl Choice {
                 (at(day - 1, 18), at(day, 9).min(now))
             }
             Range::Own(from, to) => {
-                let read = |text: &str| {
-                    let seconds = if text.len() == 16 { ":00" } else { "" };
-                    let at = parse_api(&format!("{text}{seconds}Z")).ok()?.at;
-                    let ahead = Duration::from_secs(u64::from(offset.unsigned_abs()) * 60);
-                    Some(if offset < 0 { at + ahead } else { at - ahead })
-                };
-                let to = read(to).unwrap_or(now).min(now);
-                let from = read(from).unwrap_or(to - Duration::from_secs(86_400));
+                let to = read_time(to, offset).unwrap_or(now).min(now);
+                let from = read_time(from, offset).unwrap_or(to - Duration::from_secs(86_400));
                 (from.min(to - Duration::from_secs(60)), to)
             }
         }
@@ -118,18 +120,6 @@ impl Choice {
     pub(super) fn needed_since(&self, now: Timestamp, offset: i16) -> Timestamp {
         let (since, until) = self.span(now, offset);
         needed_since(since, until)
-    }
-
-    fn pairs<'a>(&'a self, filters: &'a Filters, words: &'a str) -> Vec<(&'a str, &'a str)> {
-        let mut pairs: Vec<(&str, &str)> =
-            filters.shown.iter().map(|text| ("filter", &**text)).collect();
-        if !words.is_empty() {
-            pairs.push(("q", words));
-        }
-        if !self.receiver.is_empty() {
-            pairs.push(("receiver", &self.receiver));
-        }
-        pairs
     }
 
     fn range_pairs(&self) -> Vec<(&str, &str)> {
@@ -143,10 +133,36 @@ impl Choice {
     }
 }
 
+/// Parses the value of a `datetime-local` input, for a UTC offset in minutes.
+fn read_time(text: &str, offset: i16) -> Option<Timestamp> {
+    let seconds = if text.len() == 16 { ":00" } else { "" };
+    let at = parse_api(&format!("{text}{seconds}Z")).ok()?.at;
+    let ahead = Duration::from_secs(u64::from(offset.unsigned_abs()) * 60);
+    Some(if offset < 0 { at + ahead } else { at - ahead })
+}
+
+/// Returns the query parameters of a search.
+fn search_pairs<'a>(filters: &'a Filters, words: &'a str) -> Vec<(&'a str, &'a str)> {
+    let pairs = filters.shown.iter().map(|text| ("filter", &**text));
+    pairs.chain((!words.is_empty()).then_some(("q", words))).collect()
+}
+
+/// Shows the refused filters and the unknown names of a search.
+fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory) -> Markup {
+    let unknown = filters.unknown_names(cx.view, history.alerts.iter().map(|it| &it.0));
+    html! { (errors(&filters.errors)) (layout::filter_warnings(&unknown)) }
+}
+
 /// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Rendered {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
+    filters.identify(cx.user());
+    filters.limit_to_history();
+    if let Some(text) = &choice.invalid_range {
+        let why = "use range=night, day or week, or from and to such as 2026-01-31T18:00";
+        filters.errors.push((text.clone(), why.into()));
+    }
     if !cx.has_history {
         let main = html! {
             h1 { "History" }
@@ -165,18 +181,12 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         limit: usize::MAX,
         ..HistoryFilter::default()
     };
-    let own = [choice.pairs(&filters, &words), choice.range_pairs()].concat();
+    let own = [search_pairs(&filters, &words), choice.range_pairs()].concat();
     if let Some(list) = &choice.firings {
-        return firings::page(
-            cx,
-            list,
-            stored,
-            (&history_filter, &filters, &choice.receiver),
-            &own,
-        );
+        return firings::page(cx, list, stored, (&history_filter, &filters), &own);
     }
     let history = stored.read(&history_filter);
-    let selection = Selection::new(&history, &history_filter, &filters, &choice.receiver);
+    let selection = Selection::new(cx, &history, &history_filter, &filters);
     let (lanes, totals) = (selection.lanes(cx), selection.totals(cx));
     let gaps = history.gaps(since, until);
     let title = match &choice.range {
@@ -190,6 +200,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
             div { h1 { (title) } p.soft { (cx.time(since)) " to " (cx.time(until)) } }
             (ranges(cx, choice, &filters, &words, (since, until)))
         }
+        (filter_problems(cx, &filters, &history))
         dl.sums {
             div {
                 dt {
@@ -202,18 +213,20 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
             div { dt { "Delivered late" } dd.crit[totals.late > 0] { (grouped(totals.late)) } }
         }
         (search(cx, choice, &filters, &words))
-        (errors(&filters.errors))
         (problem_list(&history))
         (gap_list(cx, &gaps))
         @if lanes.shown.is_empty() {
             @if history.loaded_since().is_none_or(|at| at <= since) {
-                div.empty { p { b { "No alert is recorded in this period." } } }
+                div.empty { p {
+                    b { "No alert is recorded in this period." }
+                    @if !search_pairs(&filters, &words).is_empty() { " The search may hide some." }
+                } }
             }
         } @else {
-            (key(cx, choice, &filters, &words, &lanes.receivers))
+            (key(cx, &own, &lanes.receivers))
             (chart::chart(cx, &lanes, &gaps, (since, until), &own))
         }
-        (noise::section(cx, &selection.report(cx), &choice.receiver))
+        (noise::section(cx, &selection.report(cx)))
     };
     Rendered::html(200, layout::frame(cx, Head::new(Tab::History, title), &main))
 }
@@ -225,7 +238,7 @@ fn ranges(
     words: &str,
     (since, until): (Timestamp, Timestamp),
 ) -> Markup {
-    let own = choice.pairs(filters, words);
+    let own = search_pairs(filters, words);
     let is_own = matches!(choice.range, Range::Own(..));
     html! {
         nav.pickone.range aria-label="Time" {
@@ -259,36 +272,27 @@ fn ranges(
 
 fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> Markup {
     let range = choice.range_pairs();
-    let receiver = [("receiver", &*choice.receiver)];
-    let receiver = if choice.receiver.is_empty() { &[][..] } else { &receiver[..] };
-    let without = |at: Option<usize>| {
-        let rest = filters.shown.iter().enumerate().filter(|(i, _)| Some(*i) != at);
+    let without = |at: usize| {
+        let rest = filters.shown.iter().enumerate().filter(|(i, _)| *i != at);
         let mut pairs: Vec<(&str, &str)> = rest.map(|(_, text)| ("filter", &**text)).collect();
         pairs.push(("q", words));
         pairs.extend(&range);
-        if at.is_some() {
-            pairs.extend(receiver);
-        }
         cx.link("/history", &pairs)
     };
     let kept: Vec<(&str, &str)> = filters.shown.iter().map(|text| ("filter", &**text)).collect();
     html! {
         form.find #search role="search" method="get" action=(cx.link("/history", &[])) {
-            (keep(&kept)) (keep(&range)) (keep(receiver))
+            (keep(&kept)) (keep(&range))
             div.box {
                 (icon("find"))
                 @for (at, text) in filters.shown.iter().enumerate() {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {
                         bdi { (shown) }
-                        a.remove href=(without(Some(at))) aria-label=(format!("Remove {shown}")) {
+                        a.remove href=(without(at)) aria-label=(format!("Remove {shown}")) {
                             "×"
                         }
                     }
-                }
-                @if !choice.receiver.is_empty() {
-                    span.chip { i { "receiver" } " " bdi { (short(&choice.receiver, 60)) }
-                        a.remove href=(without(None)) aria-label="Remove the receiver" { "×" } }
                 }
                 input #filter type="search" name="q" value=(words) aria-label="Search the history"
                     autocomplete="off" spellcheck="false" data-complete="search"
@@ -300,25 +304,8 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> M
 }
 
 /// Renders the legend. Each receiver links to its own notifications.
-fn key(
-    cx: Context<'_>,
-    choice: &Choice,
-    filters: &Filters,
-    words: &str,
-    receivers: &[String],
-) -> Markup {
-    let only = |receiver: &str| {
-        let mut pairs = Choice { receiver: String::new(), ..choice.clone() }
-            .pairs(filters, words)
-            .iter()
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .collect::<Vec<_>>();
-        pairs.extend(choice.range_pairs().iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())));
-        pairs.push(("receiver".to_owned(), receiver.to_owned()));
-        let pairs: Vec<(&str, &str)> =
-            pairs.iter().map(|(name, value)| (&**name, &**value)).collect();
-        cx.link("/history", &pairs)
-    };
+fn key(cx: Context<'_>, query: &[(&str, &str)], receivers: &[String]) -> Markup {
+    let only = |receiver: &str| cx.link("/history", &[query, &[("receiver", receiver)]].concat());
     html! {
         p.key {
             @for (place, receiver) in receivers.iter().enumerate().take(SHAPES - 1) {

@@ -201,13 +201,20 @@ pub(super) fn favicon(count: &str) -> String {
     )
 }
 
-/// Shows the invalid filters with their errors.
+/// Shows the invalid and the refused filters with their errors.
 pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     html! {
         @for (text, why) in errors {
-            p.error role="alert" { code { (text) } " is not a valid matcher: " (why) }
+            p.error role="alert" {
+                code { (text) } " is not a valid matcher here, and was not applied: " (why)
+            }
         }
     }
+}
+
+/// Shows the warnings about the filters of a search.
+pub(super) fn filter_warnings(warnings: &[String]) -> Markup {
+    html! { @for text in warnings { p.error role="alert" { bdi { (text) } } } }
 }
 
 /// Renders hidden inputs that preserve query parameters in a form.

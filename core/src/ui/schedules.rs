@@ -37,13 +37,20 @@ pub(super) struct Choice {
     shift: Option<(Timestamp, Timestamp)>,
     /// What the last form did to an override: one of [`OUTCOMES`].
     outcome: Option<&'static str>,
+    /// The filters of other pages that the query has, each with its error.
+    refused: Vec<(String, String)>,
 }
 
 impl Choice {
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>) -> Self {
         let time = |name| Some(parse_rfc3339(&last(name)?).ok()?.at);
+        let refuse = |name| {
+            Some((format!("{name}={}", last(name)?), "this page filters only by schedule".into()))
+        };
+        let refused =
+            ["q", "filter", "person", "receiver", "state"].into_iter().filter_map(refuse).collect();
         let outcome = OUTCOMES.into_iter().find(|it| last("done").as_deref() == Some(it));
-        Self { schedule: last("schedule"), shift: time("start").zip(time("end")), outcome }
+        Self { schedule: last("schedule"), shift: time("start").zip(time("end")), outcome, refused }
     }
 }
 
@@ -71,6 +78,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Rendered {
         ([schedule], Some(shift)) => form::form(cx, schedule, shift),
         _ => html! {
             h1 { "On-call" }
+            (layout::errors(&choice.refused))
             @if let Some(done) = choice.outcome {
                 p.card #outcome role="status" { b { "You " (done) " an override." } }
             }

@@ -7,8 +7,8 @@ use maud::{Markup, html};
 
 use super::{
     conditions,
-    context::{Context, filters},
-    filter::Filters,
+    context::Context,
+    filter::{Filters, of_parameters},
     form,
     formatting::{ANNOTATION_TEXT_MAX, CHIP_TEXT_MAX, excerpt, linked, plural, short},
     layout::{self, Head, Tab, errors, icon, keep},
@@ -32,29 +32,39 @@ pub struct Choice {
     filters: Vec<String>,
     search: String,
     state: State,
+    /// The value of `state`, if it is invalid.
+    unknown_state: Option<String>,
     page: usize,
 }
 
 impl Choice {
     /// Parses the query parameters.
-    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
+    pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, mut filters: Vec<String>) -> Self {
         let state = match last("state").as_deref() {
             Some("pending") => State::Pending,
             Some("expired") => State::Expired,
             _ => State::Active,
         };
+        filters.extend(of_parameters(last, &["person", "receiver"]));
         Self {
             filters,
             search: last("q").or_else(|| last("search")).unwrap_or_default(),
             state,
+            unknown_state: last("state").filter(|it| !it.is_empty() && it != state.as_str()),
             page: last("page").and_then(|page| page.parse().ok()).unwrap_or(1),
         }
     }
 
+    /// Returns whether a text contains the search. Quotes are ignored, so that `team=db` finds the
+    /// matcher `team="db"`.
+    fn is_in(&self, text: &str) -> bool {
+        let plain = |it: &str| it.to_lowercase().replace('"', "");
+        plain(text).contains(&plain(&self.search))
+    }
+
     fn finds(&self, silence: &Silence) -> bool {
-        let wanted = self.search.to_lowercase();
-        let has = |text: &str| text.to_lowercase().contains(&wanted);
-        wanted.is_empty()
+        let has = |text: &str| self.is_in(text);
+        self.search.is_empty()
             || has(&silence.created_by)
             || has(&silence.comment)
             || has(&silence.id.0)
@@ -62,9 +72,8 @@ impl Choice {
     }
 
     fn finds_window(&self, window: &MaintenanceWindow, filters: &Filters) -> bool {
-        let wanted = self.search.to_lowercase();
         let texts = [&*window.name, &window.comment, &set_text(&window.matchers)];
-        texts.iter().any(|text| text.to_lowercase().contains(&wanted))
+        texts.iter().any(|text| self.is_in(text))
             && filters.matchers.iter().all(|it| window.matchers.as_slice().contains(it))
     }
 }
@@ -88,7 +97,10 @@ fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
 
 /// Renders the silence list.
 pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
-    let filters = filters(cx.about, &choice.filters);
+    let mut filters = Filters::for_silences(cx.about.mode, &choice.filters);
+    filters.errors.extend(choice.unknown_state.iter().map(|it| {
+        (format!("state={it}"), "the states of silences are active, pending and expired".into())
+    }));
     let all = States { active: true, pending: true, expired: true };
     let mut found: Vec<Arc<Silence>> = cx
         .view
@@ -125,6 +137,12 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         h1.hide { "Silences" }
         (search(cx, choice, &filters))
         (errors(&filters.errors))
+        @if found.is_empty() && choice.search.contains(['@', '=']) {
+            p.error role="alert" {
+                "This field finds text in comments, creators and matchers. Filters such as "
+                code { "@mine" } " or " code { "person=NAME" } " do not apply to silences."
+            }
+        }
         nav.tabs #tabs aria-label="State" {
             @for (state, name) in [
                 (State::Active, "Active"), (State::Pending, "Pending"), (State::Expired, "Expired"),

@@ -149,8 +149,8 @@ impl Report {
             ..HistoryFilter::default()
         };
         let episodes = history.problems(&history_filter);
-        Self::of_episodes(history, period, clock, &episodes, &|_| true)
-            .with_people(history, config, &|_| true)
+        Self::of_episodes(history, period, clock, &episodes, &|_| true, &|_| true)
+            .with_people(history, config, &|_| true, &|_| true)
             .with_unused(history, &episodes, config)
     }
 
@@ -176,6 +176,7 @@ impl Report {
         clock: &Clock,
         episodes: &[Episode],
         is_chosen: &dyn Fn(u32) -> bool,
+        is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
         let before = needed_since(since, until);
         let bytes_left = Some(if history.is_limited { ROWS_BYTES_MAX } else { usize::MAX });
@@ -189,7 +190,7 @@ impl Report {
             let names: BTreeSet<&str> =
                 chosen.map(|(alert, _)| alertname(history, *alert)).collect();
             let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
-            let is_other = names.is_empty() && !alerts.is_empty();
+            let is_other = names.is_empty() && !alerts.is_empty() || !is_counted(notification);
             if is_other || !is_current && !is_delivered || lost.contains(&index) {
                 continue;
             }

@@ -4,7 +4,7 @@ use alloc::{string::String, vec::Vec};
 
 use maud::html;
 
-use super::lanes::Selection;
+use super::{filter_problems, lanes::Selection};
 use crate::{
     history::{Episode, HistoryFilter, StoredHistory},
     template::{LinkStamp, ShortLink},
@@ -15,7 +15,7 @@ use crate::{
         filter::Filters,
         firing,
         formatting::{plural, severity_of},
-        layout::{self, Head, Tab, errors, severity_icon},
+        layout::{self, Head, Tab, severity_icon},
         paging::{PAGE_ALERTS_MAX, Part},
         rendered::Rendered,
         subjects,
@@ -47,12 +47,12 @@ pub(super) fn page(
     cx: Context<'_>,
     choice: &Choice,
     stored: &StoredHistory,
-    (query, filters, receiver): (&HistoryFilter, &Filters, &str),
+    (query, filters): (&HistoryFilter, &Filters),
     own: &[(&str, &str)],
 ) -> Rendered {
     let (history, until) = (stored.read(query), query.until.unwrap_or(cx.now));
     let labels = |it: &Episode| &history.alerts[it.alert as usize].0;
-    let mut all = Selection::new(&history, query, filters, receiver).into_episodes();
+    let mut all = Selection::new(cx, &history, query, filters).into_episodes();
     let mut pairs = [own, &[Choice::PARAMETER]].concat();
     if let Some((token, stamp)) = &choice.link {
         pairs.push(("link", token));
@@ -78,7 +78,7 @@ pub(super) fn page(
     let main = html! {
         p.soft { a href=(cx.link("/history", &[])) { "History" } }
         div.lead { h1 { (title) } p.soft { (cx.time(query.since)) " to " (cx.time(until)) } }
-        (errors(&filters.errors))
+        (filter_problems(cx, filters, &history))
         (problem_list(&history))
         (gap_list(cx, &history.gaps(query.since, until)))
         @if all.is_empty() { p.empty { "History has no record of these alerts in this period." } } @else {

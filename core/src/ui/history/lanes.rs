@@ -1,4 +1,4 @@
-//! The counts of the history page, for the alerts and the receiver that its filters select.
+//! The counts of the history page, for the alerts and the recipients that its filters select.
 
 use alloc::{
     borrow::Cow,
@@ -88,6 +88,7 @@ pub(super) struct Totals {
 /// The part of history that a page shows.
 pub(super) struct Selection<'a> {
     history: &'a RecordedHistory,
+    filters: &'a Filters,
     period: (i64, i64),
     /// Whether each alert of `history` passes the filters.
     chosen: Vec<bool>,
@@ -100,27 +101,29 @@ pub(super) struct Selection<'a> {
 
 impl<'a> Selection<'a> {
     pub(super) fn new(
+        cx: Context<'_>,
         history: &'a RecordedHistory,
         history_filter: &HistoryFilter,
-        filters: &Filters,
-        receiver: &str,
+        filters: &'a Filters,
     ) -> Self {
         let (since, until) = history_filter.span();
         let finds = |alert: usize, annotations: &Labels| {
             let (labels, _) = &history.alerts[alert];
-            history_filter.matches(labels) && filters.finds(labels, annotations)
+            history_filter.matches(labels)
+                && filters.finds(labels, annotations)
+                && filters.admits_fingerprint(labels)
         };
         let mut chosen =
             Vec::from_iter((0..history.alerts.len()).map(|it| finds(it, &Labels::empty())));
         let mut episodes = history.problems(history_filter);
         episodes.retain(|it| finds(it.alert as usize, &history.annotation_set(it.words)));
         episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
-        let is_filtered =
-            !history_filter.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
+        let is_filtered = !history_filter.matchers.is_empty()
+            || filters.has_recipient()
+            || chosen.contains(&false);
 
-        let is_its = |sent: &NotificationRecord| {
-            receiver.is_empty() || history.receivers_of(sent).any(|it| *it == *receiver)
-        };
+        let is_its =
+            |sent: &NotificationRecord| filters.admits_notification(cx.view, history, sent);
         let events = history.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
             EventKind::Told(index) => Some((event.at, &history.told[index as usize])),
@@ -132,18 +135,19 @@ impl<'a> Selection<'a> {
         };
         let notifications =
             Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
-        if !receiver.is_empty() {
+        if filters.has_recipient() {
             let failed = notifications.iter().filter(|(_, sent)| !sent.error.is_empty());
             let failed = failed.flat_map(|(_, sent)| history.notified_alerts(sent)).map(|it| it.0);
             let failed: BTreeSet<u32> = failed.collect();
-            episodes.retain(|episode| {
-                episode.told.iter().any(|index| is_its(&history.told[*index as usize]))
-                    || episode.failed > 0 && failed.contains(&episode.alert)
+            episodes.retain_mut(|episode| {
+                episode.told.retain(|index| is_its(&history.told[*index as usize]));
+                !episode.told.is_empty() || episode.failed > 0 && failed.contains(&episode.alert)
             });
         }
         let acknowledgements = history.acknowledgement_events(history_filter);
         Self {
             history,
+            filters,
             period: (since, until),
             chosen,
             episodes,
@@ -288,8 +292,20 @@ impl<'a> Selection<'a> {
         let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
         let clock = Clock::Offset(cx.offset);
         let is_chosen = |alert: u32| self.chosen[alert as usize];
-        let report = Report::of_episodes(self.history, period, &clock, &self.episodes, &is_chosen)
-            .with_people(self.history, Some(&cx.view.config), &is_chosen);
+        let is_counted = |sent: &NotificationRecord| {
+            self.filters.admits_notification(cx.view, self.history, sent)
+        };
+        let mut report = Report::of_episodes(
+            self.history,
+            period,
+            &clock,
+            &self.episodes,
+            &is_chosen,
+            &is_counted,
+        )
+        .with_people(self.history, Some(&cx.view.config), &is_chosen, &is_counted);
+        // A firing whose delivery to the recipient failed may have reached somebody else.
+        report.rows.retain(|it| !self.filters.has_recipient() || !it.receiver.is_empty());
         if self.is_filtered {
             return report;
         }

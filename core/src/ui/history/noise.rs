@@ -18,10 +18,9 @@ use crate::{
 /// The maximum number of rows in each list.
 const ROWS_MAX: usize = 20;
 
-/// Shows a report; with a `receiver`, only its rows.
-pub(super) fn section(cx: Context<'_>, report: &Report, receiver: &str) -> Markup {
-    let rows = report.rows.iter().filter(|row| receiver.is_empty() || row.receiver == receiver);
-    let rows: Vec<&Row> = rows.collect();
+/// Shows a report.
+pub(super) fn section(cx: Context<'_>, report: &Report) -> Markup {
+    let rows = &report.rows;
     let silences = report.unused_silences.iter().map(|it| {
         (Report::describe_silence(it), Some(cx.link(&format!("/silences/{}", it.id.0), &[])))
     });
@@ -43,7 +42,7 @@ pub(super) fn section(cx: Context<'_>, report: &Report, receiver: &str) -> Marku
                 } }
                 (layout::and_more(rows.len().saturating_sub(ROWS_MAX), "row"))
             }
-            @if receiver.is_empty() && !report.people.is_empty() { (people(report)) }
+            @if !report.people.is_empty() { (people(report)) }
             @for note in report.notes() { p.soft { "Note: " (note) "." } }
             p.soft {
                 "To keep an incident as a test of your configuration, run "

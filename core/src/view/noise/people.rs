@@ -11,7 +11,10 @@ use core::time::Duration;
 use super::{Report, lost_notifications};
 use crate::{
     config::Config,
-    history::{EventKind, HistoryFilter, RecordedHistory, on_call::AcknowledgementEvent},
+    history::{
+        EventKind, HistoryFilter, NotificationRecord, RecordedHistory,
+        on_call::AcknowledgementEvent,
+    },
     nflog::Reason,
     time::{Timestamp, duration::format_prometheus},
 };
@@ -49,12 +52,14 @@ impl PersonRow {
 }
 
 impl Report {
-    /// Adds the people of a configuration who were paged about an alert that `is_chosen`.
+    /// Adds the people of a configuration who were paged about an alert that `is_chosen`, by a
+    /// notification that `is_counted`.
     pub(crate) fn with_people(
         mut self,
         history: &RecordedHistory,
         config: Option<&Config>,
         is_chosen: &dyn Fn(u32) -> bool,
+        is_counted: &dyn Fn(&NotificationRecord) -> bool,
     ) -> Self {
         let schedules = config.map(|it| &it.extensions().schedules);
         let Some(schedules) = schedules.filter(|it| it.people().next().is_some()) else {
@@ -77,6 +82,7 @@ impl Report {
             let sent = &history.told[index as usize];
             let person = schedules.owner(&history.text(sent.receiver));
             let is_page = sent.error.is_empty()
+                && is_counted(sent)
                 && !lost.contains(&index)
                 && history.text(sent.reason) != Reason::SomeAlertsResolved.as_str();
             let Some(person) = person.filter(|_| is_page) else { continue };

@@ -1,0 +1,74 @@
+//! Warnings about unknown names in filters. Without one, an empty list reads as "all is well".
+//!
+//! Such a filter is still applied: anybody can acknowledge, and history has names that a reload has
+//! removed.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{AtFilter, Filters, STATES, is_person};
+use crate::{
+    label::{Labels, Matcher},
+    ui::formatting::short,
+    view::View,
+};
+
+impl Filters {
+    /// Returns a warning for each unknown name. `alerts` are those that the page has searched.
+    pub(in crate::ui) fn unknown_names<'a>(
+        &self,
+        view: &View,
+        alerts: impl Iterator<Item = &'a Labels>,
+    ) -> Vec<String> {
+        let names = self.at_filters.iter().filter_map(|(_, filter)| match filter {
+            AtFilter::Person { name, .. } => person(view, name),
+            AtFilter::Receiver(matcher) => receiver(view, matcher),
+            _ => None,
+        });
+        let mut labels =
+            Vec::from_iter(self.matchers.iter().filter_map(|it| Some((it, label(view, it)?))));
+        for alert in alerts {
+            if labels.is_empty() {
+                break;
+            }
+            labels.retain(|(it, _)| alert.get(it.name()).is_none() || !it.matches(alert));
+        }
+        names.chain(labels.into_iter().map(|it| it.1)).collect()
+    }
+}
+
+fn person(view: &View, name: &str) -> Option<String> {
+    (!is_person(view, name)).then(|| {
+        format!(
+            "Unknown person “{}”: the people in the extensions file do not include this name, so \
+             no alert pages it.",
+            short(name, 80)
+        )
+    })
+}
+
+fn receiver(view: &View, matcher: &Matcher) -> Option<String> {
+    let is_named =
+        |name: &str| matcher.matches_value(name.as_bytes()) == matcher.op().is_positive();
+    let is_known = view.config.receivers.iter().any(|it| is_named(&it.name));
+    (!is_known).then(|| unknown_receiver(matcher.value()))
+}
+
+/// Returns the warning for a name or a regex that matches no receiver.
+pub(in crate::ui) fn unknown_receiver(name: &str) -> String {
+    format!("Unknown receiver “{}”: the configuration has no such receiver.", short(name, 80))
+}
+
+/// Returns the warning for a label matcher that looks like an `@` filter, in case it finds no label.
+fn label(view: &View, matcher: &Matcher) -> Option<String> {
+    let (name, value) = (matcher.name(), matcher.value());
+    let unknown = match name {
+        "person" => person(view, value),
+        "receiver" => receiver(view, matcher),
+        "state" => (!STATES.contains(&value)).then(|| {
+            format!("Unknown state “{}”: the states are {}.", short(value, 80), STATES.join(", "))
+        }),
+        _ => return None,
+    };
+    let advice = unknown.unwrap_or_else(|| format!("To filter by {name}, write @{name}."));
+    Some(format!("{advice} The search was for a label “{name}”, and no alert has a matching one."))
+}
