@@ -6,7 +6,7 @@ use crate::{
     address::segment,
     args,
     client::{Query, Response},
-    format,
+    filters, format,
     model::{Acknowledgement, SilenceMatcher, to_json},
     server::connect,
     session::{Failure, Session, print},
@@ -37,13 +37,16 @@ struct Posted {
 /// Shows acknowledgements.
 pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     let mut query = Query::default();
-    args::filters(session)?.iter().for_each(|matcher| query.push("filter", matcher));
+    let matchers = args::filters(session)?;
+    matchers.iter().for_each(|matcher| query.push("filter", matcher));
     if session.switch("expired") {
         query.push("active", "false");
         query.push("expired", "true");
     }
     let response = connect(session)?.get(&format!("{PATH}{query}"))?;
     let mut all: Vec<Acknowledgement> = supported(response)?.json("GET /acknowledgements")?;
+    filters::check_labels(session, &matchers, |_| !all.is_empty());
+    filters::check_name(session, "created-by", all.iter().map(|it| &*it.created_by));
     all.retain(|it| session.optional("created-by").is_none_or(|name| name == it.created_by));
     if session.switch("quiet") {
         return print(&all.iter().map(|it| format!("{}\n", it.id)).collect::<String>());

@@ -6,8 +6,9 @@ use serde::Serialize;
 use crate::{
     ack, args,
     client::{Client, Query},
-    format,
+    filters, format,
     model::{Alert, ApiTime, Pairs, to_json},
+    paged,
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
 };
@@ -24,7 +25,7 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     };
     // In alphabetical order, as Go encodes queries.
     let mut pairs = vec![state("active")];
-    pairs.extend(matchers.into_iter().map(|matcher| ("filter".to_owned(), matcher)));
+    pairs.extend(matchers.iter().map(|matcher| ("filter".to_owned(), matcher.clone())));
     pairs.push(state("inhibited"));
     let receiver = session.optional("receiver");
     pairs.extend(receiver.map(|receiver| ("receiver".to_owned(), receiver.to_owned())));
@@ -32,12 +33,19 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     let mut query = Query::default();
     pairs.iter().for_each(|(name, value)| query.push(name, value));
     let alerts: Vec<Alert> = client.get(&format!("/alerts{query}"))?.json("GET /alerts")?;
+    filters::check_labels(session, &matchers, |name| {
+        alerts.iter().any(|it| it.labels.contains_key(name))
+    });
+    if alerts.is_empty() {
+        filters::check_receiver(session);
+    }
     // Alertmanager has no acknowledgements, and the alerts are worth showing without them.
     let wants_more =
         !alerts.is_empty() && !session.is_amtool() && session.output_format() != OutputFormat::Json;
     let response = wants_more.then(|| client.get(ack::PATH).ok()).flatten();
     let acknowledgements: Option<Vec<_>> = response.and_then(|it| it.json(ack::PATH).ok());
-    format::alerts(session, alerts, &acknowledgements.unwrap_or_default())
+    let paged = (wants_more && session.is_terminal).then(|| paged::find(session, &client, &alerts));
+    format::alerts(session, alerts, &acknowledgements.unwrap_or_default(), paged.flatten())
 }
 
 /// An alert to post.

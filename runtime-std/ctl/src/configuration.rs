@@ -25,6 +25,12 @@ pub(crate) fn load(session: &Session) -> Result<Config, Failure> {
     load_with(session, settings(session, &[])?.without_variables())
 }
 
+/// Reads the configuration of the server, for a command that has no flags for files.
+pub(crate) fn of_server(session: &Session) -> Result<Config, Failure> {
+    let (text, settings) = (status(session)?.config.joined(), settings(session, &[])?);
+    load_config(text.as_bytes(), &settings.without_variables()).map_err(|e| e.to_string())
+}
+
 /// Like [`load`], with the given settings.
 pub(crate) fn load_with(session: &Session, settings: Settings) -> Result<Config, Failure> {
     let (file, text) = match session.optional("config.file") {

@@ -85,6 +85,7 @@ pub(crate) fn alerts(
     session: &Session,
     mut alerts: Vec<Alert>,
     acknowledgements: &[Acknowledgement],
+    paged: Option<Pairs>,
 ) -> Result<(), Failure> {
     if session.output_format() == OutputFormat::Json {
         return print(&to_json(&alerts));
@@ -115,6 +116,7 @@ pub(crate) fn alerts(
         }
         columns
     };
+    columns.extend(paged.map(|paged| column("Paged", &|it| value(&paged, &it.fingerprint))));
     let mut ascending = Vec::from_iter(acknowledgements);
     ascending.sort_by_key(|it| it.ends_at.0.at);
     let by_alert = ascending.into_iter().flat_map(|it| it.alerts.iter().map(move |id| (id, it)));

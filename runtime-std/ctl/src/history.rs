@@ -3,7 +3,7 @@
 
 mod timeline;
 
-use std::{fs, io::Write as _, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, io::Write as _, path::Path, time::Duration};
 
 use campana_core::{
     history::{Gap, HistoryFilter, RecordedHistory, audit::AuditRecord, bundle, on_call::AnyEvent},
@@ -22,6 +22,7 @@ use campana_host::history;
 use crate::{
     args,
     client::{Client, Query},
+    filters,
     model::ApiTime,
     session::{Failure, OutputFormat, Session, now, print},
     source,
@@ -137,7 +138,13 @@ fn entries<'a>(
     if user.is_some() && is_about_alerts {
         return Err("--user cannot be combined with matchers or --receiver".to_owned());
     }
-    let trail = history.audit_trail(query).into_iter().filter(|(_, record)| {
+    let matchers = Vec::from_iter(query.matchers.iter().map(ToString::to_string));
+    filters::check_labels(session, &matchers, |name| {
+        history.alerts.iter().any(|(labels, _)| labels.get(name).is_some() && query.matches(labels))
+    });
+    let trail = history.audit_trail(query);
+    filters::check_name(session, "user", trail.iter().filter_map(|it| it.1.user.as_deref()));
+    let trail = trail.into_iter().filter(|(_, record)| {
         !is_about_alerts && user.is_none_or(|user| record.user.as_deref() == Some(user))
     });
     let mut trail = trail.map(|(at, record)| Entry::Audit(at, record)).peekable();
@@ -167,6 +174,13 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
     let query = query(session)?;
     let history = read_history(session, query.since)?;
     gaps(&history, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
+    if let Some(pattern) = &query.receiver {
+        let names =
+            BTreeSet::from_iter(history.told.iter().flat_map(|it| history.receivers_of(it)));
+        if !names.iter().any(|it| pattern.is_match(it.as_bytes())) {
+            filters::unknown(session, "receiver", names.iter().map(|it| &**it).collect());
+        }
+    }
     let mut out = String::new();
     for entry in entries(session, &history, &query)? {
         let mut json = Json::new(Escape::Separators);

@@ -6,7 +6,7 @@ use crate::{
     address::segment,
     args,
     client::{Client, Query},
-    format,
+    filters, format,
     model::{
         Imported, NewSilence, Posted, Silence, SilenceBody, SilenceForecast, SilenceMatcher,
         to_json,
@@ -35,6 +35,8 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
             client.get(&format!("/silences{query}"))?.json("GET /silences")?
         }
     };
+    filters::check_labels(session, &matchers, |_| !silences.is_empty());
+    filters::check_name(session, "created-by", silences.iter().map(|it| &*it.body.created_by));
     let shown: Vec<Silence> =
         silences.into_iter().filter(|silence| is_shown(session, silence)).collect();
     if session.switch("quiet") {
