@@ -17,15 +17,17 @@ try {
     assert.equal(await page.inputValue("#creator"), "ann");
     assert.equal(await page.isEditable("#creator"), false);
     assert.equal(await page.locator("nav a:has-text('What if')").count(), 0);
-    assert.match(await text(page, "#limits"), /requires the matcher team="db" or team="storage"/);
+    assert.equal(await page.locator("#limits").count(), 0);
     await page.click("#send");
     await page.waitForURL(/\/silences\/[0-9a-f-]{36}$/);
     await see(page, "Created by ann");
 
-    // The one-click silence asks for no name, and shows the server's reason.
+    // Another team's alert has no actions, and a silence for it gets the server's reason.
     const alerts = await page.evaluate(async () => (await fetch("/api/v2/alerts?filter=team=web")).json());
     await page.goto(`${url}/alerts/${alerts[0].fingerprint}`);
-    await page.locator("[data-hush]").first().click();
+    assert.deepEqual(await page.locator(".acts > *").allInnerTexts(), ["Graph", "Copy"]);
+    await form("web");
+    await page.click("#send");
     await see(page, 'it needs the matcher team="db" or team="storage"');
 
     // The silence of a row names the label of the scope, and leaves out the other team.

@@ -29,6 +29,12 @@ impl<'a> Context<'a> {
         self.actor.is_none_or(|actor| actor.check_scope(permission, "", sets).is_ok())
     }
 
+    /// Returns whether the user may use a permission on at least one of some alerts.
+    pub(super) fn may_act_on(self, permission: Permission, alerts: &[&Entry]) -> bool {
+        self.may(permission)
+            && alerts.iter().any(|it| self.is_in_scope(permission, &it.alert.labels))
+    }
+
     /// Returns whether the user may end an acknowledgement for an alert, as one of its team.
     pub(super) fn may_unacknowledge(self, it: &Acknowledgement, alert: &Entry) -> bool {
         self.actor.is_some_and(|actor| actor.may_release(it, alert))
@@ -89,7 +95,7 @@ pub(super) fn badge(cx: Context<'_>) -> Markup {
     }
 }
 
-/// Explains, above a form, that the user lacks its permission or has it only within scopes.
+/// Explains, above a form, that the user lacks its permission.
 pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Markup {
     html! {
         @if !cx.may(permission) {
@@ -98,8 +104,6 @@ pub(super) fn limits(cx: Context<'_>, permission: Permission) -> Markup {
                 code { (permission) } "."
                 @if cx.user().is_none() { " " a href=(cx.link("/sign-in", &[])) { "Sign in" } }
             }
-        } @else if let Some(matchers) = cx.actor.and_then(|actor| scopes(actor, permission)) {
-            p #limits { "Your scope requires the matcher " code { (matchers) } "." }
         }
     }
 }

@@ -32,7 +32,7 @@ use super::{
     warnings,
 };
 use crate::{
-    access::phone::mask_error,
+    access::{Permission, phone::mask_error},
     alert::Entry,
     decision_log::WAITING,
     group::Group,
@@ -233,6 +233,8 @@ fn actions(
                 @let link = cx.link(acknowledge::PATH, &[("alert", print)]);
                 (ack.buttons(cx, &[entry], &link, runbook.is_none()))
                 (on_call::escalate_link(cx, &[id], &link))
+            }
+            @if !is_over && cx.may_act_on(Permission::Silence, &[entry]) {
                 button.only-script type="button" data-hush=(print) { "Silence 1h" }
                 a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
             }

@@ -31,6 +31,7 @@ use super::{
     subjects, warnings,
 };
 use crate::{
+    access::Permission,
     alert::Entry,
     id::AlertId,
     label::{Labels, Regex},
@@ -508,20 +509,24 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
                     ul { @for row in &rows { (row.1) } }
                 }
             }
-            (bulk())
+            (bulk(data.cx))
         }
         (part.nav(&data.link(&[])))
     }
 }
 
 /// Renders the bulk actions for the selected problems.
-fn bulk() -> Markup {
+fn bulk(cx: Context<'_>) -> Markup {
     html! {
         div.bulk role="toolbar" aria-label="Actions for the selected problems" {
             span.n { "selected" }
-            button.only-script type="button" data-take="chosen" { "Acknowledge" }
-            button.main.only-script type="button" data-hush="chosen" { "Silence 1h" }
-            button type="submit" { "Silence…" }
+            @if cx.may(Permission::Acknowledge) {
+                button.only-script type="button" data-take="chosen" { "Acknowledge" }
+            }
+            @if cx.may(Permission::Silence) {
+                button.main.only-script type="button" data-hush="chosen" { "Silence 1h" }
+                button type="submit" { "Silence…" }
+            }
             button.only-script.wideonly type="button" data-copy="chosen" { "Copy" }
         }
     }
@@ -612,7 +617,7 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
             div.list #list tabindex="-1" {
                 ul { (row(data, problem, &head, &controls, &lines, true)) }
             }
-            (bulk())
+            (bulk(data.cx))
         }
         (part.nav(&data.link(&[("open", &id)])))
     }
@@ -666,7 +671,7 @@ fn controls(
         (data.acknowledged(problem).buttons(cx, &alerts, &acknowledge, false))
         (escalate_link(cx, &problem.alerts, &acknowledge))
         // If the matchers are too long for a URL, the alert is silenced from its own page.
-        @if let Some(pair) = prefill {
+        @if let Some(pair) = prefill.filter(|_| cx.may_act_on(Permission::Silence, &alerts)) {
             a.btn href=(cx.link("/silences/new", &[pair])) { "Silence…" }
         }
         @if cx.has_history && condition.len() <= CHIP_LINK_MAX {
@@ -806,7 +811,9 @@ fn line(cx: Context<'_>, entry: &Entry, subject: String) -> Markup {
                 bdi { (subject) }
             }
             span { @if let Some((_, text)) = text { bdi { (short(text, ANNOTATION_TEXT_MAX)) } } }
-            button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
+            @if cx.may_act_on(Permission::Silence, &[entry]) {
+                button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
+            } @else { span.only-script {} }
             span.age.soft { (cx.age(alert.starts_at.at)) }
         }
     }

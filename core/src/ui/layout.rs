@@ -150,7 +150,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                             }
                         }
                         (access::badge(cx))
-                        @if head.tab != Tab::Form {
+                        @if head.tab != Tab::Form && cx.may(Permission::Silence) {
                             a.btn href=(cx.link("/silences/new", &[])) { "New silence" }
                         }
                     }

@@ -94,6 +94,9 @@ impl<'a> Acknowledged<'a> {
         link: &str,
         is_main: bool,
     ) -> Markup {
+        if !cx.may_act_on(Permission::Acknowledge, alerts) {
+            return html! {};
+        }
         let path = |kind: &str, id: &str| {
             let mut path = format!("{kind}/");
             encode(&mut path, id);
@@ -151,9 +154,10 @@ pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
 /// it names who would be paged.
 pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> Markup {
     let entries = alerts.iter().filter_map(|id| Some((*id, cx.view.alerts.get(id.0)?)));
+    let entries = entries.filter(|it| cx.may_act_on(Permission::Acknowledge, &[it.1]));
     let mut next =
         entries.take(PAGE_ALERTS_MAX).map(|(id, it)| cx.view.next_by_hand(id, it, cx.now));
-    let next = next.find(|it| !it.is_empty()).filter(|_| cx.may(Permission::Acknowledge));
+    let next = next.find(|it| !it.is_empty());
     html! { @if let Some(next) = next {
         a.btn.escalate href=(Purpose::Escalate.link(link)) {
             @match (alerts, &*next) {

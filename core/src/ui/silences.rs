@@ -16,6 +16,7 @@ use super::{
     paging::Part,
 };
 use crate::{
+    access::Permission,
     label::Matchers,
     on_call::MaintenanceWindow,
     silence::{Silence, State, States},
@@ -171,7 +172,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
                         ul { @for at in soon..here.len() { (row(at)) } }
                     }
                 }
-                @if choice.state != State::Expired {
+                @if choice.state != State::Expired && cx.may(Permission::Silence) {
                     div.bulk.only-script role="toolbar"
                         aria-label="Actions for the selected silences" {
                         span.n { "selected" }
@@ -264,10 +265,14 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
                     }
                     (cx.brief_time(at))
                 }
-                span.line { (quick_actions(cx, silence, state)) }
+                span.line { @if may_edit(cx, silence) { (quick_actions(cx, silence, state)) } }
             }
         }
     }
+}
+
+fn may_edit(cx: Context<'_>, silence: &Silence) -> bool {
+    cx.may(Permission::Silence) && cx.may_change(Permission::Silence, &silence.matcher_sets)
 }
 
 fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
@@ -347,7 +352,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
             } }
             @if !silence.comment.is_empty() { p.text { bdi { (linked(&silence.comment)) } } }
         }
-        div.acts data-silence=(as_json(silence)) {
+        @if may_edit(cx, silence) { div.acts data-silence=(as_json(silence)) {
             @if state == State::Expired {
                 a.btn.main href=(recreate_link(cx, silence)) { "Recreate" }
             } @else {
@@ -356,7 +361,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
                 button.only-script type="button" data-end { "Expire" }
                 a.btn href=(recreate_link(cx, silence)) { "Duplicate" }
             }
-        }
+        } }
         div.split {
             div {
                 section.card aria-labelledby="must" {

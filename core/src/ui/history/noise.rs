@@ -6,6 +6,7 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use crate::{
+    access::Permission,
     time::rfc3339::utc_millis,
     ui::{
         context::Context,
@@ -49,7 +50,7 @@ pub(super) fn section(cx: Context<'_>, report: &Report) -> Markup {
                 code { "campanactl history test ALERTNAME > incident.test.yml" } "."
             }
             p.line {
-                a.btn href=(cx.link("/what-if", &[])) { "What if…" }
+                @if cx.may(Permission::Admin) { a.btn href=(cx.link("/what-if", &[])) { "What if…" } }
                 a.btn href=(cx.link("/api/v2/history/report", &csv)) download="noise.csv" {
                     "Download the full report as CSV (UTC)"
                 }

@@ -89,7 +89,7 @@ async function hush(button, word) {
 async function take(button, word) {
   const places = word === "chosen" ? every(".row:has(> input:checked)") : [button.parentElement];
   const links = places.flatMap((place) => every("[data-acknowledge]", place));
-  if (!links.length) return notice("The selected problems are already acknowledged.");
+  if (!links.length) return notice("The selected problems are already acknowledged, or outside your scope.");
   const createdBy = await myName("Acknowledge", "Acknowledge");
   if (!createdBy) return;
   const post = async (link) => {
@@ -104,7 +104,8 @@ async function take(button, word) {
     return (await json("POST", "/api/v2/acknowledgements", body)).acknowledgementID;
   };
   const undo = (id) => json("DELETE", `/api/v2/acknowledgements/${id}`);
-  await carryOut(links, post, "Acknowledged. Repeats and escalation are stopped.", undo);
+  const part = links.length < places.length ? ` ${links.length} of ${places.length} problems` : "";
+  await carryOut(links, post, `Acknowledged${part}. Repeats and escalation are stopped.`, undo);
 }
 
 const silencesOf = (button, word) =>
