@@ -86,7 +86,7 @@ impl CoverageEvent {
                 ("new-firing", "ended: the alert has a new start after a downtime")
             }
             CoverageChange::Ended(Cause::Released) => {
-                ("released", "ended: the alert's team expired it")
+                ("released", "ended: the alert was unacknowledged or escalated")
             }
             CoverageChange::TimedOut => ("timeout", "ended: its duration ran out"),
             CoverageChange::Resumed => ("resumed", "resumed: the alert never stopped firing"),

@@ -320,7 +320,7 @@ fn receiver_list(
             }
             DeliveryStatus::Notified(at) => (
                 "to",
-                "ok",
+                "sent",
                 html! {
                     "notified at " (cx.time(*at))
                     @if let Some(due) = due {
@@ -330,6 +330,13 @@ fn receiver_list(
             ),
         };
         lines.push((receiver, duty, class, icon, text));
+    }
+    for it in notified::fallbacks(cx) {
+        if let Some((at, _)) = it.delivered(cx, &[id]) {
+            let text =
+                html! { "notified at " (cx.time(at)) ", as fallback of " bdi { (it.failed) } };
+            lines.push((it.receiver, it.duty(cx), "to", "sent", text));
+        }
     }
     // The line of a channel stands for the `on_call` receiver that selects it.
     let selecting =
@@ -483,7 +490,7 @@ fn history_steps(cx: Context<'_>, history: &RecordedHistory, labels: &Labels) ->
     steps.split_off(steps.len().saturating_sub(STEPS_MAX))
 }
 
-/// Returns when the latest acknowledgements of an alert were made, and when they expired.
+/// Returns when the latest acknowledgements of an alert were made, and when they ended.
 fn acknowledgement_steps(cx: Context<'_>, entry: &Entry) -> Vec<Step> {
     let mut all: Vec<_> =
         cx.view.acknowledgements().covering(entry.nflog_hash, &entry.alert).collect();
@@ -491,12 +498,11 @@ fn acknowledgement_steps(cx: Context<'_>, entry: &Entry) -> Vec<Step> {
     let mut steps = Vec::new();
     for it in all.into_iter().take(STEPS_MAX / 2) {
         if it.ends_at <= cx.now {
-            steps.push(Step::new(
-                it.ends_at,
-                "ring",
-                "An acknowledgement expired".to_owned(),
-                String::new(),
-            ));
+            // The record does not say whether it ran out or somebody unacknowledged.
+            let manual = cx.view.manual_escalations(entry, it.ends_at);
+            let is_escalated = manual.first().is_some_and(|first| first.at == it.ends_at);
+            let how = if is_escalated { " was ended by an escalation" } else { " ended" };
+            steps.push(timeline::ended(it.ends_at, &it.created_by, how));
         }
         steps.push(timeline::acknowledged(it));
     }

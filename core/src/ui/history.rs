@@ -330,6 +330,10 @@ fn key(cx: Context<'_>, query: &[(&str, &str)], receivers: &[String]) -> Markup 
                 }
                 "silenced"
             }
+            span {
+                svg viewBox="0 0 14 14" aria-hidden="true" { rect.gap y="6" width="14" height="3" {} }
+                "no history"
+            }
         }
     }
 }

@@ -56,6 +56,8 @@ const ICONS: &str = concat!(
      <path d=\"M8 7.5v3.3M8 5.1v.1\"/></symbol>",
     "<symbol id=\"other\" viewBox=\"0 0 16 16\"><circle cx=\"8\" cy=\"8\" r=\"6\"/></symbol>",
     "<symbol id=\"ok\" viewBox=\"0 0 16 16\"><path d=\"m3 8.5 3.3 3L13 4.5\"/></symbol>",
+    // A check mark beside a person's name would look like an acknowledgement.
+    "<symbol id=\"sent\" viewBox=\"0 0 16 16\"><path d=\"M2.5 8h11M9.5 4l4 4-4 4\"/></symbol>",
     "<symbol id=\"bad\" viewBox=\"0 0 16 16\"><path d=\"m4 4 8 8M12 4l-8 8\"/></symbol>",
     "<symbol id=\"wait\" viewBox=\"0 0 16 16\"><circle cx=\"8\" cy=\"8\" r=\"6\"/>\
      <path d=\"M8 4.8V8l2.2 1.4\"/></symbol>",

@@ -12,11 +12,12 @@ use super::{
 };
 use crate::{
     alert::Alert,
+    digest_key::digest_key,
     group::Group,
     health::{IntegrationKey, State},
     id::AlertId,
     label::{Matcher, Op},
-    nflog::hashes::sorted,
+    nflog::{Notified, hashes::sorted},
     on_call::Duty,
     silence::{Silence, State as Phase},
     time::Timestamp,
@@ -48,6 +49,45 @@ pub(super) struct ReceiverStatus {
     pub(super) total: usize,
 }
 
+/// The notification log entries of a fallback receiver (`on_failure`), which belong to no group.
+pub(super) struct Fallback<'a> {
+    pub(super) failed: &'a str,
+    pub(super) receiver: &'a Arc<str>,
+    entries: Vec<&'a Notified>,
+}
+
+impl Fallback<'_> {
+    /// Returns when it was last notified of some alerts, and the hashes of those that it has got.
+    pub(super) fn delivered(
+        &self,
+        cx: Context<'_>,
+        alerts: &[AlertId],
+    ) -> Option<(Timestamp, Vec<u64>)> {
+        let hashes = cx.entries(alerts).into_iter().map(|it| it.nflog_hash);
+        let sent =
+            |hash| Some((self.entries.iter().find(|it| it.fires(hash))?.sent_at(hash), hash));
+        let (times, got): (Vec<_>, _) = hashes.filter_map(sent).unzip();
+        Some((times.into_iter().max()?, got))
+    }
+
+    pub(super) fn duty(&self, cx: Context<'_>) -> Option<Duty> {
+        cx.view.roster().duty_of(self.receiver, core::iter::empty(), cx.now..cx.now)
+    }
+}
+
+/// Returns the fallback receivers that are in the notification log.
+pub(super) fn fallbacks(cx: Context<'_>) -> Vec<Fallback<'_>> {
+    let mut all = Vec::new();
+    for failed in cx.view.config.receivers.iter().filter(|it| it.on_failure.is_some()) {
+        let key = digest_key(&failed.name).into();
+        for receiver in sorted(cx.view.nflog.keys_of(&key).map(|it| &it.receiver).collect()) {
+            let entries = cx.view.receiver_log(&key, receiver).into_iter().filter_map(|it| it.1);
+            all.push(Fallback { failed: &failed.name, receiver, entries: entries.collect() });
+        }
+    }
+    all
+}
+
 /// Returns the receivers and their status for each row of alerts. Visits every group once, and
 /// examines only those that contain alerts of the rows.
 pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<ReceiverStatus>> {
@@ -63,6 +103,18 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
     }
     // Each status comes with the alerts that the receiver has got, possibly in several groups.
     let mut found: Vec<Vec<(ReceiverStatus, Vec<u64>)>> = rows.iter().map(|_| Vec::new()).collect();
+    let mut add = |row: usize,
+                   receiver: &Arc<str>,
+                   status,
+                   got: Vec<u64>,
+                   duty: &dyn Fn() -> Option<Duty>| {
+        if let Some((to, known)) = found[row].iter_mut().find(|it| it.0.receiver == *receiver) {
+            merge(&mut to.status, status);
+            return known.extend(got);
+        }
+        let (receiver, duty, total) = (receiver.clone(), duty(), rows[row].len());
+        found[row].push((ReceiverStatus { receiver, status, duty, notified: 0, total }, got));
+    };
     for (_, group) in cx.view.groups.iter() {
         let mut met: Vec<(u32, Vec<AlertId>)> = Vec::new();
         for id in group.members.iter() {
@@ -80,17 +132,16 @@ pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec
                 let Some((status, got)) = examine(cx, (group, receiver), &alerts) else {
                     continue;
                 };
-                let all = &mut found[row as usize - 1];
-                if let Some((to, known)) = all.iter_mut().find(|it| it.0.receiver == *receiver) {
-                    merge(&mut to.status, status);
-                    known.extend(got);
-                    continue;
-                }
-                let first = cx.view.alerts.get(alerts[0].0);
-                let duty = first.and_then(|it| cx.view.duty((group, receiver), it, cx.now));
-                let (receiver, total) = (receiver.clone(), rows[row as usize - 1].len());
-                all.push((ReceiverStatus { receiver, status, duty, notified: 0, total }, got));
+                let duty =
+                    || cx.view.duty((group, receiver), cx.view.alerts.get(alerts[0].0)?, cx.now);
+                add(row as usize - 1, receiver, status, got, &duty);
             }
+        }
+    }
+    for fallback in fallbacks(cx) {
+        for (row, alerts) in rows.iter().enumerate() {
+            let Some((at, got)) = fallback.delivered(cx, alerts) else { continue };
+            add(row, fallback.receiver, DeliveryStatus::Notified(at), got, &|| fallback.duty(cx));
         }
     }
     let finish = |all: Vec<(ReceiverStatus, Vec<u64>)>| {
@@ -199,7 +250,7 @@ impl ReceiverStatus {
             }
             DeliveryStatus::Notified(at) => (
                 "to",
-                "ok",
+                "sent",
                 alloc::format!("notified {} ago", cx.age(*at)),
                 of_total(self.notified, self.total),
             ),

@@ -32,8 +32,13 @@ pub(super) fn of_rows(rows: &[&Labels]) -> Vec<String> {
 /// Returns the labels that describe several alerts. If their objects differ, the object labels that
 /// they share name the exporter, so only those of the `grouping` remain.
 pub(super) fn common(shared: &Labels, example: &Labels, grouping: &Labels) -> Labels {
-    let has_object = object_label(example).is_none_or(|it| shared.get(it).is_some());
-    shared.filter(|it| has_object || !is_object_label(it) || grouping.get(it).is_some())
+    let differing = object_label(example).filter(|it| shared.get(it).is_none());
+    // A container belongs to a pod, so that of a job or a deployment is the exporter's too.
+    let is_exporters = |name: &str| {
+        differing
+            .is_some_and(|object| is_object_label(name) || name == "container" && object != "pod")
+    };
+    shared.filter(|it| !is_exporters(it) || grouping.get(it).is_some())
 }
 
 /// Lists the most severe of some alerts. `more` returns the end of an alert's first line.

@@ -76,6 +76,11 @@ pub(super) fn acknowledged(it: &Acknowledgement) -> Step {
     Step::new(it.starts_at, "ok", what, quoted(&it.comment))
 }
 
+/// Returns the step for the end of an acknowledgement. `how` completes the sentence.
+pub(super) fn ended(at: Timestamp, author: &str, how: &str) -> Step {
+    Step::new(at, "ring", format!("The acknowledgement of {}", short(author, 60)), how.into())
+}
+
 pub(super) fn escalated(it: &ManualEscalation) -> Step {
     let what = format!("Escalated by {}", short(&it.created_by, 60));
     Step::new(it.at, "ring", what, quoted(&it.comment))
@@ -108,14 +113,6 @@ impl Records<'_> {
         let events = history.escalation_events(&all);
         let own = events.iter().filter(|it| self.is_its(it.at, &it.alerts));
         steps.extend(own.map(|it| escalated(&it.escalation)));
-        let ended = |at, author: &str, how: &str| {
-            Step::new(
-                at,
-                "ring",
-                format!("The acknowledgement of {}", short(author, 60)),
-                how.into(),
-            )
-        };
         for it in history.acknowledgement_events(&all) {
             let own = &it.acknowledgement;
             steps.extend(self.is_its(it.at, &it.alerts).then(|| match it.is_expiry {

@@ -128,7 +128,7 @@ fn history_commands_know_the_on_call_features() {
     for text in [
         "phone webhook[0]: firing A (escalation step)",
         "created: alertname=\"A\" until ",
-        "expired: alertname=\"A\", created by <b>on-call: see",
+        "ended: alertname=\"A\", created by <b>on-call: see",
     ] {
         assert!(out.contains(text), "{text}: {out}");
     }

@@ -367,7 +367,11 @@ fn pages_show_who_acknowledged_and_who_is_notified_next() {
     server.post_alert("Disk", "c", "2030-01-01T00:00:00Z");
     shows(&mut server, "/", &["1 of 3 acknowledged", "next: phone at 08:36"]);
     server.play_until(141);
-    shows(&mut server, &alert, &["Not acknowledged.", "10:20An acknowledgement expired"]);
+    shows(
+        &mut server,
+        &alert,
+        &["Not acknowledged.", "10:20The acknowledgement of &lt;ann&gt; ended"],
+    );
 }
 
 #[test]

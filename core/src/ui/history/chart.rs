@@ -178,26 +178,22 @@ fn show(
         cx.link("/history", &[query, &[("filter", &filter), firings::Choice::PARAMETER]].concat())
     });
     let class = ["crit", "warn", "info", "info"][lane.rank];
-    // Overlapping marks are shifted sideways while there is room, and merged otherwise.
-    let is_crowded = lane.notifications.len() as f64 > 60.0 / WIDTH;
+    // Overlapping marks are merged, because a shifted one would show a wrong time.
     let mut marks: Vec<Mark<'_>> = Vec::new();
     for (at, receiver, is_delivered) in &lane.notifications {
         let x = place(*at);
         let id = if *is_delivered { mark_of(receivers, receiver) } else { FAILED };
-        if let Some(last) = marks.last_mut().filter(|last| x < last.x + WIDTH) {
-            if is_crowded || last.x + WIDTH > 100.0 {
-                last.others += 1;
-                // A failure takes precedence in a merged mark.
-                last.id = last.id.max(id);
-                continue;
+        let mark = Mark { x, id, at: *at, receiver, others: 0 };
+        match marks.last_mut().filter(|last| x < last.x + WIDTH) {
+            // A failure takes precedence in a merged mark.
+            Some(last) if id == FAILED => {
+                *last = Mark { x: last.x, others: last.others + 1, ..mark }
             }
-            let x = last.x + WIDTH;
-            marks.push(Mark { x, id, at: *at, receiver, others: 0 });
-        } else {
-            marks.push(Mark { x, id, at: *at, receiver, others: 0 });
+            Some(last) => last.others += 1,
+            None => marks.push(mark),
         }
     }
-    let is_crowded = is_crowded || lane.fired.len() > BARS_MAX;
+    let is_crowded = lane.notifications.len() as f64 > 60.0 / WIDTH || lane.fired.len() > BARS_MAX;
     let mut fired: Vec<(f64, f64)> = Vec::new();
     for (from, to) in lane.fired.iter().map(|(from, to)| (place(*from), place(*to))) {
         match fired.last_mut().filter(|last| is_crowded && from <= last.1 + 0.1) {

@@ -245,7 +245,7 @@ impl<'a> Selection<'a> {
         for event in &self.acknowledgements {
             let author = short(&event.acknowledgement.created_by, 40);
             let text = match event.is_expiry {
-                true => format!("acknowledgement of {author} expired"),
+                true => format!("acknowledgement of {author} ended"),
                 false => format!("acknowledged by {author}"),
             };
             let indexes = BTreeSet::from_iter(event.alerts.iter().filter_map(|it| position(*it)));

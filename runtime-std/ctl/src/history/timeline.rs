@@ -162,7 +162,7 @@ impl Timeline<'_> {
         let matchers = matchers.collect::<Vec<_>>().join(" ");
         let (author, comment) = (&it.created_by, &it.comment);
         if event.is_expiry {
-            return format!("expired: {matchers}, created by {author}: {comment}");
+            return format!("ended: {matchers}, created by {author}: {comment}");
         }
         format!("created: {matchers} until {} by {author}: {comment}", self.time(it.ends_at))
     }
