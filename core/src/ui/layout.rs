@@ -227,7 +227,12 @@ pub(super) fn keep(pairs: &[(&str, &str)]) -> Markup {
 /// Makes Enter in a field do nothing, in a form whose buttons are a choice. It must come first,
 /// because Enter presses the first submit button.
 pub(super) fn no_default_button() -> Markup {
-    html! { button type="submit" disabled hidden {} }
+    html! {
+        button type="submit" disabled hidden {}
+        // From a checkbox or a date field, Chromium skips a disabled button. This one does nothing
+        // outside a dialog.
+        button type="submit" formmethod="dialog" hidden {}
+    }
 }
 
 /// Shows the number of items omitted from a truncated list.
