@@ -2,6 +2,7 @@
 //! browser; and on-call state in a cluster with the real Alertmanager.
 
 mod handoff;
+mod help;
 
 use std::{
     fs,

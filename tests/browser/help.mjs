@@ -1,0 +1,37 @@
+// The browser's part of tests/tests/processes/incident/help.rs: responders who use only the keyboard.
+//
+// It is started like incident.mjs. Each line of its standard input has a name, an action and the URL of a member.
+
+import { createInterface } from "node:readline";
+import { assert, LOOKS, launch, open, see } from "./lib.mjs";
+
+async function tabTo(page, selector) {
+  await page.waitForSelector(selector);
+  await page.waitForLoadState();
+  for (let presses = 0; !(await page.locator(`${selector}:focus`).count()); presses += 1) {
+    assert.ok(presses < 60, `Tab reaches ${selector}`);
+    await page.keyboard.press("Tab");
+  }
+}
+
+const { browser, close: quit } = await launch(process.argv[2]);
+try {
+  console.log("ready");
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [name, action, url] = line.split(" ");
+    const { page, close } = await open({ browser, look: LOOKS.light });
+    await page.goto(`${url}/acknowledge?filter=alertname=DatabaseDown`);
+    if (action === "escalate") {
+      await tabTo(page, "a.escalate");
+      await page.keyboard.press("Enter");
+    }
+    await tabTo(page, `#${action} #author`);
+    await page.keyboard.type(name);
+    await tabTo(page, "#comment");
+    await page.keyboard.type("The replica is behind\n");
+    await see(page, `You ${action}d 1 alert.`);
+    await close();
+  }
+} finally {
+  await quit();
+}
