@@ -1,4 +1,9 @@
-//! Manual escalations and the lists of `campanactl`, on both servers.
+//! The tools of a responder: manual escalations, filters, rows, exports and `campanactl`.
+
+mod filters;
+mod markdown;
+mod pages;
+mod team;
 
 use std::{fs, path::Path, time::Duration};
 
