@@ -1,7 +1,7 @@
 # The escalation of the browser tests. No step falls due while they run.
 escalations:
   - receiver: on-call
-    matchers: [alertname=~"FormTake|LinkTake"]
+    matchers: [alertname=~"FormTake|LinkTake|EnterTake"]
     steps: [{after: 2h, receiver: platform}]
 people:
   - {name: ann, via: {push: platform}}

@@ -9,6 +9,7 @@
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
+import { forms, scriptedForms } from "./forms.mjs";
 import { seedKubernetes } from "./kubernetes.mjs";
 import { LOOKS, launch } from "./lib.mjs";
 import { looks } from "./looks.mjs";
@@ -29,8 +30,10 @@ const scripted = {
   ...schedules,
   ...responder,
   ...scriptedResponder,
+  ...forms,
+  ...scriptedForms,
 };
-const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder };
+const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder, ...forms };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;

@@ -15,12 +15,14 @@ export const schedules = {
     await inspect(page);
     await page.getByRole("button", { name: GUEST }).click();
     await page.waitForSelector("#overrides");
+    assert.equal(await text(page, "#outcome"), "You created an override.");
     assert.equal(await text(page, ".sums dd"), GUEST);
     assert.deepEqual(await page.locator(".schedule .shifts b").allInnerTexts(), [GUEST, ...before.slice(1)]);
     await inspect(page);
     await screenshot(page, `${world.name}-on-call-taken-${world.look}`);
     await page.click("text=End override");
     await page.waitForSelector("main:has(.schedule):not(:has(#overrides))");
+    assert.equal(await text(page, "#outcome"), "You ended an override.");
     assert.equal(await text(page, ".sums dd"), before[0]);
     await close();
   },

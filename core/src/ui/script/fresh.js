@@ -3,7 +3,11 @@
 // A refresh must not discard a selection or an interaction in progress.
 const isAway = () =>
   document.hidden ||
-  Boolean(one("dialog[open], #silence, #acknowledge, #escalate, #firing, #take, #settings, #what-if :focus, details.menu[open]"));
+  Boolean(
+    one(
+      "dialog[open], #silence, #acknowledge, #escalate, #firing, #take, #settings, #what-if :focus, details.menu[open]",
+    ),
+  );
 
 function isReading() {
   const main = one("#main");
