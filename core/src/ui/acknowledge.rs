@@ -372,7 +372,7 @@ fn list(cx: Context<'_>, firing: &[&Entry], ids: &[AlertId]) -> Markup {
             h2 #covered { (plural(firing.len(), "firing alert")) }
             (subjects::list(cx, firing, more))
             @if let Some(holder) = holder { p.holder { (holder) } }
-            @if let Some(step) = cx.view.next_step(&ids, cx.now) {
+            @if let Some(step) = on_call::next_page(cx, &ids) {
                 p { "Next: " (on_call::step(cx, &step)) "." }
             }
         }

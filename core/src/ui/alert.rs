@@ -207,7 +207,7 @@ fn status_line(
                 }
             },
         }
-        @if let Some(step) = cx.view.next_step(&[id], cx.now) {
+        @if let Some(step) = on_call::next_page(cx, &[id]) {
             " Next: " (on_call::step(cx, &step)) "."
         }
     }

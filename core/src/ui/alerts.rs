@@ -21,7 +21,7 @@ use super::{
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
     notified::{self, Ack, ReceiverStatus},
-    on_call::{Acknowledged, escalate_link},
+    on_call::{Acknowledged, escalate_link, next_page},
     paging::{PAGE_ALERTS_MAX, Part},
     people,
     problems::{
@@ -716,7 +716,7 @@ fn summary(
     let count = problem.alerts.len();
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
     let holder = people::holder(cx, [problem.worst].iter().chain(&problem.alerts).copied(), to);
-    let next = cx.view.next_step(&problem.alerts, cx.now);
+    let next = next_page(cx, &problem.alerts);
     html! {
         summary {
             (severity_icon(SEVERITIES[problem.rank]))

@@ -144,6 +144,19 @@ pub(super) fn sentence(cx: Context<'_>, it: &Acknowledgement) -> Markup {
     }
 }
 
+/// Returns the next page for some alerts: a step or, at the end of an acknowledgement, the page of
+/// the person on call.
+pub(super) fn next_page(cx: Context<'_>, alerts: &[AlertId]) -> Option<DueStep> {
+    let (view, now) = (cx.view, cx.now);
+    let after_acknowledgement = |id: &AlertId| {
+        let entry = view.alerts.get(id.0).filter(|it| view.acknowledgement(it, now).is_some())?;
+        let step = view.all_steps(*id, entry, now).into_iter().find(|it| it.due_at > now);
+        step.filter(|_| !view.is_escalation_muted(*id, entry, now))
+    };
+    let pages = alerts.iter().filter_map(after_acknowledgement);
+    pages.chain(view.next_step(alerts, now)).min_by_key(|it| it.due_at)
+}
+
 /// Names whom a step pages, and when.
 pub(super) fn step(cx: Context<'_>, step: &DueStep) -> Markup {
     let who = people::paged_by(cx, &step.receiver, step.due_at);
