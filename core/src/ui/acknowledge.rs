@@ -264,7 +264,9 @@ fn page(
                 } @else if purpose == Purpose::Escalate && !allowed.is_empty() {
                     p { "These alerts have no next step that you can escalate to." }
                 }
-                @if purpose == Purpose::Acknowledge { p { (on_call::escalate_link(cx, ids, &action)) } }
+                @if purpose == Purpose::Acknowledge {
+                    p { (on_call::escalate_link(cx, ids, &action)) }
+                }
             }
         }
     };

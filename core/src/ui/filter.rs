@@ -90,7 +90,8 @@ enum FilterError {
     #[error("a search has at most {FILTERS_MAX} filters")]
     TooMany,
     #[error(
-        "history has no current state or age; it supports @person, @mine, @receiver and @fingerprint"
+        "history has no current state or age; it supports \
+         @person, @mine, @receiver and @fingerprint"
     )]
     NotInHistory,
     #[error("silences do not support @ filters; use label matchers")]

@@ -414,7 +414,8 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
     let chosen = if is_edited { "own" } else { "2h" };
     html! {
         // Only the script reads these fields.
-        section.card.only-script #times data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
+        section.card.only-script #times
+            data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
             data-ends=(crate::time::rfc3339::utc_millis(fields.ends)) {
             fieldset.field {
                 legend { "Duration" }

@@ -331,7 +331,9 @@ fn key(cx: Context<'_>, query: &[(&str, &str)], receivers: &[String]) -> Markup 
                 "silenced"
             }
             span {
-                svg viewBox="0 0 14 14" aria-hidden="true" { rect.gap y="6" width="14" height="3" {} }
+                svg viewBox="0 0 14 14" aria-hidden="true" {
+                    rect.gap y="6" width="14" height="3" {}
+                }
                 "no history"
             }
         }

@@ -62,8 +62,9 @@ pub(crate) fn check_receiver(session: &Session) {
         warn(
             session,
             format_args!(
-                "--receiver selects alerts by their route, and no route has the receiver {text:?}; for \
-             a person's channel, a step or a fallback, use `history --receiver` or the web UI"
+                "--receiver selects alerts by their route, and no route has the receiver \
+                 {text:?}; for a person's channel, a step or a fallback, use `history --receiver` \
+                 or the web UI"
             ),
         );
     }

@@ -68,7 +68,7 @@ impl Purpose {
         }
     }
 
-    /// Returns the label of the form's button; `None` if it would change none of the `allowed` alerts.
+    /// Returns the button's label; `None` if it would change none of the `allowed` alerts.
     pub(super) fn button(
         self,
         cx: Context<'_>,
@@ -134,7 +134,9 @@ pub(super) fn form(
             @if purpose == Purpose::Acknowledge {
                 (duration_field(cx))
                 div.acts { button.main type="submit" { (button) } }
-                p.soft { "Stops repeats and escalation. New alerts and resolutions are still sent." }
+                p.soft {
+                    "Stops repeats and escalation. New alerts and resolutions are still sent."
+                }
             } @else {
                 input type="hidden" name="escalate" value="now";
                 div.acts { button.main.escalate type="submit" { bdi { (button) } } }

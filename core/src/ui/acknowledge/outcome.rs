@@ -77,7 +77,8 @@ pub(super) fn show(cx: Context<'_>, query: &Query) -> Markup {
         }
         Some(Outcome::OUTDATED) => {
             return failed(
-                "The alerts were already escalated after the form loaded, so no further step was sent.",
+                "The alerts were already escalated after the form loaded, so no \
+                 further step was sent.",
             );
         }
         Some(Outcome::NOT_FOUND) => {

@@ -58,7 +58,7 @@ pub(in crate::ui) fn unknown_receiver(name: &str) -> String {
     format!("Unknown receiver “{}”: the configuration has no such receiver.", short(name, 80))
 }
 
-/// Returns the warning for a label matcher that looks like an `@` filter, in case it finds no label.
+/// Returns the warning for a label matcher that looks like an `@` filter, if it finds no label.
 fn label(view: &View, matcher: &Matcher) -> Option<String> {
     let (name, value) = (matcher.name(), matcher.value());
     let unknown = match name {

@@ -50,7 +50,9 @@ pub(super) fn section(cx: Context<'_>, report: &Report) -> Markup {
                 code { "campanactl history test ALERTNAME > incident.test.yml" } "."
             }
             p.line {
-                @if cx.may(Permission::Admin) { a.btn href=(cx.link("/what-if", &[])) { "What if…" } }
+                @if cx.may(Permission::Admin) {
+                    a.btn href=(cx.link("/what-if", &[])) { "What if…" }
+                }
                 a.btn href=(cx.link("/api/v2/history/report", &csv)) download="noise.csv" {
                     "Download the full report as CSV (UTC)"
                 }
