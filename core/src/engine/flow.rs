@@ -2,8 +2,6 @@
 //! receivers, and from there to the notification log, the journal and the peers. Silences and the
 //! records of peers join this path.
 
-mod retries;
-
 use alloc::{
     boxed::Box,
     collections::BTreeMap,
@@ -16,12 +14,12 @@ use core::ops::Range;
 use super::{
     Engine, Handled, Output, Records, Work, access,
     context::Context,
-    dispatcher::{self, Dispatcher},
+    dispatcher::{self, Dispatcher, retries::Subject},
     exchange::FullState,
     notification_log::{self, is_outside},
     notifier::{self, Report},
     observation::Observation,
-    on_call::{BeatSource, Selection, acknowledge, escalate, evidence},
+    on_call::{self, BeatSource, Selection, acknowledge, escalate, evidence},
     parts::Parts,
     phase::{Phase, Scope},
     pipeline::Flush,
@@ -670,6 +668,62 @@ impl Engine {
         let config = self.state.config();
         let keys = self.nflog.used_keys(config, config.tree.route(group.route), group.key.clone());
         self.nflog.close(now.wall, keys);
+    }
+}
+
+// Retries between flushes.
+impl Engine {
+    /// Tries the notification of a group or a fallback digest again.
+    fn retry(&mut self, now: Now, key: nflog::Key) {
+        self.notifier.hasten_digest(now.instant, &key);
+        self.dispatcher.retries.add(now.instant, Subject::Notification(key));
+    }
+
+    /// Notes a refusal, or retries the earlier ones of an account that has accepted a message.
+    #[inline]
+    fn retry_refused(&mut self, now: Now, finished: &Finished) {
+        let job = || self.notifier.deliveries().job_for(&finished.plan);
+        let account = || job().rate_limit_scope(now.wall);
+        if let Some(keys) = self.dispatcher.retries.on_finished(finished, account) {
+            keys.into_iter().for_each(|key| self.retry(now, key));
+        }
+    }
+
+    /// Resumes the calls that an acknowledgement has suspended, if a record is about its end.
+    fn resume_calls(&mut self, now: Now, id: &record::Id) {
+        let record = self.records.get(id).filter(|_| !self.state.config().limits.is_empty());
+        let (end, alerts) = match (id, record.map(|it| &it.content)) {
+            (_, Some(record::Content::Acknowledgement(it))) => (it.ends_at, &*it.alerts),
+            (
+                record::Id::AcknowledgedFiring(hash, _),
+                Some(record::Content::AcknowledgedFiring(end)),
+            ) if end.cause == firing::Cause::Released => (now.wall, core::slice::from_ref(hash)),
+            _ => return,
+        };
+        // By the clock of a peer, the end can lie a moment ahead.
+        let at = now.instant + end.since(now.wall);
+        alerts.iter().for_each(|hash| self.dispatcher.retries.add(at, Subject::Calls(*hash)));
+    }
+
+    /// Submits a batch of the retries that are due.
+    #[cold]
+    fn retry_due(&mut self, now: Now) {
+        let config = self.state.config().clone();
+        for _ in 0..FLUSHES_PER_CALL_MAX {
+            let Parts { mut cx, dispatcher, .. } = self.parts(now);
+            let Some((id, key)) = dispatcher.retries.pop_due(&cx.state) else { break };
+            let is_current = cx.has_group(id, &key) && !cx.is_left_to_twin(id, &key.receiver);
+            let to = config.receiver(&key.receiver).zip(config.integration(&key));
+            let Some((receiver, integration)) = to.filter(|_| is_current) else { continue };
+            cx.mark_refired(id);
+            let flush = dispatcher::preview(&mut cx.state, cx.log, &config, id, now.wall);
+            let alerts = on_call::select(&mut cx, id, receiver, now.wall);
+            if !alerts.is_empty() {
+                let submission =
+                    dispatcher.step_notification(&cx.state, (id, &flush), receiver, &alerts);
+                self.submit(now, &submission, core::slice::from_ref(integration));
+            }
+        }
     }
 }
 

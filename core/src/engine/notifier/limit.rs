@@ -75,7 +75,7 @@ impl Limits {
     /// Removes the counts and pauses that no longer have an effect.
     pub(super) fn sweep(&mut self, cx: &Context<'_>, deliveries: &Deliveries) {
         let now = cx.state.now.instant;
-        self.calls.sweep(cx.state.now.wall, deliveries);
+        self.calls.sweep(now, deliveries);
         for pauses in [&mut self.quiet_until, &mut self.peers_quiet_until] {
             // Later members count their lead from the end.
             pauses.retain(|_, until| *until + SUMMARY_INTERVAL > now);
@@ -174,8 +174,12 @@ impl Notifier {
                 Audience::Only(to, _) => Some(Audience::Only(to.clone(), [].into())),
             }),
         };
-        let joins =
-            || self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope()));
+        let joins = || {
+            let scope = scope();
+            self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope))
+                // An earlier member may have it in its next summary.
+                || !self.lead(cx).is_zero() && self.left_to_peers(cx, &scope, &plan.log_key, open.since).is_some()
+        };
         if is_alone && !(open.group.is_some() && cx.state.config.queues_calls(&key) && joins()) {
             if let Some(until) = self.await_phone(cx, open.id, urgency) {
                 return Verdict::Wait(Wait::Call, Some(until));

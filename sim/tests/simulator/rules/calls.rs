@@ -158,3 +158,18 @@ fn a_shutdown_does_not_dial_into_a_call() {
     test.until(40.0);
     test.assert_calls(&["A", "B"]);
 }
+
+#[test]
+fn a_healthy_cluster_leaves_all_calls_to_its_first_member() {
+    // The later alerts begin at every moment around the end of the first call.
+    for start in 16..32 {
+        let mut test = Test::new(3, &calling("", ""), &["--cluster.peer-timeout=2s"]);
+        for at in [0].into_iter().chain(start..start + 4).chain([50, 51, 60]).map(f64::from) {
+            test.post_at(at, &format!("A{at}/a"), at, DAY);
+        }
+        test.until(300.0);
+        let (calls, texts) = (test.fleet.world.receivers().received("pager"), test.alerts("pager"));
+        assert!(calls.iter().all(|it| it.from == test.fleet.host(0)), "{start}: {texts:?}");
+        assert_eq!(texts.concat().matches('+').count(), 8, "{start}: {texts:?}");
+    }
+}

@@ -331,7 +331,7 @@ impl Notifier {
             match (&subject.query, &findings.status) {
                 // Under a limit, the next call waits for the end of this one.
                 (Query::Receipt(_), Status::Answered) if !cx.state.config.limits.is_empty() => {
-                    self.limits.calls.answered.insert(id, cx.state.now.wall);
+                    self.limits.calls.answered.insert(id, cx.state.now.instant);
                 }
                 (Query::Receipt(it), Status::Answered | Status::Delivered) => {
                     self.set_receipt(cx, id, Some(it), &Receipt::Delivered);

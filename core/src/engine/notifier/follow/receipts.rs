@@ -65,6 +65,8 @@ impl Notifier {
     ) {
         let Some(integration) = integration_of(cx.state.config, old) else { return };
         let key = Key { index: integration.index, ..old.key.clone() };
+        let numbers = integration.kind.follower().into_iter().flat_map(|it| it.called_numbers());
+        self.limits.calls.ended.extend(numbers.map(|it| (it.clone(), cx.state.now.instant)));
         let checked = |error| {
             let (receiver, integration) = (key.receiver.clone(), integration_id_of(&key));
             Report::Checked(

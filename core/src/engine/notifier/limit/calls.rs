@@ -22,7 +22,7 @@ use crate::{
     label::Severity,
     notify::Integration,
     on_call::message::{MessageId, Receipt},
-    time::{Instant, Timestamp},
+    time::Instant,
 };
 
 /// How long a call waits for the others of its burst, and how often it checks again.
@@ -39,11 +39,14 @@ const CALL_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 const PAUSE: Duration = Duration::from_secs(3);
 const PASSED_MAX: u8 = 2;
 
-/// The deliveries that are calling or wait to, and when calls were last found in progress.
+/// The deliveries that are calling or wait to.
 #[derive(Debug, Default)]
 pub(in crate::engine::notifier) struct Calls {
     turns: BTreeMap<DeliveryId, Turn>,
-    pub(in crate::engine::notifier) answered: BTreeMap<MessageId, Timestamp>,
+    /// When calls were last found in progress.
+    pub(in crate::engine::notifier) answered: BTreeMap<MessageId, Instant>,
+    /// When the receipt of the last call to each number arrived.
+    pub(in crate::engine::notifier) ended: BTreeMap<String, Instant>,
 }
 
 /// A delivery's wait for its phone.
@@ -107,9 +110,10 @@ impl Calls {
     }
 
     /// Removes the deliveries and the calls that have ended.
-    pub(super) fn sweep(&mut self, now: Timestamp, deliveries: &Deliveries) {
+    pub(super) fn sweep(&mut self, now: Instant, deliveries: &Deliveries) {
         self.turns.retain(|id, _| deliveries.plan(*id).is_some());
         self.answered.retain(|_, at| now.since(*at) < EVIDENCE_LIFE);
+        self.ended.retain(|_, at| now.since(*at) < CALL_TIME_MAX);
     }
 
     /// Returns whether a call to one of some numbers may be in progress.
@@ -137,7 +141,7 @@ impl Notifier {
         let (now, plan) = (cx.state.now.instant, self.deliveries.plan(id)?);
         let own = Some(numbers(&plan.integration)).filter(|it| !it.is_empty())?;
         let (lead, calls) = (self.lead(cx), &mut self.limits.calls);
-        calls.sweep(cx.state.now.wall, &self.deliveries);
+        calls.sweep(now, &self.deliveries);
         let attempts = self.deliveries.attempts(id);
         let (passed, state) =
             calls.turns.remove(&id).map_or((0, State::New), |it| match it.state {
@@ -152,8 +156,10 @@ impl Notifier {
         {
             turn.pass();
         } else if matches!(state, State::New | State::Busy) {
+            let ended = own.iter().filter_map(|it| calls.ended.get(it)).max();
+            let pause = ended.map(|at| *at + PAUSE + lead).filter(|until| *until > now + RECHECK);
             turn.state = match state {
-                State::New => State::Gathering(now + RECHECK),
+                State::New => pause.map_or(State::Gathering(now + RECHECK), State::Freed),
                 _ if passed < PASSED_MAX => State::Freed(now + PAUSE + lead),
                 _ => State::Freed(now),
             };
