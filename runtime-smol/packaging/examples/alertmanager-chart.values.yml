@@ -27,6 +27,11 @@ securityContext:
 command: [/bin/alertmanager, --config.auto-reload]
 extraArgs:
   config.extensions-file: /etc/alertmanager/extensions.yml
+  # A replaced pod keeps its name, but has a new address. Its peers must forget the old one.
+  cluster.peer-name: $(POD_NAME)
+  cluster.reconnect-timeout: 5m
+extraEnv:
+  - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 
 # The chart's probes request /, which needs the read permission under access rules.
 livenessProbe: {httpGet: {path: /-/healthy}}

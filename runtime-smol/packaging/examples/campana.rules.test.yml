@@ -166,6 +166,8 @@ tests:
         values: 0x5
       - series: 'up{job="monitoring-kube-prometheus-alertmanager", container="config-reloader", instance="c"}'
         values: 0x5
+      - series: 'up{job="alertmanager-operated", instance="e"}'
+        values: 0x5
       - series: 'up{job="node", instance="d"}'
         values: 0x5
     alert_rule_test:
@@ -180,3 +182,109 @@ tests:
             exp_annotations:
               summary: b is down
               description: This alert may not be delivered. Also set up a dead man's switch.
+          - exp_labels: {severity: critical, job: alertmanager-operated, instance: e}
+            exp_annotations:
+              summary: e is down
+              description: This alert may not be delivered. Also set up a dead man's switch.
+  - name: After a rolling restart, the old addresses of both peers are not missing members
+    interval: 1m
+    input_series:
+      - series: 'alertmanager_cluster_members{instance="a"}'
+        values: 3x4 2 2 3 2 2 3x60
+      - series: 'alertmanager_cluster_failed_peers{instance="a"}'
+        values: 0x4 1 1 1 2x62
+      - series: 'alertmanager_cluster_refresh_join_failed_total{instance="a"}'
+        values: 0x4 4 8 8 12 16x61
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+      - eval_time: 1h
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+  - name: A pod that stays pending is missing after its peers have forgotten it
+    interval: 1m
+    input_series:
+      - series: 'alertmanager_cluster_members{instance="a"}'
+        values: 3x4 2x480
+      - series: 'alertmanager_cluster_failed_peers{instance="a"}'
+        values: 0x4 1x5 0x474
+      - series: 'alertmanager_cluster_refresh_join_failed_total{instance="a"}'
+        values: 0x4 4+4x480
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CampanaMemberMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has an unreachable or unsynchronized peer
+              description: Compare `campanactl cluster show` with the --cluster.peer flags.
+      - eval_time: 8h
+        alertname: CampanaMemberMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has an unreachable or unsynchronized peer
+              description: Compare `campanactl cluster show` with the --cluster.peer flags.
+  - name: A member that no --cluster.peer names is missing until it returns
+    interval: 1m
+    input_series:
+      - series: 'alertmanager_cluster_members{instance="a"}'
+        values: 3x4 2x24 3x5
+      - series: 'alertmanager_cluster_failed_peers{instance="a"}'
+        values: 0x4 1x24 0x5
+      - series: 'alertmanager_cluster_refresh_join_failed_total{instance="a"}'
+        values: 0x35
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CampanaMemberMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has an unreachable or unsynchronized peer
+              description: Compare `campanactl cluster show` with the --cluster.peer flags.
+      - eval_time: 30m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+  - name: A member whose state does not arrive is missing
+    interval: 1m
+    input_series:
+      - series: 'alertmanager_cluster_members{instance="a"}'
+        values: 3x15
+      - series: 'alertmanager_cluster_failed_peers{instance="a"}'
+        values: 0x15
+      - series: 'alertmanager_cluster_refresh_join_failed_total{instance="a"}'
+        values: 0x15
+      - series: 'campana_cluster_states_missing{instance="a"}'
+        values: 1x15
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: CampanaMemberMissing
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: CampanaMemberMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has an unreachable or unsynchronized peer
+              description: Compare `campanactl cluster show` with the --cluster.peer flags.
+  - name: Installations in two namespaces are not compared
+    interval: 1m
+    input_series:
+      - series: 'campana_heartbeat_missing{namespace="staging", job="campana", instance="a", heartbeat="backup"}'
+        values: 1x20
+      - series: 'campana_heartbeat_missing{namespace="production", job="campana", instance="b", heartbeat="backup"}'
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: CampanaHeartbeatDiffers
+        exp_alerts: []

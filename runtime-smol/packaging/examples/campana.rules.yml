@@ -1,35 +1,36 @@
 # Alerting rules for campana itself. They complement the Alertmanager mixin, which works unchanged.
+# Aggregations keep namespace and pod, which exist only in Kubernetes.
 groups:
   - name: campana
     rules:
       - alert: CampanaReceiverFails
-        expr: max by (receiver_name, integration) (campana_receiver_failing) == 1
+        expr: max by (namespace, receiver_name, integration) (campana_receiver_failing) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.receiver_name }} is unreachable through {{ $labels.integration }}"
           description: Notifications are being retried. Run `campanactl receiver show` for the error.
       - alert: CampanaNotificationsWait
-        expr: max by (receiver_name, integration) (campana_receiver_oldest_untold_seconds) > 900
+        expr: max by (namespace, receiver_name, integration) (campana_receiver_oldest_untold_seconds) > 900
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.receiver_name }} has had a notification pending for {{ $value | humanizeDuration }}"
       - alert: CampanaAlertsAbandoned
-        expr: sum by (instance, integration) (increase(campana_notification_alerts_abandoned_total[10m])) > 0
+        expr: sum by (namespace, pod, instance, integration) (increase(campana_notification_alerts_abandoned_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} abandoned alerts that were due for {{ $labels.integration }}"
           description: They will never be delivered. Search the log for "Notification abandoned".
       - alert: CampanaPostsRefused
-        expr: sum by (instance, code) (increase(campana_posts_refused_total[5m])) > 0
+        expr: sum by (namespace, pod, instance, code) (increase(campana_posts_refused_total[5m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses incoming alerts with status {{ $labels.code }}"
           description: The log has the reason. For 401 and 403, check the sender's token and grant.
       - alert: CampanaEscalationUnanswered
-        expr: max(campana_escalation_exhausted_alerts) > 0
+        expr: max by (namespace) (campana_escalation_exhausted_alerts) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -65,7 +66,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to reload; the previous configuration is still active"
       - alert: CampanaEntriesSkipped
-        expr: max by (job) (campana_config_skipped_entries) > 0
+        expr: max by (namespace, job) (campana_config_skipped_entries) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -79,28 +80,38 @@ groups:
           summary: "{{ $labels.instance }} has broken templates: {{ $value }}"
           description: The fallback message is sent instead. `campanactl check-config` lists the templates.
       - alert: CampanaMemberMissing
-        expr: alertmanager_cluster_failed_peers > 0 or campana_cluster_states_missing > 0
+        # A failed peer may be the old address of a member that is back, so the cluster must also
+        # have shrunk. Failed peers are forgotten, but joins of a --cluster.peer keep failing.
+        expr: |
+          (alertmanager_cluster_failed_peers > 0
+            and alertmanager_cluster_members < max_over_time(alertmanager_cluster_members[6h]))
+          or increase(alertmanager_cluster_refresh_join_failed_total[3m]) > 0
+          or campana_cluster_states_missing > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has unreachable or unsynchronized peers: {{ $value }}"
+          summary: "{{ $labels.instance }} has an unreachable or unsynchronized peer"
+          description: Compare `campanactl cluster show` with the --cluster.peer flags.
       - alert: CampanaHeartbeatDiffers
-        expr: max by (job, heartbeat) (campana_heartbeat_missing) != min by (job, heartbeat) (campana_heartbeat_missing)
+        expr: |
+          max by (namespace, job, heartbeat) (campana_heartbeat_missing)
+            != min by (namespace, job, heartbeat) (campana_heartbeat_missing)
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Heartbeat {{ $labels.heartbeat }} is missing on only some members"
           description: Check that the members reach each other and have the same extensions file.
       - alert: CampanaMaintenanceWindowLong
-        expr: max by (job, window) (campana_maintenance_window_active) == 1
+        expr: max by (namespace, job, window) (campana_maintenance_window_active) == 1
         for: 1d
         labels: {severity: info}
         annotations:
           summary: "Maintenance window {{ $labels.window }} has been active for a day"
           description: If that is not intended, give it `during` or `until` in the extensions file.
       - alert: CampanaDown
-        # kube-prometheus-stack names the job NAME-alertmanager, and also scrapes a sidecar in it.
-        expr: up{job=~"campana|.+-alertmanager", container!="config-reloader"} == 0
+        # The Prometheus Operator names a job after its Service, and may also scrape a sidecar in it.
+        # A pod without an address is not scraped; CampanaMemberMissing reports it.
+        expr: up{job=~"campana|.+-alertmanager|alertmanager-(main|operated)", container!="config-reloader"} == 0
         for: 3m
         labels: {severity: critical}
         annotations:

@@ -20,6 +20,7 @@ alertmanager:
           resources: {requests: {storage: 1Gi}}
     resources:
       requests: {cpu: 50m, memory: 128Mi}
+    # The operator sets cluster.peer-name and cluster.reconnect-timeout, and rejects them here.
     additionalArgs:
       - {name: config.extensions-file, value: /etc/alertmanager/config/extensions.yml}
       - {name: config.auto-reload}
@@ -40,7 +41,8 @@ alertmanager:
       - name: duty
       - name: chat
 
-  # The chart stores these files in the Secret of the main file.
+  # The chart stores these files in the Secret of the main file. With useExistingSecret,
+  # configSecret or alertmanagerConfiguration, use a ConfigMap instead; see docs/KUBERNETES.md.
   templateFiles:
     extensions.yml: |
       people:

@@ -80,6 +80,11 @@ spec:
             - --cluster.peer=campana-0.campana:9094
             - --cluster.peer=campana-1.campana:9094
             - --cluster.peer=campana-2.campana:9094
+            # A replaced pod keeps its name, but has a new address. Its peers must forget the old one.
+            - --cluster.peer-name=$(POD_NAME)
+            - --cluster.reconnect-timeout=5m
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           ports: [{containerPort: 9093}, {containerPort: 9094}, {containerPort: 9094, protocol: UDP}]
           resources: {requests: {cpu: 50m, memory: 128Mi}}
           # A member is ready once it has the state of its peers. A rolling update waits for that.
