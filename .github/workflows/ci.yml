@@ -18,33 +18,48 @@ jobs:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    container: rust:1.95.0-slim-bookworm
+    container:
+      image: rust:1.95.0-slim-bookworm
+      # Reaps the orphans of killed processes.
+      options: --init
     steps:
+      # Without git, the checkout would be an unpacked archive instead of a clone.
+      - run: apt-get update && apt-get install --yes --no-install-recommends curl git
       - uses: actions/checkout@v4
-      - run: apt-get update && apt-get install --yes --no-install-recommends curl
       - run: useradd --create-home tester && chown -R tester . "$CARGO_HOME" "$RUSTUP_HOME"
       - run: runuser -u tester -- cargo test --workspace --locked
 
   checks:
     name: All checks, the long ones every night, and the release for a tag
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 360
     container:
       image: rust:1.95.0-bookworm
       # Some tests mount file systems in their own namespaces.
       options: --privileged --init
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
     steps:
+      - name: Free disk space, because a runner guarantees only 14 GB
+        run: find /unused -mindepth 2 -delete
       - uses: actions/checkout@v4
         with:
           # .ci/compat builds released commits.
           fetch-depth: 0
+      # git refuses a repository that belongs to the runner's user.
       - run: chown -R root .
+      - name: Compare the tag with the version
+        if: github.ref_type == 'tag'
+        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - uses: actions/setup-node@v4
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # Before any build, because apt may replace the C library and the compiler of the image.
+      - run: .ci/setup
       - run: .ci/run
       - if: github.event_name == 'schedule'
         run: .ci/nightly
