@@ -1,0 +1,99 @@
+//! The recipes of `docs/SENDERS.md` for Gatus and systemd, replayed as those programs send them.
+
+use std::{collections::BTreeSet, fs, path::Path, process::Command};
+
+use campana_core::yaml::{self, Node};
+use campana_tests::drivers::{Launcher, Output, Program, built_program};
+
+/// Returns the code block in a language that contains `text`.
+fn block(language: &str, text: &str) -> String {
+    let page = super::pages().into_iter().find(|it| it.name == "SENDERS.md");
+    let page = page.expect("the page exists");
+    page.blocks(&[language]).into_iter().find(|it| it.contains(text)).expect(text).to_owned()
+}
+
+fn start(directory: &Path, extensions: &str) -> Program {
+    fs::write(directory.join("e.yml"), extensions).expect("the directory is writable");
+    let launcher = Launcher::new(&built_program("campana"), directory);
+    launcher.flags(["--config.extensions-file=e.yml"]).start()
+}
+
+/// Returns the values that a label has in the firing alerts.
+fn firing(server: &Program, label: &str) -> BTreeSet<String> {
+    let response = server.request("GET", "/api/v2/alerts", b"").expect("a response");
+    let alerts: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("a list");
+    alerts.iter().map(|it| it["labels"][label].as_str().expect(label).to_owned()).collect()
+}
+
+/// Follows keys through YAML maps, and through the first item of each list.
+fn find<'a>(node: &'a Node, keys: &[&str]) -> Option<&'a Node> {
+    keys.iter().try_fold(node, |node, name| {
+        let map = if let yaml::Value::List(items) = &node.value { items.first()? } else { node };
+        map.entries().iter().find(|(key, _)| key.text() == Some(*name)).map(|(_, value)| value)
+    })
+}
+
+fn text<'a>(node: &'a Node, keys: &[&str]) -> Option<&'a str> {
+    find(node, keys)?.text()
+}
+
+#[test]
+fn each_endpoint_of_gatus_has_its_own_alert() {
+    let directory = campana_tests::tempdir();
+    let server = start(directory.path(), &block("yaml", "name: gatus"));
+    let gatus = yaml::load(&block("yaml", "alerting:")).expect("YAML").expect("a document");
+    let provider = find(&gatus, &["alerting", "custom"]).expect("a provider");
+    assert_eq!(text(provider, &["default-alert", "send-on-resolved"]), Some("true"));
+    let yaml::Value::List(endpoints) = &find(&gatus, &["endpoints"]).expect("endpoints").value
+    else {
+        panic!("the endpoints are not a list")
+    };
+
+    let mut expected = BTreeSet::new();
+    for state in ["TRIGGERED", "RESOLVED"] {
+        let status = text(provider, &["placeholders", "ALERT_TRIGGERED_OR_RESOLVED", state]);
+        for endpoint in endpoints {
+            let [group, name] = ["group", "name"].map(|it| text(endpoint, &[it]).unwrap_or(""));
+            let url = text(endpoint, &["alerts", "provider-override", "url"]);
+            let url = url.or_else(|| text(provider, &["url"])).expect("a URL");
+            // Gatus inserts the values without encoding them.
+            let path = url
+                .replace("http://campana:9093", "")
+                .replace("[ALERT_TRIGGERED_OR_RESOLVED]", status.unwrap_or(state))
+                .replace("[ENDPOINT_GROUP]", group)
+                .replace("[ENDPOINT_NAME]", name);
+            let response = server.request("POST", &path, b"").expect("a response");
+            assert_eq!(response.status, 200, "{path}: {}", response.text());
+
+            let label = format!("{group}/{name}");
+            if !expected.remove(&label) {
+                expected.insert(label);
+            }
+            assert_eq!(firing(&server, "endpoint"), expected, "{path}");
+        }
+    }
+}
+
+#[test]
+fn the_systemd_unit_reports_every_result() {
+    let directory = campana_tests::tempdir();
+    let home = directory.path();
+    let token = "0123456789abcdef0123456789abcdef";
+    fs::write(home.join("monitors.token"), token).expect("the directory is writable");
+    fs::write(home.join("campana.header"), format!("Authorization: Bearer {token}\n"))
+        .expect("the directory is writable");
+    let access = block("yaml", "access:").replace("  grants:", "  anonymous: [read]\n  grants:");
+    let server = start(home, &(access + &block("yaml", "name: backup")));
+    let unit = block("ini", "[Service]").replace("\\\n", " ");
+    let line = unit.lines().find_map(|it| it.strip_prefix("ExecStopPost=-")).expect("a command");
+    let line = line.replace("/etc/backup/", "").replace("http://campana-1:9093", &server.url());
+    assert!(!line.contains("//campana"), "{line}");
+
+    let failures = "exit-code signal core-dump timeout oom-kill watchdog protocol resources";
+    for result in failures.split(' ').flat_map(|it| [it, "success"]) {
+        let line = line.replace("${SERVICE_RESULT}", result);
+        let words = Vec::from_iter(line.split_whitespace());
+        Output::of(Command::new(words[0]).args(&words[1..]).current_dir(home)).success();
+        assert_eq!(firing(&server, "heartbeat").is_empty(), result == "success", "{result}");
+    }
+}
