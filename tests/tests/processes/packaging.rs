@@ -84,8 +84,45 @@ fn the_debian_package_contains_working_binaries() {
     for file in ["usr/share/man/man1/campana.1.gz", "lib/systemd/system/campana.service"] {
         assert!(root.join(file).is_file(), "{file}");
     }
-    run(Command::new(packaging().join("../../.ci/reload")).arg(&root));
     debian::check_policy(&package, &root);
+}
+
+/// Runs the unit's reload script without systemd. `.ci/machine` runs it through `systemctl`.
+#[test]
+fn the_reload_script_fails_unless_the_server_can_load_its_files() {
+    let directory = campana_tests::tempdir();
+    let write = |name: &str, text: &str| {
+        fs::write(directory.path().join(name), text).expect("the directory is writable");
+    };
+    let config = |variable: &str| {
+        let receiver = format!("{{name: a, webhook_configs: [{{url: '${{env:{variable}}}'}}]}}");
+        format!("route: {{receiver: a}}\nreceivers: [{receiver}]\n")
+    };
+    let (url, extensions) = ("http://127.0.0.1:1/", "receivers: [{name: b, log_configs: [{}]}]");
+    write("main.yml", &config("OLD_URL"));
+    write("more.yml", extensions);
+    let flags =
+        ["--config.file=main.yml", "--config.extensions-file=more.yml", "--config.expand-env"];
+    let launcher = Launcher::new(&built_program("campana"), &directory);
+    let server = launcher.flags(flags).env("OLD_URL", url).start();
+    let client = built_program("campanactl");
+    let path = format!("{}:/usr/bin:/bin", client.parent().expect("a directory").display());
+    let reload = || {
+        let mut command = Command::new(packaging().join("reload"));
+        Output::of(command.arg(server.pid().to_string()).env("PATH", &path).env("NEW_URL", url))
+    };
+    for (name, invalid, valid, error) in [
+        ("main.yml", "broken: [".to_owned(), config("OLD_URL"), "main.yml"),
+        ("more.yml", "broken: [".to_owned(), extensions.to_owned(), "more.yml"),
+        ("main.yml", config("NEW_URL"), config("OLD_URL"), "NEW_URL"),
+    ] {
+        write(name, &invalid);
+        let output = reload();
+        assert!(output.code == 1 && output.text().contains(error), "{output:?}");
+        write(name, &valid);
+    }
+    reload().success();
+    assert!(server.wait_log("Reload requested", Duration::from_secs(30)), "{:#?}", server.log());
 }
 
 /// The server accepts every flag in the unit file and the defaults file.
@@ -93,7 +130,9 @@ fn the_debian_package_contains_working_binaries() {
 fn the_service_unit_uses_only_existing_flags() {
     let unit = fs::read_to_string(packaging().join("campana.service")).expect("it is there");
     let defaults = fs::read_to_string(packaging().join("campana.default")).expect("it is there");
-    let text = [unit, defaults].concat();
+    // The other commands of the unit are scripts with their own options.
+    let lines = unit.lines().filter(|line| !line.contains("/usr/libexec/"));
+    let text = lines.chain(defaults.lines()).collect::<Vec<_>>().join("\n");
     let help = run(Command::new(built_program("campana")).arg("--help"));
     let flags: Vec<&str> = text
         .split(|c: char| c.is_whitespace() || matches!(c, '"' | '=' | '`'))

@@ -1,9 +1,10 @@
-//! The Debian package against Debian's policy, and its maintainer scripts.
+//! The Debian package against Debian's policy, and its maintainer scripts without a running
+//! systemd. `.ci/machine` checks them with one.
 
 use std::{
     env, fs,
     os::unix::fs::{PermissionsExt as _, symlink},
-    path::Path,
+    path::{Path, PathBuf},
     process::Command,
 };
 
@@ -21,46 +22,106 @@ pub(super) fn check_policy(package: &Path, root: &Path) {
         assert!(licenses.contains(part), "{part:?} is missing");
     }
     assert!(!licenses.contains("\nproptest "), "test dependencies are not shipped");
+    assert_eq!(mode(&root.join("etc/default/campana")), 0o600);
+    for unit in
+        ["lib/systemd/system/campana.service", "usr/share/campana/prometheus-alertmanager.conf"]
+    {
+        let text = fs::read_to_string(root.join(unit)).expect(unit);
+        let words = text.split([' ', '\n', '=', '+']);
+        for script in words.filter(|word| word.starts_with("/usr/libexec/")) {
+            assert_eq!(mode(&root.join(script.trim_start_matches('/'))), 0o755, "{script}");
+        }
+    }
     run(Command::new("lintian").args(["--fail-on", "error"]).arg(package));
 }
 
-/// Runs the scripts on an empty root directory, with the real `deb-systemd-helper`.
-#[test]
-#[ignore = "needs deb-systemd-helper"]
-fn only_the_first_installation_enables_the_service() {
-    assert!(Path::new("/usr/bin/deb-systemd-helper").exists(), "install init-system-helpers");
-    let directory = tempfile::tempdir().expect("a directory");
-    let root = directory.path();
-    for path in ["lib/systemd/system", "etc/campana", "stubs"] {
-        fs::create_dir_all(root.join(path)).expect("a directory");
+fn mode(path: &Path) -> u32 {
+    let metadata = fs::metadata(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    metadata.permissions().mode() & 0o777
+}
+
+/// A root directory with the package's units, for the real `deb-systemd-helper` and `systemctl`.
+struct Root(tempfile::TempDir);
+
+impl Root {
+    fn new() -> Self {
+        for tool in ["/usr/bin/deb-systemd-helper", "/bin/systemctl"] {
+            assert!(Path::new(tool).exists(), "install init-system-helpers and systemd");
+        }
+        let root = Self(tempfile::tempdir().expect("a directory"));
+        for path in ["lib/systemd/system", "etc/campana", "etc/default", "usr/local/bin", "stubs"] {
+            fs::create_dir_all(root.path(path)).expect("a directory");
+        }
+        for unit in ["campana.service", "campana.socket"] {
+            fs::copy(packaging().join(unit), root.path("lib/systemd/system").join(unit))
+                .expect(unit);
+        }
+        // These would use the accounts of the host.
+        for tool in ["getent", "useradd", "chown"] {
+            symlink("/bin/true", root.path("stubs").join(tool)).expect("a link");
+        }
+        root
     }
-    for unit in ["campana.service", "campana.socket"] {
-        fs::copy(packaging().join(unit), root.join("lib/systemd/system").join(unit)).expect(unit);
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.0.path().join(path)
     }
-    // These would use the accounts of the host.
-    for tool in ["getent", "useradd", "chown"] {
-        symlink("/bin/true", root.join("stubs").join(tool)).expect("a link");
-    }
-    let script = |name: &str, args: &[&str]| {
-        let path = format!("{}/stubs:{}", root.display(), env::var("PATH").expect("PATH is set"));
+
+    /// Runs a maintainer script that must succeed, and returns its output.
+    fn script(&self, name: &str, args: &[&str]) -> String {
+        let path = env::var("PATH").expect("PATH is set");
         let mut command = Command::new("sh");
-        command.arg(packaging().join(name)).args(args).env("PATH", path).env("DPKG_ROOT", root);
-        command.env("DPKG_MAINTSCRIPT_PACKAGE", "campana");
+        command.arg(packaging().join(name)).args(args);
+        command.env("PATH", format!("{}:{path}", self.path("stubs").display()));
+        command.env("DPKG_ROOT", self.0.path()).env("DPKG_MAINTSCRIPT_PACKAGE", "campana");
         let output = Output::of(&mut command);
-        assert_eq!((output.code, &*output.text()), (0, ""), "{name} {args:?}");
-    };
-    let link = root.join("etc/systemd/system/multi-user.target.wants/campana.service");
-    script("postinst", &["configure", ""]);
-    assert!(link.is_symlink());
-    assert!(!root.join("etc/systemd/system/sockets.target.wants/campana.socket").is_symlink());
-    let mode = fs::metadata(root.join("etc/campana")).expect("it is there").permissions().mode();
-    assert_eq!(mode & 0o777, 0o750);
-    script("postinst", &["configure", "0.1.0"]);
-    assert!(link.is_symlink(), "an upgrade keeps the service enabled");
-    script("prerm", &["remove"]);
-    script("postrm", &["purge"]);
-    assert!(!link.is_symlink());
+        assert_eq!((output.code, &*output.err), (0, ""), "{name} {args:?}");
+        output.text()
+    }
+
+    fn is_enabled(&self) -> bool {
+        self.path("etc/systemd/system/multi-user.target.wants/campana.service").is_symlink()
+    }
+}
+
+#[test]
+#[ignore = "needs deb-systemd-helper and systemctl"]
+fn only_the_first_installation_enables_the_service() {
+    let root = Root::new();
+    assert_eq!(root.script("postinst", &["configure", ""]), "");
+    assert!(root.is_enabled());
+    assert!(!root.path("etc/systemd/system/sockets.target.wants/campana.socket").is_symlink());
+    assert_eq!(mode(&root.path("etc/campana")), 0o750);
+    root.script("postinst", &["configure", "0.1.0"]);
+    assert!(root.is_enabled(), "an upgrade keeps the service enabled");
+    root.script("prerm", &["remove"]);
+    root.script("postrm", &["purge"]);
+    assert!(!root.is_enabled());
     // Like a disabled service of 0.2.0, whose package left no state for the helper.
-    script("postinst", &["configure", "0.2.0"]);
-    assert!(!link.is_symlink(), "an upgrade keeps the service disabled");
+    root.script("postinst", &["configure", "0.2.0"]);
+    assert!(!root.is_enabled(), "an upgrade keeps the service disabled");
+}
+
+#[test]
+#[ignore = "needs deb-systemd-helper and systemctl"]
+fn the_service_is_not_enabled_if_alertmanager_is_installed() {
+    for file in ["lib/systemd/system/prometheus-alertmanager.service", "usr/local/bin/alertmanager"]
+    {
+        let root = Root::new();
+        fs::write(root.path(file), "[Service]\nExecStart=/bin/true\n").expect(file);
+        let message = root.script("postinst", &["configure", ""]);
+        assert!(message.contains("because Alertmanager is installed"), "{file}: {message}");
+        assert!(!root.is_enabled(), "{file}");
+    }
+}
+
+#[test]
+#[ignore = "needs deb-systemd-helper and systemctl"]
+fn an_upgrade_hides_the_environment_file_from_other_users() {
+    let root = Root::new();
+    let file = root.path("etc/default/campana");
+    fs::write(&file, "TOKEN=secret\n").expect("the directory is writable");
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).expect("the file is ours");
+    root.script("postinst", &["configure", "0.4.0"]);
+    assert_eq!(mode(&file), 0o640);
 }
