@@ -128,6 +128,8 @@ pub struct Config {
     receiver_indexes: Map<Arc<str>, usize>,
     /// The `limit` of the receivers that have one.
     pub(crate) limits: BTreeMap<String, Limit>,
+    /// The integrations that a simulation has replaced, by receiver.
+    pub(crate) replaced: BTreeMap<Arc<str>, Vec<Arc<Integration>>>,
 }
 
 impl Config {
@@ -260,6 +262,12 @@ impl Config {
         let follower =
             self.limit(&key.receiver).and_then(|_| self.integration(key)?.kind.follower());
         follower.is_some_and(|it| !it.called_numbers().is_empty())
+    }
+
+    /// Returns a receiver's integrations as the files have them. Those of a simulation do not show
+    /// whether a reload has edited or moved one.
+    pub(crate) fn as_written<'a>(&'a self, receiver: &'a Receiver) -> &'a [Arc<Integration>] {
+        self.replaced.get(&receiver.name).unwrap_or(&receiver.integrations)
     }
 
     /// Returns the integration of a log key.

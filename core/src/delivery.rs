@@ -14,7 +14,7 @@ pub(crate) mod queue;
 mod shared;
 pub(crate) mod state;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use alloc::{
     boxed::Box,

@@ -30,6 +30,7 @@ mod reloader;
 pub(crate) mod replication;
 mod resume;
 pub(crate) mod scheduler;
+mod self_check;
 mod snapshot;
 pub(crate) mod state;
 pub(crate) mod storage;
@@ -173,6 +174,18 @@ impl Engine {
             }
         }
         self.deadline()
+    }
+
+    /// Asserts that every pending notification will be tried again. It visits all groups, so it is
+    /// for simulations, between two turns.
+    #[doc(hidden)]
+    pub fn assert_invariants(&mut self) {
+        // A start and a reload give the pending alerts to their carriers over several turns.
+        let is_idle = self.deadline().is_none_or(|it| it.at > self.now.instant);
+        if is_idle && self.phase() == Phase::Running {
+            let Parts { cx, notifier, .. } = self.parts(self.now);
+            self_check::assert_pages_are_carried(&cx, notifier);
+        }
     }
 
     /// Handles one input.

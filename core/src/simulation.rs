@@ -131,6 +131,10 @@ pub fn replace_integrations(
     kind: impl Fn(&str, &Integration) -> Kind,
 ) -> Config {
     for receiver in &mut config.receivers {
+        config
+            .replaced
+            .entry(receiver.name.clone())
+            .or_insert_with(|| receiver.integrations.clone());
         for integration in &mut receiver.integrations {
             let kind = kind(&receiver.name, integration);
             *integration = Arc::new(Integration { kind, ..(**integration).clone() });

@@ -235,6 +235,7 @@ impl<'a> Facts<'a> {
     pub(crate) fn configured(&self, webhook: usize, member: usize) -> Bounds {
         self.cluster.with_config(member, |it| match it.layout {
             Layout::WrongAddress if webhook == 0 => false,
+            _ if it.lacks_step && self.role(webhook) == Role::Step(1) => false,
             _ if self.role(webhook).is_in_rota() => true,
             layout => (layout == Layout::Elsewhere) == (self.role(webhook) == Role::Other),
         })

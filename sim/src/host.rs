@@ -36,6 +36,9 @@ const PORT: u16 = 9093;
 /// The simulated duration of one batch of incremental work, if the batch size is overridden.
 const BATCH_DURATION: Duration = Duration::from_millis(1);
 
+/// The least time between two checks of an engine. A page without a carrier stays without one.
+const ASSERT_INTERVAL: Duration = Duration::from_secs(1);
+
 /// The id of a simulated host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostId(pub u32);
@@ -80,6 +83,8 @@ pub struct HostSpec {
     pub batch_size: Option<usize>,
     /// Whether it records history.
     pub keeps_history: bool,
+    /// Whether the engine's invariants are asserted, which costs a visit of all groups.
+    pub asserts: bool,
 }
 
 impl HostSpec {
@@ -100,6 +105,7 @@ impl HostSpec {
             gossips: false,
             batch_size: None,
             keeps_history: false,
+            asserts: false,
         }
     }
 
@@ -226,6 +232,8 @@ pub(crate) struct Host {
     id: HostId,
     gossips: bool,
     batch_size: Option<usize>,
+    /// When the engine's invariants are next asserted, if they are.
+    assert_at: Option<Instant>,
     adapter: Adapter,
     settings: Arc<Settings>,
     external: ExternalUrl,
@@ -271,6 +279,7 @@ impl Host {
             id,
             gossips: spec.gossips,
             batch_size: spec.batch_size,
+            assert_at: spec.asserts.then(Instant::default),
             adapter: Adapter {
                 adapt: spec.adapt,
                 originals,
@@ -402,6 +411,12 @@ impl Host {
         let mut collector = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
         let inbox = &mut self.inbox;
         let deadline = node.turn(now, || inbox.pop_front(), &mut collector);
+        if self.assert_at.is_some_and(|due| due <= at)
+            && deadline.is_none_or(|it| it.at > now.instant)
+        {
+            node.assert_invariants();
+            self.assert_at = Some(at + ASSERT_INTERVAL);
+        }
         // Inputs that are left over need another turn immediately.
         let again = (!inbox.is_empty()).then_some(at);
         self.wake_at = again.or(deadline.map(|deadline| match deadline.reason {

@@ -12,14 +12,20 @@ use std::{
 };
 
 use campana_core::time::duration::parse_prometheus;
-use campana_sim::generate::{Bounds, FaultKind, Profile, generate_within, grid};
+use campana_sim::{
+    generate::{Bounds, FaultKind, Profile, generate_within, grid},
+    schedule::Schedule,
+};
 
 const USAGE: &str = "\
 usage: campana-sim run --seed N [options]      one seed
        campana-sim many --seeds N [options]    many seeds, and a summary
+       campana-sim explore --seeds N [options] as many, in six profiles; it passes with one run in
+                                               1,000 that violates an invariant and loses no page
        campana-sim run --file PATH [options]   a schedule that --save has written
-       campana-sim tamper --seeds N [--at-least PERCENT] [options]
-                                               the share of falsified runs that the checker notices
+       campana-sim tamper --seeds N [--at-least PERCENT] [--lost-at-least PERCENT] [options]
+                                               the share of falsified runs that the checker notices,
+                                               and that of the runs with a lost page
        campana-sim courses [--count N] [--seed N] [options]
                                                the profile flushes; --seed shows one run
        campana-sim on-call [--seeds N] [--seed N] [options]
@@ -42,7 +48,8 @@ options: --profile NAME     mixed (the default), swarm, delivery, on-call, flush
          --timeline         one run: show the timeline
          --trace            one run: with every packet, log line and file in it
          --shrink           one run: first remove the events that its first violation does not need
-         --save PATH        one run: write its schedule to a file
+         --save PATH        one run: write its schedule to a file; many: write the shrunk schedules
+                            of the first failures to a directory
          --from N           many: the first seed (1)
          --within TIME      many: begin no run after this much real time
          --jobs N           many and membership: runs at the same time (2)
@@ -70,6 +77,10 @@ struct Arguments {
     save: Option<String>,
     /// The percentage of tamperings that must be noticed.
     at_least: u64,
+    /// The same for lost pages alone.
+    lost_at_least: u64,
+    /// How many runs in 1,000 may have a violation that is not fatal.
+    tolerated: usize,
 }
 
 fn main() -> ExitCode {
@@ -97,6 +108,7 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
         "membership" => return membership::command(rest).map(|()| (String::new(), true)),
         "soak" => return soak::command(rest),
         "grid" => return run_grid(read(rest, 0)?),
+        "explore" => return Ok(explore(read(rest, 100)?)),
         "run" | "many" | "tamper" => ("mixed", 100),
         "courses" => ("flushes", 1000),
         "on-call" => ("on-call", 100),
@@ -106,11 +118,7 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
     it.timeline |= verb != "run";
     let name = it.only.as_deref().unwrap_or(profile);
     let profile = find("profile", &Profile::ALL, name)?;
-    let case = |number: u64| {
-        let seed = it.first + number;
-        let command = format!("run --profile {name} --seed {seed}{}", it.bound_options);
-        (command, generate_within(profile, seed, &it.bounds))
-    };
+    let case = |number: u64| it.case((name, profile), number);
     if verb == "tamper" {
         return Ok(report::tampered(&it, case));
     }
@@ -122,6 +130,23 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
     }
     let is_one = verb == "run" || verb != "many" && it.has_seed;
     if is_one { report::one(&it, case(0).1) } else { Ok(report::many(&it, case)) }
+}
+
+impl Arguments {
+    /// Returns the schedule with a number in a profile, and the command that shows it.
+    fn case(&self, (name, profile): (&str, Profile), number: u64) -> (String, Schedule) {
+        let seed = self.first + number;
+        let command = format!("run --profile {name} --seed {seed}{}", self.bound_options);
+        (command, generate_within(profile, seed, &self.bounds))
+    }
+}
+
+/// Plays the same seeds in all profiles whose notifications are checked.
+fn explore(arguments: Arguments) -> (String, bool) {
+    let profiles = Vec::from_iter(Profile::ALL.into_iter().filter(|it| it.1 != Profile::Workload));
+    let count = profiles.len() as u64;
+    let it = Arguments { seeds: arguments.seeds * count, tolerated: 1, ..arguments };
+    report::many(&it, |number| it.case(profiles[(number % count) as usize], number / count))
 }
 
 fn run_grid(mut arguments: Arguments) -> Result<(String, bool), String> {
@@ -159,6 +184,7 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
             "--file" => it.file = Some(value.to_owned()),
             "--save" => it.save = Some(value.to_owned()),
             "--at-least" => it.at_least = number()?,
+            "--lost-at-least" => it.lost_at_least = number()?,
             "--side-paths" => {
                 it.bounds.has_side_paths = find("answer", &[("yes", true), ("no", false)], value)?;
             }

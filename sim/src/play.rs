@@ -116,7 +116,7 @@ fn start(schedule: &Schedule, traces: bool) -> Result<Fleet, String> {
         let debug = ["--log.level=debug".to_owned()];
         let flags = flags(schedule.settings).chain(schedule.flags.clone()).chain(debug).collect();
         let plain = HostSpec::new(file(schedule, &schedule.config));
-        HostSpec { flags, clock, batch_size, keeps_history, ..plain }
+        HostSpec { flags, clock, batch_size, keeps_history, asserts: true, ..plain }
     };
     let mut fleet = if is_clustered {
         Fleet::unsettled(schedule.seed, schedule.members as u32, spec)?

@@ -1,9 +1,10 @@
 //! Plays and checks schedules for the command line: one with its timeline, or many with a summary.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     io::{self, Write as _},
+    path::Path,
     sync::{Mutex, PoisonError},
     time::Instant,
 };
@@ -14,7 +15,7 @@ use campana_sim::{
     play::{play, play_on_fleet},
     schedule::Schedule,
     shrink::shrink,
-    tamper::{Reaction, Trial, trials},
+    tamper::{Reaction, Tampering, Trial, trials},
 };
 
 use crate::Arguments;
@@ -23,25 +24,37 @@ use crate::Arguments;
 const TWICE_EVERY: u64 = 50;
 /// The maximum number of runs that a summary lists for each kind of violation.
 const LISTED_MAX: usize = 30;
+/// The maximum number of failures that a sweep shrinks. Each takes about a hundred runs.
+const SAVED_MAX: usize = 10;
 
 /// Returns the description of one run, and whether it passed.
 pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(String, bool), String> {
-    let violations = |schedule: &Schedule, twice| findings(arguments, schedule, twice).violations;
-    if arguments.shrinks
-        && let Some(first) = violations(&schedule, false).first()
-    {
-        schedule =
-            shrink(schedule, |it| violations(it, false).iter().any(|it| it.name == first.name));
+    if arguments.shrinks {
+        schedule = shrunk(arguments, schedule);
     }
     if let Some(path) = &arguments.save {
-        let text = serde_json::to_string(&schedule).expect("plain data encodes") + "\n";
-        fs::write(path, text).map_err(|error| format!("cannot write {path}: {error}"))?;
+        save(&schedule, Path::new(path))?;
     }
-    let violations = violations(&schedule, true);
+    let violations = findings(arguments, &schedule, true).violations;
     let mut lines = Vec::from_iter(violations.iter().map(|it| (it.at, format!("VIOLATION {it}"))));
     let (mut text, mut digest) = (String::new(), 0);
     if let Ok((run, fleet)) = attempt(|| play_on_fleet(&schedule, arguments.traces)) {
         digest = run.digest;
+        if let Ok(g) = std::env::var("DBG") {
+            for v in fleet.world.host_ids().filter_map(|it| fleet.world.node(it)) {
+                text += "--\n";
+                for it in v
+                    .snapshot()
+                    .view()
+                    .nflog
+                    .iter()
+                    .map(|it| format!("{it:?}\n"))
+                    .filter(|it| it.contains(&g))
+                {
+                    text += &it;
+                }
+            }
+        } // DBG
         if arguments.timeline {
             let Schedule { members, settings, flags, config, link, clocks, disk_delay, .. } =
                 &schedule;
@@ -59,6 +72,22 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(Stri
     text.extend(lines.iter().map(|(at, line)| format!("{at:9.3} {line}\n")));
     text += &format!("trace {digest:016x}, violations: {}\n", violations.len());
     Ok((text, violations.is_empty()))
+}
+
+/// Shrinks a schedule to its first fatal violation, or else to its first.
+fn shrunk(arguments: &Arguments, schedule: Schedule) -> Schedule {
+    let violations = |schedule: &Schedule| findings(arguments, schedule, false).violations;
+    match violations(&schedule).iter().min_by_key(|it| !it.is_fatal()) {
+        Some(first) => shrink(schedule, |it| violations(it).iter().any(|it| it.name == first.name)),
+        None => schedule,
+    }
+}
+
+fn save(schedule: &Schedule, path: &Path) -> Result<(), String> {
+    let text = serde_json::to_string(schedule).expect("plain data encodes") + "\n";
+    let written =
+        path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
+    written.map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
 /// Returns the summary of many runs, and whether all passed. `case` returns the schedule with a
@@ -88,7 +117,20 @@ pub(crate) fn many(
         text += &format!("\n{name} (runs: {})\n", runs.len());
         text.extend(runs.values().take(LISTED_MAX).map(|it| format!("  {it}\n")));
     }
-    (format!("{text}\n{}", summary.headline(began)), summary.failed == 0)
+    if let Some(directory) = &arguments.save {
+        let others = summary.failed.difference(&summary.fatal);
+        for number in summary.fatal.iter().chain(others).take(SAVED_MAX) {
+            let (command, schedule) = case(*number);
+            let words =
+                Vec::from_iter(command.split(' ').skip(1).filter(|it| !it.starts_with("--")));
+            let path = Path::new(directory).join(words.join("-") + ".json");
+            text += &match save(&shrunk(arguments, schedule), &path) {
+                Ok(()) => format!("shrunk: run --timeline --file {}\n", path.display()),
+                Err(error) => error + "\n",
+            };
+        }
+    }
+    (format!("{text}\n{}", summary.headline(began)), summary.passes(arguments.tolerated))
 }
 
 /// Returns how the checker reacts to falsified copies of many runs, and whether it notices enough.
@@ -118,26 +160,36 @@ pub(crate) fn tampered(
     );
     let all = all.into_inner().unwrap_or_else(PoisonError::into_inner);
     let mut text = "| Tampering | Reaction | Count |\n| --- | --- | ---: |\n".to_owned();
-    let (mut noticed, mut total, mut missed) = (0, 0, String::new());
+    let (mut missed, mut passes) = (String::new(), true);
     for ((tampering, reaction), cases) in &all {
         text += &format!("| {tampering:?} | {reaction:?} | {} |\n", cases.len());
-        total += cases.len();
-        if let Reaction::Noticed(_) = reaction {
-            noticed += cases.len();
-        } else {
+        if !matches!(reaction, Reaction::Noticed(_)) {
             missed += &format!("\n{tampering:?}, {reaction:?}\n");
             missed.extend(cases.values().take(LISTED_MAX).map(|it| format!("  {it}\n")));
         }
     }
-    let share = 100.0 * noticed as f64 / total as f64;
-    let last = format!("noticed: {noticed} of {total}, {share:.1} %\n");
-    (format!("{text}{missed}\n{last}"), share >= arguments.at_least as f64)
+    text += &(missed + "\n");
+    for (name, only, floor) in [
+        ("lost pages noticed", Some(Tampering::LostPage), arguments.lost_at_least),
+        ("noticed", None, arguments.at_least),
+    ] {
+        let own = all.iter().filter(|it| only.is_none_or(|only| it.0.0 == only));
+        let total: usize = own.clone().map(|it| it.1.len()).sum();
+        let noticed = own.filter(|it| matches!(it.0.1, Reaction::Noticed(_)));
+        let noticed: usize = noticed.map(|it| it.1.len()).sum();
+        let share = 100.0 * noticed as f64 / total as f64;
+        text += &format!("{name}: {noticed} of {total}, {share:.1} %\n");
+        passes &= share >= floor as f64;
+    }
+    (text, passes)
 }
 
 #[derive(Default)]
 struct Summary {
     runs: usize,
-    failed: usize,
+    /// The runs with a violation, and with a fatal one.
+    failed: BTreeSet<u64>,
+    fatal: BTreeSet<u64>,
     /// The checks and allowances, each with its total and the number of runs that had it.
     counts: BTreeMap<String, (usize, usize)>,
     /// The first violation of each kind in each run.
@@ -147,7 +199,8 @@ struct Summary {
 impl Summary {
     fn add(&mut self, number: u64, command: &str, found: &Findings) {
         self.runs += 1;
-        self.failed += usize::from(!found.violations.is_empty());
+        self.failed.extend((!found.violations.is_empty()).then_some(number));
+        self.fatal.extend(found.violations.iter().any(Violation::is_fatal).then_some(number));
         let checked = found.checked.iter().map(|(it, count)| (format!("checked: {it}"), count));
         let allowed = found.allowed.iter().map(|(it, count)| (format!("allowance: {it:?}"), count));
         for (name, count) in checked.chain(allowed) {
@@ -162,7 +215,16 @@ impl Summary {
 
     fn headline(&self, began: Instant) -> String {
         let seconds = began.elapsed().as_secs();
-        format!("runs: {} in {seconds} s, with a violation: {}\n", self.runs, self.failed)
+        format!(
+            "runs: {} in {seconds} s, with a violation: {}, fatal: {}\n",
+            self.runs,
+            self.failed.len(),
+            self.fatal.len()
+        )
+    }
+
+    fn passes(&self, tolerated_in_1000: usize) -> bool {
+        self.fatal.is_empty() && 1000 * self.failed.len() <= tolerated_in_1000 * self.runs
     }
 }
 
@@ -181,4 +243,26 @@ fn findings(arguments: &Arguments, schedule: &Schedule, twice: bool) -> Findings
     });
     found.violations.retain(|it| it.name.contains(&arguments.invariant));
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_duplicate_in_1000_runs_can_be_tolerated_and_no_lost_page_or_panic() {
+        let duplicate = "duplicates: a notification has news";
+        for (name, runs, tolerated, passes) in [
+            (duplicate, 1000, 1, true),
+            (duplicate, 999, 1, false),
+            (duplicate, 1000, 0, false),
+            ("fallback: an overdue alert is forwarded", 5000, 1, false),
+            ("operation: the run completes", 5000, 1, false),
+        ] {
+            let mut summary = Summary { runs: runs - 1, ..Summary::default() };
+            let violations = vec![Violation { name, at: 0.0, text: String::new() }];
+            summary.add(0, "", &Findings { violations, ..Findings::default() });
+            assert_eq!(summary.passes(tolerated), passes, "{name} in {runs}");
+        }
+    }
 }

@@ -34,6 +34,7 @@ impl Config {
             expanded: self.expanded.clone(),
             original: Arc::default(),
             inhibit_rules: Vec::new(),
+            replaced: BTreeMap::new(),
             limits: BTreeMap::new(),
             template_globs: Vec::new(),
             tracing: None,

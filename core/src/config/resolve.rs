@@ -109,6 +109,7 @@ pub(super) fn resolve(
         local: crate::time::zone::LocalZone::default(),
         tree,
         extensions,
+        replaced: BTreeMap::new(),
         limits: options
             .iter()
             .filter_map(|(name, it)| Some((name.clone(), it.limit.as_ref()?.0)))

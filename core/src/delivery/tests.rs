@@ -175,7 +175,7 @@ fn plan_of(alerts: Vec<NotificationAlert>, kind: Kind) -> Plan {
     }
 }
 
-fn plan() -> Plan {
+pub(crate) fn plan() -> Plan {
     plan_of(vec![firing("a")], Kind::Webhook(webhook().into()))
 }
 

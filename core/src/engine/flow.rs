@@ -528,6 +528,7 @@ impl Engine {
             Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
             Report::Retry(key) => self.retry(now, key),
+            Report::RetryStep(key, at) => self.dispatcher.retries.add(at, Subject::Step(key)),
             Report::TestFinished(it) => self.retry_refused(now, &it),
             Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
             Report::Undelivered(it) => self.report(now, &Observation::Undelivered(&it)),
@@ -712,7 +713,10 @@ impl Engine {
         for _ in 0..FLUSHES_PER_CALL_MAX {
             let Parts { mut cx, dispatcher, .. } = self.parts(now);
             let Some((id, key)) = dispatcher.retries.pop_due(&cx.state) else { break };
-            let is_current = cx.has_group(id, &key) && !cx.is_left_to_twin(id, &key.receiver);
+            // A later group with the same key keeps its `group_wait`.
+            let is_due = cx.state.groups.has_flushed(id) || !cx.log.owed(&key).is_empty();
+            let is_current =
+                is_due && cx.has_group(id, &key) && !cx.is_left_to_twin(id, &key.receiver);
             let to = config.receiver(&key.receiver).zip(config.integration(&key));
             let Some((receiver, integration)) = to.filter(|_| is_current) else { continue };
             cx.mark_refired(id);

@@ -303,6 +303,7 @@ impl Engine {
         notifier.reconfigure(&mut cx);
         let is_first = cx.cluster.is_none_or(|it| it.position() == 0);
         cx.log.follow_integrations(now.wall, (old, cx.state.config), is_first);
+        cx.log.distrust_returned(&cx.state, old);
         self.move_pending(now, is_regrouped)
             .iter()
             .for_each(|it| self.report(now, &Observation::Abandoned(it)));
@@ -310,7 +311,9 @@ impl Engine {
         let before: BTreeMap<&str, &Receiver> =
             old.receivers.iter().map(|it| (&*it.name, it)).collect();
         let is_changed = |new: &&Receiver| {
-            before.get(&*new.name).is_none_or(|old| old.integrations != new.integrations)
+            before
+                .get(&*new.name)
+                .is_none_or(|it| old.as_written(it) != self.state.config().as_written(new))
         };
         let changed = self
             .state

@@ -10,6 +10,7 @@ mod inherit;
 mod ledger;
 mod positions;
 mod refired;
+mod returned;
 mod successor;
 
 use alloc::{
@@ -197,11 +198,18 @@ impl NotificationLog {
         has_peers: bool,
     ) {
         let key = &plan.log_key;
-        let Some(pending) = self.pending(key).filter(|it| !it.sent.is_empty()) else { return };
-        let sent = pending.sent.clone();
-        self.apply(now, key, Cause::Failed);
+        let sent = self.pending(key).map(|it| it.sent.clone()).filter(|it| !it.is_empty());
+        if sent.is_some() {
+            self.apply(now, key, Cause::Failed);
+        }
+        // A request that changed nothing when it began can still undo a peer's notification.
+        let is_overtaken =
+            |it: &Notified| plan.basis.entry.is_none_or(|at| !notified::is_same(at, it.timestamp));
+        if !was_cut_off || sent.is_none() && !self.get(key).is_some_and(is_overtaken) {
+            return;
+        }
+        let sent = sent.unwrap_or_default();
         match self.get(key) {
-            _ if !was_cut_off => {}
             None => {
                 let expires_at = now + self.life(plan);
                 let first = Notified::interrupted(plan.as_of, expires_at, &sent, has_peers);

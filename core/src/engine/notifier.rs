@@ -65,7 +65,7 @@ use crate::{
     digest_key::is_digest,
     health::Checked,
     history::{audit::AuditRecord, detail::IgnoredReply},
-    id::{CallId, DeliveryId, GroupId, WorkId},
+    id::{AlertId, CallId, DeliveryId, GroupId, WorkId},
     map::Map,
     nflog::{
         self, FollowUp, Key,
@@ -104,6 +104,8 @@ pub(super) enum Report {
     Escalated(Key),
     /// Submit the notification of a key again.
     Retry(Key),
+    /// The same at this time, for a step of a group that has not flushed yet.
+    RetryStep(Key, Instant),
     TestFinished(Box<Finished>),
     /// Gossip a lease.
     GossipLease(Box<LeaseMessage>),
@@ -380,6 +382,14 @@ impl Notifier {
         } else if self.failed.remove(&key).is_some() {
             self.reports.push_back(Report::Settled(key));
         }
+    }
+
+    /// Returns the firing alerts of a key's delivery, and those that its digest will flush.
+    pub(super) fn carried(&self, key: &Key) -> (&[u64], &[AlertId]) {
+        let plan = self.open.get(key).and_then(|it| self.deliveries.plan(it.id));
+        let flushes = self.replaced_receiver(key).is_some() && self.fallbacks.has_timer(key);
+        let members = if flushes { self.fallbacks.members(key) } else { &[] };
+        (plan.map_or(&[], |it| &it.hashes.firing), members)
     }
 
     /// Returns whether any notification is open or has failed.
@@ -705,6 +715,9 @@ impl Notifier {
                 open.failed_at.or((finished.attempts > 0 && cause != client::Cause::RateLimited)
                     .then_some(now.instant));
             self.failed.insert(plan.log_key.clone(), Open { failed_at, ..open });
+            if open.group.is_some_and(|it| !cx.state.groups.has_flushed(it)) {
+                self.reports.push_back(Report::RetryStep(plan.log_key.clone(), plan.deadline));
+            }
         }
         self.end_lease(cx, finished);
         if let Some(group) = flush_again {

@@ -236,6 +236,11 @@ impl Groups {
         now >= self.start_at && self.timers.get(id).is_some_and(|at| at <= now)
     }
 
+    /// Returns whether a group will flush again.
+    pub(crate) fn has_timer(&self, id: GroupId) -> bool {
+        self.timers.get(id).is_some()
+    }
+
     fn pop(&mut self, now: Instant, tree: &Tree, skips_busy: bool) -> Option<(GroupId, Instant)> {
         if now < self.start_at {
             return None;

@@ -211,6 +211,10 @@ impl Notified {
     /// Returns the timestamps of this entry and its ancestors. Without a lineage, all earlier
     /// entries count as known.
     pub(crate) fn known(&self) -> Vec<Timestamp> {
+        // Whoever has only begun a first notification knew of no entry.
+        if self.is_never_notified() {
+            return alloc::vec![self.timestamp];
+        }
         self.lineage().map_or_else(|| all_before(self.timestamp), <[_]>::to_vec)
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     Allowance, Findings, calls,
     findings::{describe, first},
+    limit::is_follow_up,
 };
 use crate::{
     facts::{Facts, NEVER, State},
@@ -88,13 +89,31 @@ impl<'a> Path<'a> {
     pub(super) fn deadline(&self, due: f64, met_at: f64) -> (f64, BTreeSet<Allowance>) {
         let lateness = self.facts.lateness();
         let (mut deadline, mut needed) = (due + lateness, BTreeSet::new());
+        // A summary after this time must have the alert, so it is no reason to wait for the next.
+        let mut joins_by = deadline;
         for (allowance, wait) in if met_at > deadline { self.waits(due) } else { Vec::new() } {
-            if wait.from <= deadline && deadline < met_at.min(wait.until + lateness) {
+            let is_own_summary =
+                allowance == Allowance::Summary && self.has_summarized_at(wait.from);
+            if wait.from > if is_own_summary { joins_by } else { deadline } {
+                continue;
+            }
+            if !is_own_summary {
+                joins_by = joins_by.max(wait.until + lateness);
+            }
+            if deadline < met_at.min(wait.until + lateness) {
                 deadline = wait.until + lateness;
                 needed.insert(allowance);
             }
         }
         (deadline, needed)
+    }
+
+    /// Returns whether the member has delivered a summary to all numbers of the webhook at a time.
+    fn has_summarized_at(&self, at: f64) -> bool {
+        let all = &self.facts.run.attempts;
+        let then = all[all.partition_point(|it| it.at < at)..].iter().take_while(|it| it.at == at);
+        let mut own = then.filter(|it| (it.webhook, it.member) == (self.webhook, self.member));
+        own.any(|it| self.facts.is_confirmed(it) && !is_follow_up(self.facts, it))
     }
 
     /// Returns why an alert may have stopped being pending during a period (rules 1 and 6).

@@ -88,13 +88,20 @@ pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allow
     // A member records a request before it sends it.
     let is_own = last.member == member
         && facts.cluster.lost_at(member, last.at - facts.schedule.latency) > waiting.until;
+    let flight = Span::new(facts.decided(last).from, facts.finished(last));
     first([
-        // Another receiver or group has its own log entry.
+        // The resolution may be logged under another receiver or group than the firing.
+        (
+            Allowance::Reload,
+            facts.regrouping(webhook).overlaps(flight.widened(facts.lateness(), 0.0)),
+        ),
+        // A restart cannot notice that its configuration brings an old entry back.
         (
             Allowance::Reload,
             facts
                 .regrouping(webhook)
-                .overlaps(Span { from: facts.decided(last).from - facts.lateness(), ..waiting }),
+                .minus(&facts.cluster.running[member])
+                .overlaps(Span::new(last.at, waiting.until)),
         ),
         (Allowance::Unreachable, !is_own && !facts.known(last, member).covers(waiting)),
     ])
@@ -106,9 +113,17 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
     let mut met_at = 0.0;
     for it in facts.attempts(webhook, alert).filter(|it| it.member == member && it.fires(alert)) {
         let due = facts.decided(it);
+        // After a peer's resolution, it can merely list an alert that its sender takes for delivered.
+        let is_news = || {
+            facts.previous(it, alert).is_none_or(|last| {
+                last.member == member
+                    || path.state.firing.valid.must.overlaps(Span::new(last.at, it.at))
+            })
+        };
         if it.at > met_at
             && !it.response.is_success()
             && facts.shown(webhook, alert, it.at).is_none()
+            && is_news()
         {
             met_at = facts.next_firing(webhook, alert, it.at);
             path.expect(
@@ -162,10 +177,16 @@ fn repeats(path: &Path<'_>, found: &mut Findings) {
         .must
         .minus(&state.acknowledged.may)
         .minus(&facts.cluster.reloading[member]);
+    let reversed = facts.cluster.with_config(member, |it| it.is_reversed);
+    let reordered = reversed.may.minus(&reversed.must);
     let all: Vec<_> =
         facts.attempts(webhook, alert).filter(|it| it.response.is_success()).collect();
     for (index, it) in all.iter().enumerate().filter(|(_, it)| it.fires(alert)) {
-        let from = repeat_due(path, facts.finished(it)) + 2.0 * facts.cluster.skew;
+        // A moved entry must be later than the one that it replaces (rule 1).
+        let moved = reordered.next(it.at);
+        let last =
+            if moved < repeat_due(path, facts.finished(it)) + facts.tick() { moved } else { 0.0 };
+        let from = repeat_due(path, facts.finished(it).max(last)) + 2.0 * facts.cluster.skew;
         let next = all.get(index + 1).map_or(NEVER, |it| it.at);
         let due = Span::new(from, from + facts.tick());
         // A restored alert causes no repeat in a cluster until it is posted again (rule 6).

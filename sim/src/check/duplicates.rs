@@ -164,6 +164,9 @@ pub(super) fn uncertainty(
     {
         return Some(Allowance::EntryExpired);
     }
+    if stays_unconfirmed(facts, before) {
+        return Some(Allowance::Unconfirmed);
+    }
     let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
     // A retry waits only so long for the leases of members whose attempts fail too.
     let failure = earlier.clone().rfind(|it| it.at < before.at && !facts.is_confirmed(it));
@@ -225,4 +228,16 @@ pub(super) fn uncertainty(
             ),
         ])
     })
+}
+
+/// Returns whether a restart may have revised the log entry while a request was in flight. The
+/// alerts that were unconfirmed then stay so (rule 6).
+fn stays_unconfirmed(facts: &Facts<'_>, request: &Attempt) -> bool {
+    let flight = Span::new(facts.decided(request).from, facts.finished(request));
+    let restarts = |alert: &usize| {
+        let firing = &facts.states[*alert][request.member].firing;
+        facts.cluster.new_starts(request.member, firing).any(|it| flight.contains(it.at))
+    };
+    let mut peers = facts.schedule.outages.iter().filter(|it| it.member != request.member);
+    peers.any(|it| flight.contains(it.span.until)) || request.firing.iter().any(restarts)
 }

@@ -9,7 +9,7 @@ use super::{
     flush, manual, memory,
 };
 use crate::{
-    facts::{Duty, Facts, NEVER, PROCESSING},
+    facts::{Duty, Facts, NEVER, PROCESSING, State},
     rules,
     schedule::{Attempt, Role, Rota, Span, Times},
 };
@@ -181,6 +181,38 @@ fn requested_at(path: &Path<'_>, duty: &Duty, period: Span) -> Option<f64> {
     own.map(|it| it.0.at).reduce(f64::min)
 }
 
+/// Returns when the second step is due after a request for the first one within a period.
+fn follows_request_at(path: &Path<'_>, duty: &Duty, period: Span) -> Option<f64> {
+    let Path { facts, webhook, .. } = *path;
+    let first = facts.schedule.webhooks_of(Role::Step(0)).next()?;
+    let requested = requested_at(&Path { webhook: first, ..*path }, duty, period)?;
+    let spacing = (duty.after - facts.settings.steps[0]) * 1.002;
+    (facts.role(webhook) == Role::Step(1)).then_some(requested + spacing)
+}
+
+/// Returns whether a count outlasts a gap between two firings, because no flush falls into that.
+fn is_flap(path: &Path<'_>, gap: Span) -> bool {
+    let Path { facts, alert, .. } = *path;
+    let gap = gap.widened(1.0, 1.0);
+    // The groups of the rota and of the primary receiver both end all counts of the alert.
+    let routed = [Role::Primary, Role::Person(0)].map(|it| facts.schedule.webhooks_of(it).next());
+    let is_unseen = |(member, state): (usize, &State)| {
+        let mut flushes = routed.iter().flatten().flat_map(|it| facts.flushes(*it, alert, member));
+        facts.cluster.ready[member].minus(&facts.cluster.reloading[member]).covers(gap)
+            && !state.muted.may.or(&state.acknowledged.may).overlaps(gap)
+            && [gap.from, gap.until].iter().all(|at| state.firing.valid.must.contains(*at))
+            && !flushes.any(|it| it.overlaps(gap))
+    };
+    // Any other notification of the group finds the resolution too.
+    let resolves = |it: &Attempt| {
+        (it.group == facts.schedule.alerts[alert].group || facts.role(it.webhook).is_fallback())
+            && gap.overlaps(Span::new(facts.decided(it).from, facts.finished(it)))
+    };
+    gap.length() < facts.tick()
+        && facts.states[alert].iter().enumerate().all(is_unseen)
+        && !facts.run.attempts.iter().any(resolves)
+}
+
 /// Returns when a count that has `started` takes over the manual escalation of another alert of its
 /// group.
 fn inherited_at(path: &Path<'_>, duty: &Duty, started: f64) -> Option<f64> {
@@ -207,11 +239,16 @@ pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
     let all = duties(path);
     // A person with two duties can get the first page before the count has started.
     let has_both = all.iter().filter(|it| it.shifts.may.overlaps(period)).count() > 1;
+    // So can a receiver whose step for an earlier firing was still pending.
+    let mut attempts = path.facts.attempts(path.webhook, path.alert);
+    let last = attempts.rfind(|it| it.at < period.from && it.fires(path.alert));
+    let was_pending = last.is_some_and(|it| !it.response.is_success())
+        && path.state.firing.ends().next(0.0) < period.from;
     all.iter().any(|duty| {
         let due = due_by(path, duty);
         // Without its start, a firing is not known to be in a notification before its first flush.
         let lacks_start = path.state.firing.posts.iter().any(|it| !it.has_start);
-        let is_early = if duty.after > 0.0 { has_both } else { lacks_start };
+        let is_early = if duty.after > 0.0 { has_both || was_pending } else { lacks_start };
         let slack = if is_early { path.facts.tick() } else { 0.0 };
         // The phase of the rounds depends on the flush that started the count.
         let may_recur = duty.round.is_some() || duty.is_per_group || is_moved(path, duty, period);
@@ -333,10 +370,16 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
         .minus(&state.warming.may);
     let unattended = state.firing.valid.must.and(&facts.configured(webhook, member).must);
     let flushes = flush::times(path);
+    // From the start of the last count to the end of its unattended period.
+    let mut counted = Span::new(NEVER, 0.0);
     for span in unattended.minus(&resets(path)).iter() {
         let flushing = flushing.and(&Times::from_iter([span]));
-        let found = flushes.iter().filter(|it| flushing.covers(**it)).map(|it| it.until);
+        let found = flushes.iter().filter(|it| span.from <= it.from && it.until <= span.until);
+        let continues =
+            counted.length() > 0.0 && is_flap(path, Span::new(counted.until, span.from));
+        let found = found.map(|it| it.until).chain(continues.then_some(counted.from));
         let started = found.fold(flushing.lasting(facts.tick()).next(0.0) + facts.tick(), f64::min);
+        counted = Span::new(started, span.until);
         // The count of a group runs on while another of its alerts fires.
         let runs_on = |stop: &Span| {
             let mut others = facts.siblings(alert).filter(|it| duty.is_per_group && *it != alert);
@@ -347,11 +390,15 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
         let is_call_for_help = duty.after == 0.0
             && facts
                 .escalations(alert)
-                .any(|at| (restarted - skew..span.from + skew).contains(&at));
+                .any(|at| (restarted - skew..=span.from + skew).contains(&at));
         let waiting = Span::new(restarted - skew, started + duty.after + skew);
         let is_passed = duty.after > 0.0 && may_be_passed(path, duty, waiting);
         let restarted = if is_call_for_help || is_passed { 0.0 } else { restarted };
-        let requests = [requested_at(path, duty, span), inherited_at(path, duty, started)];
+        let requests = [
+            requested_at(path, duty, span),
+            follows_request_at(path, duty, span),
+            inherited_at(path, duty, started),
+        ];
         let requested = requests.into_iter().flatten().fold(NEVER, f64::min);
         for shift in duty.shifts.must.iter() {
             let paging = flushing.and(&Times::from_iter([shift]));

@@ -4,8 +4,11 @@
 use super::{
     Allowance, Findings,
     deadline::{Path, paths},
+    delivery::unknown_resolution,
     escalation,
     findings::first,
+    flush,
+    group_status::FIRST,
     memory::first_notifications,
 };
 use crate::{
@@ -48,7 +51,15 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
             let attempts = facts.attempts(webhook, alert).map(|it| facts.decided(it).from);
             let changes = state.notifiable.may.minus(&facts.cluster.reloading[member]);
             let unattended = state.acknowledged.must.iter().map(|it| it.until);
-            let starts = changes.iter().map(|it| it.from).chain(attempts).chain(unattended);
+            // A round can wait for a busy phone without any attempt.
+            let by = at - after - PROCESSING;
+            let since =
+                Span::new(facts.shown(webhook, alert, by).map_or(by, |it| it.at), at - after);
+            let round = (facts.is_phone(webhook)
+                && escalation::may_fall_due(&Path { webhook, ..*path }, since))
+            .then_some(by);
+            let starts =
+                changes.iter().map(|it| it.from).chain(attempts).chain(unattended).chain(round);
             let until = |from: f64| {
                 let later = facts.deliveries(webhook, alert).filter(|it| it.at >= from);
                 later
@@ -66,23 +77,29 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
         .any(|it| it.length() >= after)
 }
 
-/// Checks the first time in each firing at which a member's attempts have failed everywhere.
+/// Checks the first time in each firing at which an alert is pending on every integration.
 fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
     let Path { facts, webhook, alert, member, state } = *path;
     let primaries = || facts.schedule.webhooks_of(primary);
+    let flushes = if primary == Role::Primary { flush::times(path) } else { Vec::new() };
     for span in state.notifiable.must.iter() {
         let is_own = |it: &&Attempt| it.member == member && span.contains(it.at) && it.fires(alert);
-        let tried = primaries().map(|it| facts.attempts(it, alert).find(is_own));
-        let failed = tried
-            .map(|it| it.filter(|it| !it.response.is_success()).map_or(NEVER, |it| it.at))
-            .fold(0.0, f64::max);
-        let all = primaries().chain([webhook]);
-        if failed == NEVER
-            || primaries().next().is_none()
-            || all.clone().any(|it| facts.shown(it, alert, failed).is_some())
-        {
+        let flushed = flushes.iter().filter(|it| span.contains(it.from)).map(|it| it.until);
+        let flushed = flushed.fold(NEVER, f64::min);
+        let pending_at = |primary: usize| {
+            let lacks = |at: f64| facts.shown(primary, alert, at).is_none();
+            // A first notification says that the alert is pending, whatever the webhook shows.
+            let tried = facts.attempts(primary, alert).find(is_own).filter(|it| {
+                !it.response.is_success() && (lacks(it.at) || it.reason == FIRST && !it.is_summary)
+            });
+            // It can also wait behind a rate limit, or go to a wrong address.
+            tried.map_or(NEVER, |it| it.at).min(if lacks(flushed) { flushed } else { NEVER })
+        };
+        let failed = primaries().map(pending_at).reduce(f64::max).unwrap_or(NEVER);
+        if failed == NEVER || facts.shown(webhook, alert, failed).is_some() {
             continue;
         }
+        let all = primaries().chain([webhook]);
         let met_at = all.map(|it| facts.next_firing(it, alert, span.from)).fold(NEVER, f64::min);
         let due = failed + delay_max(facts);
         path.expect(
@@ -94,19 +111,22 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                 // An alert that flaps during an outage is delivered once.
                 let flaps =
                     span.until < it.until && facts.next_firing(webhook, alert, 0.0) < it.from;
-                // The first receiver has got it after all, so the acknowledgement ends the page.
-                let is_attended = primary.is_fallback()
-                    && state.acknowledged.may.overlaps(it)
-                    && facts
-                        .schedule
-                        .webhooks_of(Role::Primary)
-                        .any(|first| facts.next_firing(first, alert, span.from) < it.until);
-                first([(Allowance::Superseded, flaps), (Allowance::Acknowledged, is_attended)])
-                    .or_else(|| {
-                        primaries()
-                            .chain([webhook])
-                            .find_map(|webhook| Path { webhook, ..*path }.withdrawal(it))
+                // The first receiver has got it after all, so an acknowledgement ends the page, and
+                // so does a reload that removes the digest.
+                let mut firsts = facts.schedule.webhooks_of(Role::Primary);
+                let has_recovered = primary.is_fallback()
+                    && firsts.any(|first| facts.next_firing(first, alert, span.from) < it.until);
+                let mut all = primaries().chain([webhook]).map(|webhook| Path { webhook, ..*path });
+                first([
+                    (Allowance::Superseded, flaps),
+                    (Allowance::Acknowledged, has_recovered && state.acknowledged.may.overlaps(it)),
+                    (Allowance::Reload, has_recovered && facts.regrouping(webhook).overlaps(it)),
+                ])
+                .or_else(|| {
+                    all.find_map(|path| {
+                        path.withdrawal(it).or_else(|| unknown_resolution(&path, it))
                     })
+                })
             },
         );
     }

@@ -149,6 +149,27 @@ pub(super) fn describe(facts: &Facts<'_>, alert: usize, member: usize) -> String
         .collect()
 }
 
+impl Violation {
+    /// Returns whether a page is missing at its deadline, or the run has failed, as by a panic.
+    pub fn is_fatal(&self) -> bool {
+        const NAMES: [&str; 12] = [
+            "calls: due again",
+            "comparison:",
+            "delivery:",
+            "escalation: a due step",
+            "fallback: an overdue",
+            "flush:",
+            "group status: the next incident",
+            "heartbeats: a gap",
+            "manual: it goes",
+            "operation: the run completes",
+            "receipts: a lost page",
+            "schedules:",
+        ];
+        NAMES.iter().any(|it| self.name.starts_with(it))
+    }
+}
+
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "of \"{}\": {}", self.name, self.text)

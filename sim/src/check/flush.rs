@@ -36,10 +36,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     }
 }
 
-/// Returns when a flush would make an alert pending.
+/// Returns when a flush would make an alert pending. It does so before the member has settled.
 pub(super) fn findable(path: &Path<'_>) -> Times {
     let Path { facts, member, state, .. } = *path;
-    (state.notifiable.must.and(&facts.cluster.ready[member]))
+    (state.notifiable.must.and(&facts.cluster.running[member]))
         .minus(&facts.cluster.reloading[member])
         .minus(&state.warming.may)
 }
@@ -50,7 +50,11 @@ pub(super) fn times(path: &Path<'_>) -> Vec<Span> {
     let has_twin = facts.role(webhook).is_in_rota()
         && facts.schedule.rota.as_ref().is_some_and(|it| it.has_twin);
     let due = findable(path);
-    let mut times = if has_twin { Vec::new() } else { facts.flushes(webhook, alert, member) };
+    let mut times = facts.flushes(webhook, alert, member);
+    if has_twin {
+        // The log does not say which twin has flushed, but two flushes at once are of both.
+        times = times.windows(2).filter(|it| it[0] == it[1]).map(|it| it[0]).collect();
+    }
     times.extend(due.iter().filter_map(|it| first_flush(path, it.from)));
     times.retain(|it| due.covers(*it));
     times

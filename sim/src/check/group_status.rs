@@ -14,7 +14,7 @@ use crate::{
     schedule::{Attempt, Medium, Role, Span, Times},
 };
 
-const FIRST: &str = "first notification";
+pub(super) const FIRST: &str = "first notification";
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
     for it in facts.run.attempts.iter().filter(|it| it.response.is_success()) {

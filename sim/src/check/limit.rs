@@ -9,7 +9,8 @@ use crate::{
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
-    for webhook in 0..facts.schedule.webhooks.len() {
+    // The notifications of a fallback receiver are free.
+    for webhook in (0..facts.schedule.webhooks.len()).filter(|it| !facts.role(*it).is_fallback()) {
         let Some((count, per)) = facts.schedule.limit(facts.role(webhook)) else { continue };
         healthy(facts, webhook, found);
         for member in 0..facts.schedule.members {

@@ -54,6 +54,7 @@ fn is_between(
     let since = Span::new(counted, request.at + facts.lateness());
     facts.known(sent, request.member).contains(request.at)
         && facts.is_calm(since)
+        && facts.configured(second, request.member).must.covers(since)
         && facts.escalations(alert).filter(|at| *at < since.until).count() == 1
         && facts.states[alert].iter().all(|it| it.notifiable.must.covers(since))
         && !interruptions(&path).or(&facts.cluster.reloading[path.member]).overlaps(since)

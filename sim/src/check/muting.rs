@@ -39,8 +39,15 @@ pub(super) fn half_edit(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> O
         .silences
         .iter()
         .filter(|it| it.member != attempt.member && it.selector.matches(&schedule.alerts[alert]));
-    let mut edits = silences.flat_map(|it| &it.edits).map(|it| {
-        Span::new(it.0, it.0 + facts.cluster.gossip_time(it.0) + 2.0 * facts.cluster.skew)
+    let mut edits = silences.flat_map(|silence| {
+        silence.edits.iter().map(|(at, _)| {
+            // A one-way partition can let the packet with the expiry pass, and not the stream after it.
+            let known = facts.cluster.spread(silence.member, *at)[attempt.member].next(*at);
+            Span::new(
+                *at,
+                known.max(at + facts.cluster.gossip_time(*at)) + 2.0 * facts.cluster.skew,
+            )
+        })
     });
     let last = facts.attempts(attempt.webhook, alert).rfind(|it| it.at < attempt.at);
     let may_be_regular = facts.settings.group_interval < SPARSE_FLUSHES

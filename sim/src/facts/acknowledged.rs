@@ -17,6 +17,7 @@ pub(super) fn of(facts: &Facts<'_>, alert: usize, firing: &[Firing]) -> Vec<Boun
         }
         let doubts = doubts(facts, alert, firing, at);
         let active = muted::active(&facts.cluster, it.member, it.span, receipt);
+        let active = until_escalated(facts, alert, active);
         for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
             if own.valid.must.contains(at) {
                 sum.must =
@@ -45,12 +46,29 @@ fn add_replies(facts: &Facts<'_>, alert: usize, firing: &[Firing], all: &mut [Bo
         let since = shown.first().map_or(read.from, |it| facts.decided(it).from);
         let doubts = doubts(facts, alert, firing, since);
         let active = muted::active(cluster, reply.member, span, &receipt);
+        let active = until_escalated(facts, alert, active);
         for (member, (sum, active)) in all.iter_mut().zip(active).enumerate() {
             sum.must = sum.must.or(&active.must.and(&cluster.alive[member]).minus(&doubts));
             let may = active.may.or(&Times::from_iter([read]));
             sum.may = sum.may.or(&may.minus(&ended(facts, firing, member, &active.must)));
         }
     }
+}
+
+/// Ends an acknowledgement with each confirmed escalation of an alert at a member that knew it.
+fn until_escalated(facts: &Facts<'_>, alert: usize, mut active: Vec<Bounds>) -> Vec<Bounds> {
+    for (it, receipt) in facts.schedule.escalations.iter().zip(&facts.run.escalations) {
+        if active[it.member].must.contains(it.at)
+            && receipt.steps.iter().any(|it| it.0 == Some(alert))
+        {
+            let spread = facts.cluster.spread(it.member, it.at);
+            for (member, (active, known)) in active.iter_mut().zip(spread).enumerate() {
+                let skew = if member == it.member { 0.0 } else { 2.0 * facts.cluster.skew };
+                active.may = active.may.minus(&known.and(&Times::between(it.at + skew, NEVER)));
+            }
+        }
+    }
+    active
 }
 
 /// Returns when some member may have evidence that the firing `at` a time has ended.

@@ -1,6 +1,6 @@
 //! When a member raises `HeartbeatMissing`, according to the beats that it can know.
 
-use super::{Bounds, Cluster, Firing, NEVER, PROCESSING};
+use super::{Bounds, Cluster, Firing, INSTANT, NEVER, PROCESSING};
 use crate::{
     rules,
     schedule::{OutageKind, Span, Times},
@@ -9,6 +9,9 @@ use crate::{
 /// Returns the facts of the alert by member.
 pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
     let (schedule, margin) = (cluster.schedule, 2.0 * cluster.skew + PROCESSING);
+    if schedule.settings.is_switch {
+        return failed(cluster, margin);
+    }
     let timeout = schedule.settings.heartbeat_timeout.unwrap_or(NEVER);
     let grace = timeout.min(rules::HEARTBEAT_GRACE_MAX);
     let mut must_live = vec![Times::between(0.0, timeout - margin); schedule.members];
@@ -64,4 +67,25 @@ pub(super) fn missing(cluster: &Cluster<'_>) -> Vec<Firing> {
         Firing { posts: Vec::new(), kept: valid.clone(), valid }
     };
     must_live.into_iter().enumerate().map(of_member).collect()
+}
+
+/// As [`missing`], for a switch: the last report that a member knows decides.
+fn failed(cluster: &Cluster<'_>, margin: f64) -> Vec<Firing> {
+    let schedule = cluster.schedule;
+    let reports = schedule.beats.iter().filter(|it| schedule.is_running(it.member, it.at));
+    let reports = reports.map(|it| (it, cluster.spread(it.member, it.at + INSTANT)));
+    let (failures, beats): (Vec<_>, Vec<_>) = reports.partition(|it| it.0.fails);
+    let of_member = |member: usize| {
+        let mut valid = Bounds::default();
+        for (failure, known) in &failures {
+            let after = |at: f64| beats.iter().filter(move |it| it.0.at > at);
+            let next = after(failure.at - margin).next().map_or(NEVER, |it| it.0.at);
+            let ended = after(failure.at + margin).map(|it| it.1[member].widened(-PROCESSING, 0.0));
+            let raised = known[member].and(&cluster.ready[member]).widened(-margin - 1.0, 0.0);
+            valid.must = valid.must.or(&raised.and(&Times::between(0.0, next)));
+            valid.may = valid.may.or(&Times::between(failure.at, NEVER).minus(&ended.collect()));
+        }
+        Firing { posts: Vec::new(), kept: valid.clone(), valid }
+    };
+    (0..schedule.members).map(of_member).collect()
 }

@@ -151,7 +151,12 @@ impl Generator<'_> {
         for at in times.filter(|at| !gaps.contains(*at)) {
             let one = self.member();
             let members = if is_alert { 0..self.schedule.members } else { one..one + 1 };
-            self.schedule.beats.extend(members.map(|member| Beat { at, member, is_alert }));
+            self.schedule.beats.extend(members.map(|member| Beat {
+                at,
+                member,
+                is_alert,
+                fails: false,
+            }));
         }
     }
 }

@@ -3,6 +3,8 @@
 //!
 //! Each draws from a stream of its own, so that the rest of a schedule does not depend on it.
 
+mod setups;
+
 use super::{Bounds, FaultKind};
 use crate::{
     SimRng, rules,
@@ -24,7 +26,7 @@ struct Drawing<'a> {
 /// Adds the side paths. `rota` is the probability of an on-call schedule.
 pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedule {
     let may_fail = |kind| f64::from(u8::from(bounds.faults.contains(&kind)));
-    let draws: [(f64, Draw); 11] = [
+    let draws: [(f64, Draw); 15] = [
         (rota, |it| it.rota()),
         (0.5, |it| it.chained_fallback()),
         (0.15, |it| it.flaps()),
@@ -36,6 +38,10 @@ pub(super) fn add(mut schedule: Schedule, bounds: &Bounds, rota: f64) -> Schedul
         (0.08, |it| it.routed_phone()),
         (0.6, |it| it.slow_calls()),
         (0.3, |it| it.call_for_help()),
+        (0.35, |it| it.more_integrations()),
+        (0.2, |it| it.reordering()),
+        (0.2, |it| it.missing_step()),
+        (0.3, |it| it.switch()),
     ];
     let active = bounds.duration.min(0.6 * schedule.end);
     for ((odds, draw), stream) in draws.into_iter().zip(4822..) {
@@ -65,6 +71,11 @@ impl Drawing<'_> {
 
     fn below(&mut self, end: usize) -> usize {
         self.rng.below(end as u64) as usize
+    }
+
+    /// Returns whether the text of a call has room for the names of all alerts.
+    fn fits_in_a_call(&self) -> bool {
+        self.schedule.alerts.len() <= 150
     }
 
     fn add_webhook(&mut self, role: Role) {
@@ -179,13 +190,13 @@ impl Drawing<'_> {
         self.schedule.escalations.push(Escalation { at, member, selector });
     }
 
-    /// Makes the primary receiver a phone. Its calls have no URL to change, no group labels, and
-    /// no room for the names of a large storm.
+    /// Makes the primary receiver a phone. Its calls have no URL to change, and no group labels.
     fn routed_phone(&mut self) {
-        let Schedule { alerts, config, reloads, webhooks, .. } = &mut *self.schedule;
+        let fits = self.fits_in_a_call();
+        let Schedule { config, reloads, webhooks, .. } = &mut *self.schedule;
         let mut layouts = reloads.iter().map(|it| it.1.layout).chain([config.layout]);
         if webhooks.iter().filter(|it| it.role == Role::Primary).count() == 1
-            && alerts.len() <= 150
+            && fits
             && webhooks[0].faults.iter().all(|it| it.groups.is_none())
             && !layouts.any(|it| matches!(it, Layout::WrongAddress | Layout::Regrouped))
         {

@@ -114,7 +114,7 @@ impl Workload {
         let mut events: Vec<_> =
             posts.chain(self.reloads.iter_mut().map(|it| (it.0, Err(&mut it.1)))).collect();
         events.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let beat = |at| Beat { at, member: 0, is_alert: false };
+        let beat = |at| Beat { at, member: 0, is_alert: false, fails: false };
         for (at, instance_or_setup) in events {
             let at = at + 0.007;
             match instance_or_setup.map(|it| (Selector::Instance(it), rng.below(10))) {

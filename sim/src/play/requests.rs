@@ -120,6 +120,7 @@ impl<'a> Requests<'a> {
             Event::Beat(it) if it.is_alert => {
                 post(it.member, "alerts", json!([{"labels": {"alertname": "Watchdog"}}]))
             }
+            Event::Beat(it) if it.fails => post(it.member, "heartbeats/job/fail", Value::Null),
             Event::Beat(it) => post(it.member, "heartbeats/job", Value::Null),
             Event::Silence(index, _) => {
                 self.silences[index].may_exist = true;

@@ -261,6 +261,7 @@ impl Simulated {
                 ),
             };
             spec.flags.extend_from_slice(&scenario.flags);
+            spec.asserts = !scenario.sinks_are_receivers;
             spec.local_zone = scenario.local_zone.clone();
             spec.heartbeats.clone_from(&scenario.heartbeats);
             if let Some(begins) = scenario.begins {

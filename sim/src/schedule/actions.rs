@@ -98,6 +98,9 @@ pub struct Beat {
     pub member: usize,
     /// Whether it is a post of the alert `Watchdog` instead of a request of its own.
     pub is_alert: bool,
+    /// Whether it reports a failure.
+    #[serde(default)]
+    pub fails: bool,
 }
 
 impl Alert {

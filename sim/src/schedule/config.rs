@@ -27,6 +27,8 @@ pub struct Settings {
     pub limit: Option<(usize, f64)>,
     /// The timeout of the heartbeat, if there is one.
     pub heartbeat_timeout: Option<f64>,
+    /// Whether the heartbeat is a switch, whose configuration leaves the timeout out.
+    pub is_switch: bool,
     /// Whether clustering is on, which it can be without peers.
     pub is_clustered: bool,
     /// `--cluster.peer-timeout`.
@@ -65,6 +67,10 @@ pub struct Config {
     pub quiet: Option<Span>,
     /// A maintenance window, from [`Config::minutes`].
     pub window: Option<(Selector, Span)>,
+    /// Whether each receiver lists its webhooks in reverse order.
+    pub is_reversed: bool,
+    /// Whether the main file lacks the receiver of the second step, whose entry is then optional.
+    pub lacks_step: bool,
     /// A file that replaces the generated one. Its notifications are not checked.
     pub text: Option<String>,
 }
@@ -127,7 +133,8 @@ impl Schedule {
         let mut roles = Vec::from_iter(self.webhooks.iter().map(|it| it.role));
         roles.sort_unstable();
         roles.dedup();
-        text.extend(roles.into_iter().map(|role| self.receiver(role, layout, &url)));
+        roles.retain(|it| !config.lacks_step || *it != Role::Step(1));
+        text.extend(roles.into_iter().map(|role| self.receiver(role, config, &url)));
         text
     }
 
@@ -136,7 +143,9 @@ impl Schedule {
         let mut text = String::new();
         if self.has_role(Role::Step(0)) {
             let receiver = name(Role::Primary, config.layout);
-            text += &format!("escalations:\n- receiver: {receiver}\n  steps:\n");
+            text += &format!("escalations:\n- receiver: {receiver}\n");
+            text.extend(config.lacks_step.then_some("  optional: true\n"));
+            text += "  steps:\n";
             for step in (0..2).filter(|it| self.has_role(Role::Step(*it))) {
                 let after = self.settings.steps[step];
                 text += &format!("  - {{after: {after}s, receiver: step{step}}}\n");
@@ -151,10 +160,10 @@ impl Schedule {
             text += &(escalation + &rota.sections(self));
         }
         if let Some(timeout) = self.settings.heartbeat_timeout {
-            text += &format!(
-                "heartbeats:\n- {{name: job, matchers: [alertname=Watchdog], \
-                 timeout: {timeout}s, labels: {{instance: job}}}}\n"
-            );
+            text += "heartbeats:\n- name: job\n  labels: {instance: job}\n";
+            if !self.settings.is_switch {
+                text += &format!("  matchers: [alertname=Watchdog]\n  timeout: {timeout}s\n");
+            }
         }
         if let Some((label, value)) = config.window.map(|(selector, _)| selector.label()) {
             text += "maintenance_windows:\n";
@@ -171,9 +180,10 @@ impl Schedule {
         }
     }
 
-    /// Returns the service of a receiver.
+    /// Returns the service of a receiver, besides any plain webhooks.
     pub fn medium(&self, role: Role) -> Medium {
-        self.webhooks.iter().find(|it| it.role == role).map_or(Medium::Webhook, |it| it.medium)
+        let mut all = self.webhooks_of(role).map(|it| self.webhooks[it].medium);
+        all.find(|it| *it != Medium::Webhook).unwrap_or_default()
     }
 
     /// Returns whether the routes of a receiver lead an alert to it.
@@ -192,7 +202,8 @@ impl Schedule {
         self.webhooks_of(role).next().is_some()
     }
 
-    fn receiver(&self, role: Role, layout: Layout, url: impl Fn(usize) -> String) -> String {
+    fn receiver(&self, role: Role, config: &Config, url: impl Fn(usize) -> String) -> String {
+        let layout = config.layout;
         let mut text = format!("- name: {}\n", name(role, layout));
         text.extend(self.settings.resolve_muted.then_some("  resolve_muted: true\n"));
         let fallback = self.webhooks.iter().find(|it| it.role.replaces() == Some(role));
@@ -201,16 +212,23 @@ impl Schedule {
         text.extend(
             limit.map(|it| format!("  limit: {{notifications: {}, per: {}s}}\n", it.0, it.1)),
         );
-        if self.medium(role) != Medium::Webhook {
-            let own = Vec::from_iter(self.webhooks_of(role));
+        let (mut plain, own): (Vec<_>, Vec<_>) =
+            self.webhooks_of(role).partition(|it| self.webhooks[*it].medium == Medium::Webhook);
+        if config.is_reversed {
+            plain.reverse();
+        }
+        if !own.is_empty() {
             let send_resolved = self.webhooks[own[0]].send_resolved;
             if own.iter().any(|it| !self.webhooks[*it].answers.is_empty()) {
                 text += "  acknowledge_by_reply: true\n  notify_acknowledged: true\n";
             }
-            return text + &crate::phone_settings(self.medium(role), &own, send_resolved);
+            text += &crate::phone_settings(self.medium(role), &own, send_resolved);
+        }
+        if plain.is_empty() {
+            return text;
         }
         text += if limit.is_some() { "  slack_configs:\n" } else { "  webhook_configs:\n" };
-        for index in self.webhooks_of(role) {
+        for index in plain {
             let is_wrong = index == 0 && layout == Layout::WrongAddress;
             let url = if is_wrong { "http://nobody/".to_owned() } else { url(index) };
             let send_resolved = self.webhooks[index].send_resolved;

@@ -10,7 +10,7 @@ use super::Span;
 pub struct Webhook {
     /// The receiver.
     pub role: Role,
-    /// The service. All webhooks of a receiver have the same.
+    /// The service. Besides plain webhooks, a receiver has only one.
     pub medium: Medium,
     /// The URL, if the configuration is not generated.
     #[serde(skip)]

@@ -64,7 +64,7 @@ fn responds(status: u16, retry_after: Option<u32>, seconds: f64) -> Behaviour {
 impl Test {
     fn new(members: u32, config: &str, flags: &[&str]) -> Self {
         let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-        let spec = HostSpec { flags, keeps_history: true, ..HostSpec::new(config) };
+        let spec = HostSpec { flags, keeps_history: true, asserts: true, ..HostSpec::new(config) };
         let fleet = if members == 1 {
             Fleet::standalone(1, spec)
         } else {

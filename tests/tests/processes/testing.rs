@@ -95,3 +95,25 @@ fn an_incident_can_be_anonymised() {
     let (code, out) = test(directory.path(), &["incident.yml"]);
     assert_eq!(code, 0, "{out}");
 }
+
+#[test]
+fn an_integration_keeps_its_state_when_a_reload_moves_it() {
+    let directory = campana_tests::tempdir();
+    let old =
+        "{route: {receiver: a}, receivers: [{name: a, webhook_configs: [{url: 'http://a/'}]}]}";
+    let new = old.replace("[{url", "[{url: 'http://added/'}, {url");
+    let tests = "
+config: old.yml
+tests:
+- name: only the added integration gets the alert
+  events: [{post: A}, {at: 1m, reload: new.yml}]
+  expect:
+  - {at: 30s, receiver: a, integration: 'webhook[0]', firing: A}
+  - {at: 1m, receiver: a, integration: 'webhook[0]', firing: A}
+";
+    for (name, text) in [("old.yml", old), ("new.yml", &new), ("t.yml", tests)] {
+        fs::write(directory.path().join(name), text).expect("the directory is writable");
+    }
+    let (status, output) = test(directory.path(), &["t.yml"]);
+    assert_eq!(status, 0, "{output}");
+}

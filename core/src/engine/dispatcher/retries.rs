@@ -33,6 +33,8 @@ pub(in crate::engine) struct Retries {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::engine) enum Subject {
     Notification(Key),
+    /// A step that has failed. If that was during `group_wait`, no flush follows soon.
+    Step(Key),
     /// The calls that an acknowledgement of the alert with this hash may have suspended.
     Calls(u64),
 }
@@ -91,19 +93,29 @@ impl Retries {
 
 /// Returns the notifications of some subjects, with one pass over the groups.
 fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<(GroupId, Key)> {
-    let (mut keys, mut alerts) = (BTreeMap::<_, Vec<Key>>::new(), BTreeSet::new());
+    let (mut keys, mut alerts) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
     for subject in subjects {
         match subject {
-            Subject::Notification(key) => keys.entry(key.group_key.clone()).or_default().push(key),
+            Subject::Notification(ref key) | Subject::Step(ref key) => {
+                let is_early = matches!(subject, Subject::Step(_));
+                keys.entry((key.group_key.clone(), is_early)).or_default().push(key.clone());
+            }
             Subject::Calls(hash) => _ = alerts.insert(hash),
         }
     }
     let (config, mut found) = (state.config, Vec::new());
-    for (id, group) in state.groups.iter().filter(|it| state.groups.has_flushed(it.0)) {
-        found.extend(keys.get(&group.key).into_iter().flatten().map(|key| (id, key.clone())));
+    for (id, group) in state.groups.iter() {
+        let is_early = !state.groups.has_flushed(id);
+        found.extend(
+            keys.get(&(group.key.clone(), is_early))
+                .into_iter()
+                .flatten()
+                .map(|key| (id, key.clone())),
+        );
         // The receivers of steps get theirs from the count, which starts again.
         let receiver = &config.tree.route(group.route).receiver;
-        if config.limit(receiver).is_some()
+        if !is_early
+            && config.limit(receiver).is_some()
             && group.members.iter().any(|it| alerts.contains(&state.alert(*it).nflog_hash))
             && let Some(receiver) = config.receiver(receiver)
         {

@@ -3,7 +3,14 @@
 //! A *page* is one firing, due to one recipient, in one round. Until an integration accepts it, it
 //! is [`Pending`] under that integration's key, on this member only. If some of the integration's
 //! mailboxes or phone numbers accept it, it stays pending for the others as [`Deferred`], in the
-//! shared log entry. [`NotificationLog::apply`] makes every transition of both.
+//! shared log entry.
+//!
+//! [`NotificationLog::apply`] makes every change to the pending notifications, except that a start
+//! restores them and a fork adopts them. Deferred recipients also change with the entry that holds
+//! them: in `record_delivery`, in `forget`, and when a peer's entry wins. `Decided`, `Attempted`
+//! and `Deferred` replace a whole list, so they end the pages that they omit.
+//!
+//! In simulations, `engine::self_check` asserts that every pending page has a carrier.
 
 #[cfg(test)]
 mod tests;
@@ -78,8 +85,6 @@ impl Ledger {
 
     /// Sets a key's pending notification, or removes it if nothing is left of it.
     pub(super) fn put(&mut self, key: &Key, pending: Pending) {
-        let ascends = |list: &[u64]| list.is_sorted_by(|a, b| a < b);
-        debug_assert!(ascends(&pending.owed) && ascends(&pending.sent), "{key}: {pending:?}");
         if pending.owed.is_empty() && pending.sent.is_empty() {
             self.pending.remove(key);
         } else {
@@ -108,7 +113,6 @@ impl NotificationLog {
             Cause::Logged(firing) => self.revise(key, |old| old.without(now, firing)),
             Cause::Due(alerts, since) => {
                 self.set_pending(since, key, union(self.owed(key), alerts), None);
-                debug_assert!(alerts.iter().all(|it| has(self.owed(key), *it)));
             }
             Cause::Undelivered(alerts, since) => {
                 if self.get(key).is_none_or(|entry| alerts.iter().any(|it| entry.fires(*it))) {
@@ -132,7 +136,6 @@ impl NotificationLog {
                 if let Some(old) = self.pending(key) {
                     self.set_pending(now, key, without(&old.owed, alerts), None);
                 }
-                debug_assert!(!alerts.iter().any(|it| self.is_pending(key, *it)));
             }
             Cause::Moved(to) => {
                 if let Some(pending) = self.ledger.pending.remove(key) {

@@ -34,11 +34,11 @@ impl<'a> Changes<'a> {
     fn between(old: &'a Config, new: &'a Config) -> Self {
         let before: BTreeMap<_, _> = old.receivers.iter().map(|it| (&it.name, it)).collect();
         let mut changes = Self::default();
-        for after in &new.receivers {
-            if let Some(before) =
-                before.get(&after.name).filter(|it| it.integrations != after.integrations)
-            {
-                changes.add(&after.name, &before.integrations, &after.integrations);
+        for receiver in &new.receivers {
+            let before = before.get(&receiver.name).map(|it| old.as_written(it));
+            let after = new.as_written(receiver);
+            if let Some(before) = before.filter(|it| *it != after) {
+                changes.add(&receiver.name, before, after);
             }
         }
         changes

@@ -13,7 +13,7 @@ use core::time::Duration;
 use crate::{
     config::Receiver,
     digest_key::digest_labels,
-    engine::{context::Context, dispatcher},
+    engine::{context::Context, dispatcher, notification_log::Cause},
     id::AlertId,
     label::Labels,
     map::Map,
@@ -91,16 +91,22 @@ impl Digest {
     /// Marks the forwarded alerts that are muted as unconfirmed. If their pages are still
     /// undelivered after the mute, they are forwarded again.
     fn reopen_muted(&self, cx: &mut Context<'_>, failed: &Receiver, keys: &[Key]) {
-        let mut muted = Vec::new();
+        let (now, mut muted, mut ended) = (cx.state.now.wall, Vec::new(), Vec::new());
         for &id in &self.members {
             let entry = cx.state.alert(id);
-            let (hash, fires) = (entry.nflog_hash, !entry.alert.is_resolved(cx.state.now.wall));
-            if fires && self.forwarded.contains(&hash) && self.is_muted(cx, &failed.name, None, id)
+            let (hash, fires) = (entry.nflog_hash, !entry.alert.is_resolved(now));
+            if (!fires || self.forwarded.contains(&hash))
+                && self.is_muted(cx, &failed.name, None, id)
             {
-                muted.push(hash);
+                if fires { &mut muted } else { &mut ended }.push(hash);
             }
         }
-        keys.iter().for_each(|key| cx.log.reopen(cx.state.now.wall, key, &muted));
+        ended.sort_unstable();
+        for key in keys {
+            cx.log.reopen(now, key, &muted);
+            // While one integration has it pending, `resolve_muted` resolves it at no other.
+            cx.log.apply(now, key, Cause::Withdrawn(&ended));
+        }
     }
 }
 
@@ -143,6 +149,10 @@ impl Fallbacks {
         if let Some(&at) = self.by_group_key.get(&key.group_key) {
             flush_by(&mut self.timers, at, due);
         }
+    }
+
+    pub(super) fn has_timer(&self, key: &Key) -> bool {
+        self.by_group_key.get(&key.group_key).is_some_and(|at| self.timers.get(*at).is_some())
     }
 
     pub(super) fn members(&self, key: &Key) -> &[AlertId] {

@@ -35,7 +35,9 @@ impl Wait {
             }
             Self::RateLimit => "the service's rate limit is reached",
             Self::EndpointDown => "the endpoint is down, so retries are paced",
-            Self::Limit => "the receiver's limit was reached, so it is sent in a summary",
+            Self::Limit => {
+                "calls are waiting or the receiver's limit was reached, so it is sent in a summary"
+            }
             Self::Call => "the phone takes one call at a time",
         }
     }

@@ -140,3 +140,14 @@ fn the_timeline_says_why_the_fallback_was_notified_after_the_receiver_has_recove
     assert!(text.contains("phone was notified: fallback for team"), "{text}");
     assert_eq!(text.matches("fallback for").count(), 1, "{text}");
 }
+
+#[test]
+fn every_integration_of_a_fallback_gets_the_page() {
+    let rest = "  on_failure: {receiver: other, after: 1m}\n\
+                - {name: other, webhook_configs: [{url: 'http://chat/'}, {url: 'http://phone/'}]}";
+    let mut test = Test::new(1, &config("", rest), &[]);
+    test.set("pager", Behaviour::responds(500));
+    test.post(0, "A/a", 0.0, 900.0);
+    test.until(100.0);
+    ["chat", "phone"].into_iter().for_each(|it| test.assert_delivered(it, &[(61, "+A/a")]));
+}

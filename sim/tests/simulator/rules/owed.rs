@@ -176,3 +176,18 @@ fn a_new_alert_after_a_repeated_resolution_in_one_post_is_not_later_than_in_aler
     test.until(200.0);
     test.assert_delivered("pager", &[(30, "+A/old"), (40, "-A/old"), (100, "+A/new -A/old")]);
 }
+
+#[test]
+fn the_pending_alerts_of_every_group_move_with_their_integration() {
+    let hooks = |list| config("group_interval: 30s", "").replace("{url: 'http://pager/'}", list);
+    let mut test = owed(503, &hooks("{url: 'http://good/'}, {url: 'http://pager/'}"));
+    test.post(0, "B/a", 5.0, 8.0);
+    test.until(10.0);
+    test.fleet.reload(&hooks("{url: 'http://pager/'}, {url: 'http://good/'}")).expect("valid");
+    test.set("pager", Behaviour::responds(200));
+    test.until(100.0);
+    for mut alerts in ["good", "pager"].map(|it| test.alerts(it)) {
+        alerts.sort_unstable();
+        assert_eq!(alerts, ["+A/a", "+B/a", "-A/a", "-B/a"]);
+    }
+}

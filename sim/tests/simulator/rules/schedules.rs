@@ -502,3 +502,12 @@ fn the_forecast_names_the_team_channel_and_the_person_once_each() {
         assert_eq!(text.matches(line).count(), 1, "{line} in {text}");
     }
 }
+
+#[test]
+fn every_integration_of_a_successor_gets_an_undelivered_alert_that_has_resolved() {
+    let mut test = team(1, &[("'http://bob/'}", "'http://bob/'}, {url: 'http://watch/'}")]);
+    test.set("ann", responds(500, None, 0.0));
+    test.post_at(0.0, "A/a", 0.0, 100.0);
+    test.until(600.0);
+    assert_eq!(["bob", "watch"].map(|it| test.alerts(it)), [["+A/a", "-A/a"]; 2]);
+}

@@ -63,7 +63,7 @@ impl Follow for TwilioConfig {
                 self.authorize(context, get(format!("{url}{separator}{query}&PageSize={size}")))
             };
             let pages = Pages { keys: ["messages", "next_page_uri"], reply, request: &request };
-            let advice = "give the API key the right to list messages";
+            let advice = "check the credentials; an API key needs the right to list messages";
             return pages.read(context, poll, found).map_err(|it| name_right(context, it, advice));
         };
         let (resource, noun) =
@@ -72,7 +72,10 @@ impl Follow for TwilioConfig {
             let url = self.url(&format!("{resource}/{}", segment(id)));
             return Ok(Some(self.authorize(context, get(url))));
         };
-        let advice = format!("give the API key the right to read {}", resource.to_lowercase());
+        let advice = format!(
+            "check the credentials; an API key needs the right to read {}",
+            resource.to_lowercase()
+        );
         let body =
             read(context, response, "status").map_err(|it| name_right(context, it, &advice))?;
         found.status = match body["status"].as_str().unwrap_or_default() {

@@ -57,3 +57,22 @@ fn each_cause_makes_its_transition() {
         assert_eq!(describe(&mut log), expected, "{name}");
     }
 }
+
+#[test]
+fn an_attempt_and_its_follow_up_are_kept_and_move_with_the_group() {
+    let (mut log, mut plan) = (log(), crate::delivery::tests::plan());
+    let (other, id) = (Key { group_key: "{}:{a}".into(), ..key() }, DeliveryId(7));
+    let follow_up = FollowUp { news: true, resolution: false };
+    plan.hashes.firing = [1, 2].into();
+    log.apply(at(20), &key(), Cause::Attempted([2, 3].into(), id, &plan));
+    assert_eq!(log.changes.back(), Some(&(key(), Change::Pending(Some(id)))));
+    log.apply(at(21), &key(), Cause::Followed(follow_up));
+    log.apply(at(22), &key(), Cause::Moved(&other));
+    let it = log.pending(&other).expect("it has moved");
+    assert_eq!(
+        (&*it.owed, &*it.sent, it.since, it.follow_up),
+        (&[2, 3][..], &[2][..], at(10), follow_up)
+    );
+    log.apply(at(23), &other, Cause::Failed);
+    assert!(log.pending(&other).is_some_and(|it| it.sent.is_empty()));
+}

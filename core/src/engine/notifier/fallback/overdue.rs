@@ -121,6 +121,12 @@ impl<'a> Overdue<'a> {
         due.is_some_and(|at| at <= now.instant)
     }
 
+    /// Returns whether an integration lacks the page that is due. A peer may have sent it to some.
+    pub(super) fn lacks(&self, cx: &Context<'_>, key: &Key, entry: &alert::Entry) -> bool {
+        cx.log.get(key).is_none_or(|it| !it.fires(entry.nflog_hash))
+            || self.due_again(cx, key, entry).is_some()
+    }
+
     /// Returns when an integration of the fallback is to get a firing alert again.
     fn due_again(&self, cx: &Context<'_>, key: &Key, entry: &alert::Entry) -> Option<Instant> {
         let (now, hash) = (cx.state.now, entry.nflog_hash);

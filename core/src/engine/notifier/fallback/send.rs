@@ -179,7 +179,7 @@ impl Notifier {
                 continue;
             }
             let joins = overdue.take(cx, digest, (&current, &keys), entry, is_open);
-            joined.extend(joins.then_some(hash));
+            joined.extend(joins.then_some(id));
             members.extend((is_open || joins).then_some(id));
         }
         digest.hashes = members.iter().map(|id| cx.state.alert(*id).nflog_hash).collect();
@@ -190,9 +190,10 @@ impl Notifier {
         }
         if !joined.is_empty() {
             digest.quiet_until = now.instant + FALLBACK_INTERVAL;
-            let joined = sorted(joined);
             for key in &current {
-                cx.log.apply(now.wall, key, Cause::Due(&joined, now.wall));
+                let all = joined.iter().map(|it| cx.state.alert(*it));
+                let due = all.filter(|it| overdue.lacks(cx, key, it)).map(|it| it.nflog_hash);
+                cx.log.apply(now.wall, key, Cause::Due(&sorted(due.collect()), now.wall));
             }
         }
         let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);

@@ -43,8 +43,8 @@ const POLLS_MAX: usize = 64;
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A receipt that takes longer than this is polled only in one of [`SLOW_ROUNDS`] rounds. That is
-/// a prime, so that every member gets such rounds.
+/// A receipt that can be read and takes longer than this is polled only in one of [`SLOW_ROUNDS`]
+/// rounds. That is a prime, so that every member gets such rounds.
 const RECEIPT_SLOW_AFTER: Duration = Duration::from_secs(120);
 const SLOW_ROUNDS: u64 = 11;
 
@@ -217,9 +217,12 @@ impl Notifier {
             for copy in &message.copies {
                 let reference = || Reference { id: copy.id.clone(), to: copy.to.clone() };
                 if copy.receipt == Receipt::Awaited {
-                    let priority = match now.since(message.as_of) > RECEIPT_SLOW_AFTER {
+                    let own = Subject::new(integration, Query::Receipt(reference()));
+                    let is_slow = now.since(message.as_of) > RECEIPT_SLOW_AFTER
+                        && !self.limits.calls.answered.contains_key(&id)
+                        && own.is_some_and(|it| self.following.polls.backoff.failures(&it) == 0);
+                    let priority = match is_slow {
                         false => Priority::Recent,
-                        true if self.limits.calls.answered.contains_key(&id) => Priority::Recent,
                         true if round % SLOW_ROUNDS == id.0 % SLOW_ROUNDS => Priority::Older,
                         true => Priority::NotNow,
                     };
