@@ -113,7 +113,7 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
     let mut met_at = 0.0;
     for it in facts.attempts(webhook, alert).filter(|it| it.member == member && it.fires(alert)) {
         let due = facts.decided(it);
-        // After a peer's resolution, it can merely list an alert that its sender takes for delivered.
+        // After a peer's resolution, it can list an alert that its sender takes for delivered.
         let is_news = || {
             facts.previous(it, alert).is_none_or(|last| {
                 last.member == member

@@ -41,7 +41,7 @@ pub(super) fn half_edit(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> O
         .filter(|it| it.member != attempt.member && it.selector.matches(&schedule.alerts[alert]));
     let mut edits = silences.flat_map(|silence| {
         silence.edits.iter().map(|(at, _)| {
-            // A one-way partition can let the packet with the expiry pass, and not the stream after it.
+            // A one-way partition can pass the packet with the expiry, but not the stream after it.
             let known = facts.cluster.spread(silence.member, *at)[attempt.member].next(*at);
             Span::new(
                 *at,

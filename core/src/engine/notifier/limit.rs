@@ -178,7 +178,8 @@ impl Notifier {
             let scope = scope();
             self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope))
                 // An earlier member may have it in its next summary.
-                || !self.lead(cx).is_zero() && self.left_to_peers(cx, &scope, &plan.log_key, open.since).is_some()
+                || !self.lead(cx).is_zero()
+                    && self.left_to_peers(cx, &scope, &plan.log_key, open.since).is_some()
         };
         if is_alone && !(open.group.is_some() && cx.state.config.queues_calls(&key) && joins()) {
             if let Some(until) = self.await_phone(cx, open.id, urgency) {
