@@ -3,6 +3,7 @@
 use alloc::{
     collections::{BTreeMap, VecDeque},
     string::ToString as _,
+    sync::Arc,
     vec::Vec,
 };
 use core::net::SocketAddr;
@@ -25,8 +26,14 @@ pub const GOSSIP_DIALS_MAX: usize = 16;
 #[derive(Debug, Default)]
 pub(super) struct Dialer {
     dials: VecDeque<Dial>,
-    /// Missing peers, and since when.
-    failed: BTreeMap<SocketAddr, Instant>,
+    failed: BTreeMap<SocketAddr, Missing>,
+}
+
+#[derive(Debug)]
+struct Missing {
+    since: Instant,
+    /// The member that had the address, if any was reached there.
+    name: Option<Arc<str>>,
 }
 
 impl Dialer {
@@ -43,16 +50,16 @@ impl Dialer {
         self.failed.contains_key(&addr)
     }
 
-    /// Stops counting an address as a missing peer.
-    pub(super) fn forget(&mut self, addr: SocketAddr) {
-        self.failed.remove(&addr);
+    /// Stops counting a member as missing, at its new address and at any earlier one.
+    pub(super) fn on_joined(&mut self, addr: SocketAddr, name: &str) {
+        self.failed.retain(|at, it| *at != addr && it.name.as_deref() != Some(name));
     }
 
     /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
-    pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr) {
-        self.failed.insert(addr, now);
+    pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr, name: Option<Arc<str>>) {
+        self.failed.insert(addr, Missing { since: now, name });
         if self.failed.len() > GOSSIP_FAILED_PEERS_MAX {
-            let oldest = self.failed.iter().min_by_key(|(_, since)| **since).map(|(a, _)| *a);
+            let oldest = self.failed.iter().min_by_key(|(_, it)| it.since).map(|(a, _)| *a);
             oldest.and_then(|addr| self.failed.remove(&addr));
         }
     }
@@ -100,12 +107,8 @@ impl Dialer {
     pub(super) fn forget_peers(&mut self, local: &mut Local, now: Instant) {
         let timeout = local.settings.reconnect_timeout;
         let is_over = |since: Instant| since + timeout < now;
-        let over: Vec<SocketAddr> = self
-            .failed
-            .iter()
-            .filter(|&(_, &since)| is_over(since))
-            .map(|(&addr, _)| addr)
-            .collect();
+        let over: Vec<SocketAddr> =
+            self.failed.iter().filter(|(_, it)| is_over(it.since)).map(|(&addr, _)| addr).collect();
         for addr in over {
             self.failed.remove(&addr);
             local.log(Event::PeerForgotten { address: addr.to_string() });

@@ -128,7 +128,7 @@ impl Membership<'_> {
         if !was_live {
             self.local.met_others |= id != self.local.me;
             self.local.stats.joined.increase();
-            self.dialer.forget(peer.address);
+            self.dialer.on_joined(peer.address, &peer.name);
             self.local.log(Event::PeerJoined {
                 peer: peer.name.clone(),
                 address: peer.address.to_string(),
@@ -226,7 +226,7 @@ impl Membership<'_> {
             self.local.lost = Some(now);
             self.gossip.forget_member(id);
             self.transfers.forget_transfers(self.local, now, id, address);
-            self.dialer.on_left(now, address);
+            self.dialer.on_left(now, address, Some(name.clone()));
         }
         self.local.log(Event::PeerLeft { peer: name.clone(), address: address.to_string() });
         self.local.effects.push_back(Effect::Left(Peer { name, address }));
@@ -265,7 +265,6 @@ impl Membership<'_> {
         if member.is_live() {
             self.lose_member(now, id, NodeState::Dead);
         }
-        self.dialer.forget(known.addr);
         self.accept_alive(now, id, alive);
         let previous = known.addr.to_string();
         self.local.log(Event::PeerMoved { peer, address: other.addr.to_string(), previous });

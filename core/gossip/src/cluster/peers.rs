@@ -276,7 +276,7 @@ fn found(
         return;
     }
     if !is_member && reason == SyncReason::Join {
-        dialer.on_left(now, addr);
+        dialer.on_left(now, addr, None);
     }
     dialer.dial(local, streams, now, addr, reason);
 }

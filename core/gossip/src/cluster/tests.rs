@@ -501,12 +501,12 @@ fn a_queued_reconnect_is_skipped_if_the_peer_has_returned() {
         let cluster = &mut net.nodes[0].cluster;
         let unreachable_addr = |i: usize| SocketAddr::from(([10, 9, 9, i as u8], 1));
         for i in 0..=GOSSIP_DIALS_MAX {
-            cluster.dialer.on_left(now, unreachable_addr(i));
+            cluster.dialer.on_left(now, unreachable_addr(i), None);
             let Cluster { local, streams, dialer, .. } = cluster;
             dialer.dial(local, streams, now, unreachable_addr(i), SyncReason::Reconnect);
         }
         if is_back {
-            cluster.dialer.forget(unreachable_addr(GOSSIP_DIALS_MAX));
+            cluster.dialer.on_joined(unreachable_addr(GOSSIP_DIALS_MAX), "returned");
         }
         net.drain(0);
         assert_eq!(net.streams, GOSSIP_DIALS_MAX as u64);

@@ -56,9 +56,7 @@ fn a_member_is_accepted_at_a_new_address_after_one_probe() {
         for node in others.chain([moved]) {
             assert_eq!(net.nodes[node].cluster.member_count(), usize::from(size), "seed {seed}");
             assert_eq!(conflicts(&net, node), 0, "seed {seed}");
-            if downtime < 30 {
-                assert_eq!(net.nodes[node].cluster.failed_peers(), 0, "seed {seed}");
-            }
+            assert_eq!(net.nodes[node].cluster.failed_peers(), 0, "seed {seed}");
         }
     }
 }
