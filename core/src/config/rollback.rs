@@ -1,5 +1,7 @@
 //! Finds everything in a configuration that Alertmanager rejects or cannot render.
 
+mod versions;
+
 use alloc::{format, string::String, vec::Vec};
 
 use super::{
@@ -10,40 +12,10 @@ use super::{
     walk::{MAIN, Place, Schema},
 };
 use crate::{
+    label::{Mode, parse},
     template::{Set, Symbol, symbols},
-    yaml::{self, Cursor, Log, Node, Value},
+    yaml::{self, Cursor, Log, Node},
 };
-
-/// Alertmanager's template functions, including Go's, by the minor version that has them.
-const FUNCTIONS: [(u32, &str); 3] = [
-    (
-        33,
-        "and append call date dict eq ge gt html humanizeDuration index join js le len list lt \
-         match ne not now or print printf println reReplaceAll safeHtml safeUrl since slice \
-         stringSlice title toJson toLower toUpper trimSpace tz urlUnescape urlquery",
-    ),
-    (34, "base64decode base64encode mustToDate routeLabels toDate"),
-    (35, "addDuration"),
-];
-
-/// The keys that Alertmanager added after 0.33: the minor version, the section and the key.
-const NEWER_KEYS: [(u32, &str, &str); 15] = [
-    (34, "route", "labels"),
-    (34, "sigv4", "external_id"),
-    (34, "event_recorder", "stdout_outputs"),
-    (34, "webhook_output", "batch"),
-    (34, "webhook_output", "batch_max_events"),
-    (34, "webhook_output", "batch_max_bytes"),
-    (34, "webhook_output", "batch_flush_interval"),
-    (35, "file_output", "name"),
-    (35, "kafka_output", "name"),
-    (35, "stdout_output", "name"),
-    (35, "webhook_output", "name"),
-    (35, "incidentio_config", "metadata"),
-    (35, "rocketchat_config", "message_text"),
-    (35, "slack_config", "post_updates_to_thread"),
-    (35, "telegram_config", "timeout"),
-];
 
 /// The consequences of a rollback, each as `FILE:LINE...: text`.
 #[derive(Debug, Default)]
@@ -118,10 +90,12 @@ impl Target {
     }
 
     fn key(&self, place: &Place<'_>) -> Option<String> {
-        let newer = NEWER_KEYS.iter().find(|it| (it.1, it.2) == (place.section, place.key.name));
-        let since = if place.key.is_campana_only { None } else { Some(newer?.0) };
+        let since = match place.key.is_campana_only {
+            true => None,
+            false => Some(versions::of_key(place.section, place.key.name)),
+        };
         let text = self.lacks(&format!("the key {}", place.key.name), since)?;
-        let can_move = place.section == "receiver";
+        let can_move = place.section == "receiver" && since.is_none();
         Some(text + if can_move { ", or move it to the extensions file" } else { "" })
     }
 
@@ -129,6 +103,10 @@ impl Target {
         let mut found = Vec::new();
         if place.type_name == "slack_config" && updates_without_url(node) {
             found.extend(self.lacks("update_message without an api_url beside it", Some(35)));
+        }
+        if place.section == "jira_config" && matches!(place.key.name, "summary" | "description") {
+            let is_long = !node.entries().is_empty();
+            found.extend(self.lacks("the long form of this key", Some(30)).filter(|_| is_long));
         }
         let Some(text) = node.text().filter(|it| !it.is_empty() && !node.is_null()) else {
             return found;
@@ -148,6 +126,12 @@ impl Target {
         if place.key.name == "receiver" && !self.receivers.iter().any(|it| it == text) {
             found.push(format!("receiver {text:?} is only in the extensions file; define it here"));
         }
+        if place.section == "webhook_config" && place.key.name == "url" && text.contains("{{") {
+            found.extend(self.lacks("a template in this URL", Some(31)));
+        }
+        if place.type_name == "matcher" && parse::matchers(Mode::Classic, text).is_err() {
+            found.extend(self.lacks("the UTF-8 syntax of this matcher", Some(27)));
+        }
         if place.key.name == "weekdays" && wraps_around(text) {
             found.extend(self.lacks("a range that continues after Saturday", Some(35)));
         }
@@ -157,8 +141,7 @@ impl Target {
     fn template(&self, text: &str) -> Vec<(usize, String)> {
         let check = |symbol: Symbol| match symbol {
             Symbol::Function(name) => {
-                let known = FUNCTIONS.iter().find(|it| it.1.split(' ').any(|it| *it == *name));
-                self.lacks(&format!("the template function {name}"), known.map(|it| it.0))
+                self.lacks(&format!("the template function {name}"), versions::of_function(&name))
             }
             Symbol::Field(name) => {
                 let since = match &*name {
@@ -167,15 +150,17 @@ impl Target {
                     | "LeadingNames" | "NewAlerts" | "ReplyCode" | "Subject" | "Summary"
                     | "OnCall" | "OnCallNext" | "OnCallSchedule" | "UnacknowledgedFor"
                     | "UnchangedAlerts" | "EscalatedBy" | "EscalationComment" => None,
+                    "NotificationReason" => Some(32),
                     "RouteLabels" | "Join" => Some(34),
                     _ => return None,
                 };
                 self.lacks(&format!("the template field .{name}"), since)
             }
             Symbol::Template(name) => {
-                let is_own = name.trim_start_matches('_').starts_with("campana")
-                    && self.defined.names().all(|it| *it != *name);
-                self.lacks(&format!("the template {name:?}"), None).filter(|_| is_own)
+                let is_own = name.trim_start_matches('_').starts_with("campana");
+                let since = (!is_own).then(|| versions::of_template(&name));
+                let is_default = self.defined.names().all(|it| *it != *name);
+                self.lacks(&format!("the template {name:?}"), since).filter(|_| is_default)
             }
             _ => None,
         };
@@ -184,20 +169,15 @@ impl Target {
 }
 
 fn receiver_names(root: &Node) -> Vec<String> {
-    let lists = root.entries().iter().filter(|(key, _)| key.text() == Some("receivers"));
-    let receivers = lists.flat_map(|(_, list)| match &list.value {
-        Value::List(items) => &items[..],
-        _ => &[],
-    });
-    let names = receivers.flat_map(Node::entries).filter(|(key, _)| key.text() == Some("name"));
-    names.filter_map(|(_, name)| name.text()).map(String::from).collect()
+    let names = root.items_of("receivers").iter().filter_map(|it| it.get("name")?.text());
+    names.map(String::from).collect()
 }
 
 /// Returns whether a Slack integration has the settings on which older versions crash.
 fn updates_without_url(slack: &Node) -> bool {
-    let value = |name| slack.entries().iter().rfind(|it| it.0.text() == Some(name)).map(|it| &it.1);
     let is_true = |it: &Node| Cursor::root(it, &Log::default()).boolean() == Some(true);
-    value("update_message").is_some_and(is_true) && value("api_url").is_none_or(Node::is_null)
+    slack.get("update_message").is_some_and(is_true)
+        && slack.get("api_url").is_none_or(Node::is_null)
 }
 
 fn wraps_around(weekdays: &str) -> bool {

@@ -150,6 +150,12 @@ fn typing_mistakes_in_the_main_file_are_found() {
             "!m:5:",
             "always active",
         ),
+        (
+            "\ntime_intervals: [{name: n, time_intervals: [{weekdays: [<'monday:friday'|saturday>]}, \
+             {times: [{start_time: '09:00', end_time: '17:00'}]}]}]",
+            "m:5:",
+            "separate periods",
+        ),
         ("\ninhibit_rules: [{source_matchers: ['a=b<|,> c=d'], equal: [c]}]", "!m:5:", "comma"),
         ("\ninhibit_rules: [{source_match: {a: <\"'b'\"|b>}, equal: [c]}]", "!m:5:", "quotes"),
         ("\n---\n<|# >templates: []", "!m:6:1", "second YAML document"),
@@ -241,4 +247,18 @@ receivers:
     }
     assert_eq!(found.losses, ["x:1: receivers: stops working after a rollback"]);
     assert_eq!(Rollback::of(&config, "m", &text, &files, 34).obstacles.len(), expected.len() - 1);
+}
+
+#[test]
+fn a_rollback_to_an_older_version_finds_what_it_lacks() {
+    let text = br#"
+route: {receiver: a, routes: [{matchers: ['"a.b"=c']}]}
+receivers:
+- name: a
+  webhook_configs: [{url_file: /u, timeout: 1s}, {url: 'http://a/{{ .Status }}'}]
+  slack_configs: [{api_url: 'http://a/', color: '{{ template "slack.default.color" . | toJson }}'}]
+"#;
+    let config = load_routing(text, &Settings::default()).expect("valid");
+    let counts = (25..=32).map(|it| Rollback::of(&config, "m", text, &[], it).obstacles.len());
+    assert_eq!(Vec::from_iter(counts), [6, 5, 4, 3, 3, 2, 1, 0]);
 }

@@ -918,7 +918,10 @@ pub(crate) const PROGRAM: Command = Command {
                 ),
                 Flag::new(
                     "rollback-version",
-                    Choice(&["0.33", "0.34", "0.35"]),
+                    Choice(&[
+                        "0.25", "0.26", "0.27", "0.28", "0.29", "0.30", "0.31", "0.32", "0.33",
+                        "0.34", "0.35",
+                    ]),
                     "0.33",
                     "Alertmanager version for --alertmanager.",
                 ),

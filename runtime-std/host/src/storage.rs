@@ -4,7 +4,7 @@
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io,
-    os::unix::fs::FileExt as _,
+    os::unix::fs::{FileExt as _, MetadataExt as _, lchown},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -66,13 +66,28 @@ pub fn export(log: &Log, settings: &Settings) -> Result<bool, Event> {
     let Some(to) = settings.storage_export() else { return Ok(false) };
     let Recovery { saved, events, .. } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
+    let is_new = !Path::new(to).exists();
     fs::create_dir_all(to).map_err(|e| failed(format!("create {to}: {e}")))?;
+    // After an export with sudo, Alertmanager could not write its state to root's directory.
+    let model = if is_new { settings.storage_path() } else { to };
+    let owner = fs::metadata(model).ok().filter(|_| rustix::process::geteuid().is_root());
+    let hand_over = |path: &Path| {
+        let result = owner.as_ref().map(|it| lchown(path, Some(it.uid()), Some(it.gid())));
+        result.transpose().map_err(|e| failed(format!("chown {}: {e}", path.display())))
+    };
+    if is_new {
+        hand_over(Path::new(to))?;
+    }
+    let save = |name: &str, bytes: &[u8]| {
+        files::save(to, name, bytes).map_err(failed)?;
+        hand_over(&Path::new(to).join(name))
+    };
     for (part, name, entries, bytes) in persist::export(&saved, *settings.data_retention()) {
         // Alertmanager may have run on an earlier export, and have newer state than campana.
         if let Some(old) = fs::read(Path::new(to).join(name)).ok().filter(|it| *it != bytes) {
-            files::save(to, &format!("{name}.replaced"), &old).map_err(failed)?;
+            save(&format!("{name}.replaced"), &old)?;
         }
-        files::save(to, name, &bytes).map_err(failed)?;
+        save(name, &bytes)?;
         log.write(&Event::Exported { part, file: format!("{to}/{name}"), entries });
     }
     Ok(true)

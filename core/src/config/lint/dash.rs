@@ -17,7 +17,8 @@ pub(super) fn find(schema: &Schema, place: &Place<'_>, items: &[Node]) -> Vec<Fi
     let check = |(i, item): (usize, &Node)| {
         // The halves of a split element have no key in common.
         let is_half = |other: &&Node| {
-            keys(other).next().is_some() && keys(item).all(|it| keys(other).all(|key| key != it))
+            keys(other).next().is_some()
+                && keys(item).all(|it| it == "location" || keys(other).all(|key| key != it))
         };
         let (previous, next) =
             (items[..i].last().filter(is_half), items.get(i + 1).filter(is_half));
@@ -26,6 +27,10 @@ pub(super) fn find(schema: &Schema, place: &Place<'_>, items: &[Node]) -> Vec<Fi
             "time_period" if item.is_null() || keys(item).eq(["location"]) => {
                 (Severity::Strict, "this period has no times or days, so it is always active")
             }
+            "time_period" if is_split_office_hours(previous?, item) => (
+                Severity::Advice,
+                "these are separate periods: all of those days, and those hours on every day",
+            ),
             "route" if is_split_route(previous?, item) => (
                 Severity::Advice,
                 "this route matches every alert, and the one before it has only matchers",
@@ -71,6 +76,26 @@ fn is_split_route(first: &Node, second: &Node) -> bool {
     keys(first).all(is_matcher)
         && !keys(second).any(is_matcher)
         && keys(second).any(|it| it == "receiver")
+}
+
+/// Returns whether one period has working days, and the other hours of the working day. With a
+/// weekend or a night instead, separate periods are usual.
+fn is_split_office_hours(first: &Node, second: &Node) -> bool {
+    let has_working_days = |period: &Node| {
+        let ranges = period.items_of("weekdays").iter().filter_map(Node::text);
+        let names = ranges.flat_map(|it| it.split(':')).map(str::to_lowercase);
+        names.filter(|it| !matches!(it.trim(), "saturday" | "sunday")).count() > 1
+    };
+    let has_working_hours = |period: &Node| {
+        let is_by_day = |range: &Node| {
+            let time = |key| range.get(key).and_then(Node::text).unwrap_or_default();
+            time("start_time") > "00:00" && time("end_time") < "23:59"
+        };
+        let ranges = period.items_of("times");
+        !ranges.is_empty() && ranges.iter().all(is_by_day)
+    };
+    has_working_days(first) && has_working_hours(second)
+        || has_working_days(second) && has_working_hours(first)
 }
 
 fn has_destination(schema: &Schema, section: &str, integration: &Node) -> bool {

@@ -18,6 +18,11 @@ The command-line flags of `campana` and `campana-std`. `campanactl --help` lists
   `alertmanager`, the default is `alertmanager.yml`.
 ";
 
+const OLDER_VERSIONS: &str = "\
+Alertmanager before 0.35 also lacks some of the other flags, such as `--web.cors.origin` before 0.34.2 and
+`--cluster.peer-name` before 0.30. With `--version` after its flags, Alertmanager checks them and exits.
+";
+
 /// The flags of Alertmanager 0.35, and of Debian's build of it. Any other flag is campana's own.
 const ALERTMANAGER_FLAGS: &str = "\
     alerts.gc-interval alerts.per-alertname-limit api.connect.max-request-body-bytes \
@@ -44,8 +49,11 @@ fn the_flags_page_is_current() {
     };
     let features: String =
         FEATURES.iter().map(|(name, help)| row(&[&format!("`{name}`"), help])).collect();
+    let own = server_flags().iter().filter(|flag| is_own(flag));
+    let own: String = own.map(|flag| format!("- `--{}`\n", flag.name)).collect();
     let page = format!(
-        "{INTRODUCTION}\n## Flags\n\n{head}{}\n## Features\n\n\
+        "{INTRODUCTION}\n## Flags\n\n{head}{}\n## Flags to remove for a rollback\n\n\
+         Alertmanager exits on these flags:\n\n{own}\n{OLDER_VERSIONS}\n## Features\n\n\
          The values of `--enable-feature`.\n\n| Feature | Effect |\n|---|---|\n{features}\n\
          ## Ignored flags\n\n\
          These are accepted so that existing command lines work. `--help` does not list them.\n\n\
@@ -63,6 +71,10 @@ fn every_flag_of_alertmanager_is_accepted() {
     }
 }
 
+fn is_own(flag: &Flag) -> bool {
+    !ALERTMANAGER_FLAGS.split(' ').any(|name| name == flag.name)
+}
+
 fn flag_row(flag: &Flag) -> String {
     let kind = match flag.kind {
         Kind::Text if !flag.placeholder.is_empty() => flag.placeholder.to_lowercase(),
@@ -76,9 +88,8 @@ fn flag_row(flag: &Flag) -> String {
     };
     let default =
         if flag.default.is_empty() { String::new() } else { format!("`{}`", flag.default) };
-    let is_own = !ALERTMANAGER_FLAGS.split(' ').any(|name| name == flag.name);
     // Help is plain text.
     let help = flag.help.replace('\\', "\\\\").replace('*', "\\*").replace('<', "&lt;");
-    let help = if is_own { format!("{help} **campana only.**") } else { help };
+    let help = if is_own(flag) { format!("{help} **campana only.**") } else { help };
     row(&[&format!("`--{}`", flag.name), &kind, &default, &help])
 }
