@@ -16,6 +16,7 @@ mod excerpt;
 mod expand;
 mod extensions;
 pub mod glob;
+pub(crate) mod hold;
 mod invisible;
 pub(crate) mod lint;
 mod load;
@@ -62,7 +63,8 @@ pub use self::{
 };
 #[doc(hidden)]
 pub use self::{
-    documents::split_documents, invisible::explain as explain_invisible, rollback::Rollback,
+    documents::split_documents, hold::has_settings, invisible::explain as explain_invisible,
+    rollback::Rollback,
 };
 pub(crate) use self::{expand::Expansion, load::load_with, raw::limit::Limit};
 pub use crate::schema::Warning;
@@ -128,6 +130,8 @@ pub struct Config {
     receiver_indexes: Map<Arc<str>, usize>,
     /// The `limit` of the receivers that have one.
     pub(crate) limits: BTreeMap<String, Limit>,
+    /// Whether each template file has any template.
+    template_files: BTreeMap<String, bool>,
     /// The integrations that a simulation has replaced, by receiver.
     pub(crate) replaced: BTreeMap<Arc<str>, Vec<Arc<Integration>>>,
 }
@@ -262,6 +266,12 @@ impl Config {
         let follower =
             self.limit(&key.receiver).and_then(|_| self.integration(key)?.kind.follower());
         follower.is_some_and(|it| !it.called_numbers().is_empty())
+    }
+
+    /// Returns whether a receiver has on-call settings but no alerts, as after it was renamed in
+    /// only one file.
+    pub(crate) fn is_detached(&self, receiver: &Receiver) -> bool {
+        !receiver.used && self.extensions.escalates(&receiver.name)
     }
 
     /// Returns a receiver's integrations as the files have them. Those of a simulation do not show

@@ -57,11 +57,11 @@ use self::{
     notifier::Notifier,
     observation::{Observation, ObserverContext},
     observers::Observers,
-    on_call::{BeatSource, OnCall},
+    on_call::OnCall,
     parts::Parts,
     phase::{Phase, Scope, TimerStage},
     recorder::EVENT_DRAIN,
-    reloader::Reloader,
+    reloader::{Reloader, Trigger},
     replication::{LEAVE_WAIT, Replication},
     scheduler::{Scheduler, ShutdownStep, Task, task::TASK_BATCH_SIZE},
     state::State,
@@ -72,11 +72,16 @@ use crate::{
     access::{Actor, Rules},
     alert,
     cluster::Cluster,
+    config::hold,
     event::{self, Event},
     history::detail::Detail,
     id::{AppendId, CallId, GroupId, ReadId, Requester, SaveId, WorkId, WorkOwner},
     nflog::{self, Log},
-    on_call::{OnCallStore, record},
+    on_call::{
+        OnCallStore,
+        job_result::{Claim, JobReport},
+        record,
+    },
     persist::{Image, Round, Volume},
     time::{Deadline, Now, Reason, Timestamp, earliest_of},
     view::{self, ClusterView, View},
@@ -443,7 +448,11 @@ impl Engine {
         let delivers = input.is_for_deliveries() || matches!(input, Input::Shutdown);
         match input {
             Input::Appended(id, result) => self.on_appended(now, id, result),
-            Input::Audit(_) | Input::FilesChanged | Input::Hangup | Input::Served(_)
+            Input::Audit(_)
+            | Input::FilesChanged
+            | Input::FileUnsettled(_)
+            | Input::Hangup
+            | Input::Served(_)
                 if self.phase() == Phase::Stopping => {}
             Input::Audit(record) => self.report(now, &Observation::Audited(&record)),
             Input::Request(id, actor, request) => self.on_request(now, id, actor.as_ref(), request),
@@ -451,10 +460,13 @@ impl Engine {
                 self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
             }
             Input::FilesChanged => {
-                self.reloader.reload(None, "auto-reload", &self.settings, &mut self.effects);
+                self.reloader.reload(Trigger::ChangedFiles, &self.settings, &mut self.effects);
+            }
+            Input::FileUnsettled(file) => {
+                self.report(now, &Observation::ReloadHeld(&hold::unsettled(&file)));
             }
             Input::Hangup => {
-                self.reloader.reload(None, "signal", &self.settings, &mut self.effects)
+                self.reloader.reload(Trigger::Signal, &self.settings, &mut self.effects)
             }
             Input::Globbed(id, files) => {
                 let loading = self.reloader.on_templates(id, files, &mut self.effects);
@@ -580,15 +592,15 @@ impl Engine {
         Ok(match request {
             Request::Acknowledge(draft) => self.acknowledge(now, &draft)?,
             Request::Beat { name, labels } => {
-                self.beat(now, &name, &labels, BeatSource::Request)?
+                self.report_job(now, &JobReport::of_labels(name, &labels))?
             }
             Request::JobFailed(name, labels) => {
-                self.beat(now, &name, &labels, BeatSource::Failure)?
+                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::Failure))?
             }
             Request::JobStarted(name, labels) => {
-                self.select_heartbeats(&name, &labels)?;
-                Handled::Done(Response::BeatAccepted)
+                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::NoResult))?
             }
+            Request::ReportJob(report) => self.report_job(now, &report)?,
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,
             Request::EndOverride(id) => self.end_override(now, &id)?,
             Request::Escalate(draft) => self.escalate(now, &draft)?,

@@ -177,6 +177,8 @@ pub struct Metrics {
     broken_templates: u64,
     skipped_entries: u64,
     reload_ok: bool,
+    /// Why an automatic reload is held back.
+    reload_hold: Option<Arc<str>>,
     reload_ok_at: Option<Timestamp>,
     groups: u64,
     processing: Summary,
@@ -225,6 +227,7 @@ impl Metrics {
             broken_templates: 0,
             skipped_entries: 0,
             reload_ok: false,
+            reload_hold: None,
             reload_ok_at: None,
             groups: 0,
             processing: Summary::default(),
@@ -324,7 +327,7 @@ impl Metrics {
         inhibition_rules: u64,
     ) {
         self.config_hash = hash;
-        self.reload_ok = true;
+        (self.reload_ok, self.reload_hold) = (true, None);
         self.reload_ok_at = Some(at);
         self.receivers = receivers;
         self.integrations = integrations;
@@ -353,7 +356,16 @@ impl Metrics {
 
     /// Records a configuration that was refused.
     pub fn record_reload_failed(&mut self) {
-        self.reload_ok = false;
+        (self.reload_ok, self.reload_hold) = (false, None);
+    }
+
+    /// Records that an automatic reload is held back, which counts as a failure.
+    pub(crate) fn record_reload_held(&mut self, reason: &str) {
+        (self.reload_ok, self.reload_hold) = (false, Some(reason.into()));
+    }
+
+    pub(crate) fn reload_hold(&self) -> Option<&str> {
+        self.reload_hold.as_deref()
     }
 
     /// Sets the number of groups.

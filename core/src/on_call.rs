@@ -32,6 +32,7 @@ pub use self::{
     duty::Duty,
     escalation::DueStep,
     heartbeat::{BeatError, Heartbeat, HeartbeatStatus, Heartbeats},
+    job_result::JobReport,
     maintenance::{MaintenanceWindow, MaintenanceWindows, Occurrence},
     manual::{Escalated, EscalatedStep, EscalationDraft, EscalationError, ManualEscalation},
     overrides::{Override, OverrideDraft, OverrideError, Overrides},

@@ -11,7 +11,7 @@ use crate::{
     label::Labels,
     on_call::{
         AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
-        EscalationError, OverrideDraft,
+        EscalationError, JobReport, OverrideDraft,
     },
     silence,
     view::compared::WhatIfJob,
@@ -55,6 +55,8 @@ pub enum Request {
         /// Whether to only report the changes without applying them.
         dry_run: bool,
     },
+    /// An HTTP request to a heartbeat, which may be a beat, a failure or neither.
+    ReportJob(Box<JobReport>),
     /// Sends test notifications to a receiver.
     TestReceiver(Box<ReceiverTest>),
     /// Starts, reports or cancels a replay of history with another configuration.

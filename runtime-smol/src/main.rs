@@ -110,7 +110,7 @@ fn serve(started: Started) -> Result<(), Event> {
     drop(alive);
     started
         .watcher
-        .spawn(log, |input| mailbox.push(input))
+        .spawn(|input| mailbox.push(input))
         .map_err(|e| startup_failed("threads", &e))?;
     let is_responsive = || async_io::block_on(mailbox.view()).is_some();
     service_manager::start_watchdog(log, is_responsive)

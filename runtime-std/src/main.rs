@@ -103,7 +103,7 @@ fn serve(started: Started) -> Result<(), Event> {
     let (watched, reloaded) = (mailbox.clone(), mailbox.clone());
     started
         .watcher
-        .spawn(log, move |input| reloaded.push(input))
+        .spawn(move |input| reloaded.push(input))
         .map_err(|e| startup_failed("threads", &e))?;
     signal::pass(signals, mailbox, log, on_signal).map_err(|e| startup_failed("threads", &e))?;
     start::serve_at(listeners, server.web(), &settings, &external_url, log, |listener, _| {

@@ -7,7 +7,7 @@ use super::{
     head::parse_query,
     json::{ParseError, Parser, lossy},
 };
-use crate::on_call::job_result::is_failure;
+use crate::on_call::job_result::{Claim, JobReport};
 
 /// How many bytes are kept of each end of a long body.
 const END_BYTES: usize = OTHER_BODY_MAX / 2;
@@ -52,22 +52,52 @@ impl BodyEnds {
     }
 }
 
-/// Returns whether a body is a JSON object or a form that reports a failure.
-pub(super) fn reports_failure(body: &[u8]) -> bool {
+/// Returns the fields of a body that is a JSON object or a form.
+pub(super) fn fields(body: &[u8]) -> Fields {
     let body = lossy(body);
     let body = body.trim();
-    let fields = match body.split_once('=') {
-        _ if body.starts_with('{') => members(body),
+    let form = match body.split_once('=') {
+        _ if body.starts_with('{') => return members(body),
         _ if body.starts_with("--") => parts(body),
         Some((name, _)) if !name.contains(char::is_whitespace) => parse_query(body),
         _ => Vec::new(),
     };
-    fields.iter().any(|(name, value)| is_failure(name, value) || is_kuma_down(name, value))
+    match &form[..] {
+        // The form of Uptime Kuma's webhook only wraps its JSON.
+        [(name, json)] if name == "data" => members(json),
+        _ => form,
+    }
 }
 
-/// Returns whether a field is that of Uptime Kuma's webhook, in which status 0 means down.
-pub(super) fn is_kuma_down(name: &str, value: &str) -> bool {
-    name == "heartbeat" && members(value).iter().any(|it| it.0 == "status" && it.1 == "0")
+/// Adds the fields of a query or a body to a report, with the meaning that they have in the
+/// webhooks of Uptime Kuma, Grafana and Alertmanager.
+pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
+    let has = |name: &str| fields.iter().any(|it| it.0 == name);
+    let (is_kuma, has_alerts) = (has("monitor"), has("receiver") || has("alerts"));
+    for (name, value) in fields {
+        let claim = match (&**name, &**value) {
+            ("heartbeat", "null") if is_kuma => Some(Claim::NoResult),
+            ("heartbeat", json) => {
+                members(json).iter().find(|it| it.0 == "status").and_then(|it| match &*it.1 {
+                    "0" => Some(Claim::Failure),
+                    "1" => Some(Claim::Success),
+                    // Pending, or in maintenance.
+                    "2" | "3" => Some(Claim::NoResult),
+                    _ => None,
+                })
+            }
+            // With GET, a test or a warning has nothing but its text.
+            ("msg", text) if text.ends_with(" Testing") || text.contains(" will expire in ") => {
+                Some(Claim::Notice)
+            }
+            ("status", "resolved") if has_alerts => Some(Claim::Resolved),
+            _ => None,
+        };
+        match claim {
+            Some(claim) => report.add_claim(name, "", claim),
+            None => report.add(name, value),
+        }
+    }
 }
 
 /// Returns the members of a JSON object up to any error, each value as written but without quotes.
@@ -92,58 +122,4 @@ fn parts(text: &str) -> Fields {
         Some((name.trim_matches('"').into(), value.into()))
     };
     rest.split(boundary).filter_map(field).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use alloc::format;
-
-    use super::*;
-
-    fn multipart(log: &str, status: &str) -> String {
-        let part = |name, value| {
-            format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n")
-        };
-        part("\"log\"; filename=\"status\"", log) + &part("\"status\"", status) + "--b--\r\n"
-    }
-
-    #[test]
-    fn a_failure_is_found_in_a_report_but_not_in_output() {
-        for (body, has_failed) in [
-            (r#"{"heartbeat": {"monitorID": 1, "status": 0}, "msg": "down"}"#, true),
-            (r#"{"success": false}"#, true),
-            (r#"{"status": "FAILED"}"#, true),
-            (r#"{"exit_code": 1.0}"#, true),
-            (r#"{"status": "failed", "log": "unescaped "quotes""}"#, true),
-            ("status=down&msg=disk full", true),
-            (&multipart("ok", "down"), true),
-            (&multipart("down", "up"), false),
-            (r#"{"heartbeat": {"status": 1}, "state": "ohio", "status": 200.0}"#, false),
-            (r#"{"status": "firing", "alerts": [{"status": "error"}]}"#, false),
-            ("{\"status\": \"error\"}\n{\"status\": \"ok\"}", false),
-            ("GET /?a&status=down&b returned 200", false),
-            ("status=error msg=retrying\nstatus=ok", false),
-        ] {
-            assert_eq!(reports_failure(body.as_bytes()), has_failed, "{body}");
-        }
-    }
-
-    #[test]
-    fn a_failure_is_found_wherever_a_long_output_is_cut() {
-        let line = r#"é \"a\" \\\u00e9\n"#;
-        for shift in 0..line.len() {
-            let log = format!("{0}{1}{0}", "x".repeat(shift), line.repeat(10_000));
-            for body in [
-                format!(r#"{{"log": "{log}", "status": "down"}}"#),
-                format!(r#"{{"status": "down", "log": "{log}"}}"#),
-                format!("log={log}&status=down"),
-                multipart(&log, "down"),
-            ] {
-                let mut ends = BodyEnds::default();
-                body.as_bytes().chunks(1 + shift * 5000).for_each(|it| ends.push(it));
-                let kept = ends.finish();
-                assert!(kept.len() <= OTHER_BODY_MAX && reports_failure(&kept), "{shift}");
-            }
-        }
-    }
 }

@@ -1,16 +1,19 @@
 //! Heartbeats: the request of a beat, and their state as JSON and as metrics.
 
+#[cfg(test)]
+mod tests;
+
 use alloc::vec::Vec;
 
 use super::{
     Response,
-    beat_body::{is_kuma_down, reports_failure},
+    beat_body::{add_fields, fields},
     head::{Head, parse_query},
 };
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
-    on_call::{HeartbeatStatus, job_result::is_failure},
+    on_call::{HeartbeatStatus, job_result::JobReport},
     request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
     ui::write_set,
@@ -18,21 +21,21 @@ use crate::{
     wire::json::Json,
 };
 
-/// Returns the request for `NAME` or `NAME/STATUS`. Its query parameters are labels. Only the
-/// engine can tell an expected label from a result, such as `state=1`.
+/// Returns the request for `NAME` or `NAME/STATUS`.
 pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, Response> {
-    let mut query = parse_query(head.raw_query().unwrap_or_default());
-    // A label keeps the last value of a repeated name, which must not hide a failure.
-    query.sort_by_key(|(name, value)| is_failure(name, value));
-    let has_failed = reports_failure(body) || query.iter().any(|it| is_kuma_down(&it.0, &it.1));
-    let labels = Labels::from_pairs(query);
+    let unknown = "unknown status; use start, success, fail, an exit status or $SERVICE_RESULT";
+    let report = read_report(path, head.raw_query().unwrap_or_default(), body);
+    report.map(|it| Request::ReportJob(it.into())).ok_or_else(|| Response::message(404, unknown))
+}
+
+fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
     let (name, status) = path.split_once('/').unwrap_or((path, "0"));
-    match (status, status.parse::<i64>()) {
-        (_, Ok(0)) if !has_failed => Ok(Request::Beat { name: name.into(), labels }),
-        ("fail", _) | (_, Ok(_)) => Ok(Request::JobFailed(name.into(), labels)),
-        ("start", _) => Ok(Request::JobStarted(name.into(), labels)),
-        _ => Err(Response::message(404, "unknown status; use start, fail or an exit status")),
-    }
+    let query = parse_query(query);
+    let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
+    let mut report = JobReport::new(name.into(), labels).with_status(status)?;
+    add_fields(&mut report, &query);
+    add_fields(&mut report, &fields(body));
+    Some(report)
 }
 
 pub(super) fn list(view: &View) -> Response {

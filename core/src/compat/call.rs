@@ -146,6 +146,9 @@ impl Call {
         Some(match request {
             New::Acknowledge(it) => Request::Acknowledge(it).into(),
             New::Beat { name, labels } => Request::Beat { name, labels }.into(),
+            New::ReportJob(it) if it.is_plain_beat() => {
+                Request::Beat { name: it.name, labels: it.labels }.into()
+            }
             New::ExpireAcknowledgement(it) => Request::ExpireAcknowledgement(it).into(),
             New::ExpireSilence(it) => Self::ExpireSilence(it),
             New::PostAlerts(it) => Self::PostAlerts(it),

@@ -35,6 +35,7 @@ impl Config {
             original: Arc::default(),
             inhibit_rules: Vec::new(),
             replaced: BTreeMap::new(),
+            template_files: BTreeMap::new(),
             limits: BTreeMap::new(),
             template_globs: Vec::new(),
             tracing: None,

@@ -27,7 +27,7 @@ pub(super) use self::{
     receivers::graft,
     text::{Texts, mark, split, unmark},
 };
-use super::{documents::second_document, invisible, raw, source::file_problem};
+use super::{documents::second_document, hold, invisible, raw, source::file_problem};
 use crate::{
     access::Rules,
     label::Mode,
@@ -63,6 +63,8 @@ pub struct Extensions {
     pub(super) access: Option<Arc<Rules>>,
     /// Whether the configuration before the last reload had access rules, and this one has none.
     pub(crate) has_lost_access_rules: bool,
+    /// Whether the file has any setting.
+    pub(super) has_settings: bool,
     /// The optional entries that are skipped, because their receivers do not exist.
     pub(crate) skipped: Vec<String>,
     /// The escalations and `on_call` keys, by receiver.
@@ -178,6 +180,7 @@ pub(super) fn read(
         problems
     })?;
     file.settings.file = Some(name.into());
+    file.settings.has_settings = file.document.as_ref().is_some_and(hold::has_values);
     file.settings.access.iter_mut().for_each(|it| Arc::make_mut(it).file = name.into());
     file.settings.receiver_starts = file.document.iter().flat_map(receivers::starts).collect();
     file.warnings.iter_mut().chain(&mut file.missed).for_each(|it| mark(&mut it.0.line));

@@ -80,7 +80,10 @@ pub(super) fn resolved(config: &Config) -> Vec<Finding> {
         linter.rule(rule, &format!("inhibit_rules[{i}]"));
     }
     for (i, receiver) in config.receivers.iter().enumerate().filter(|(_, r)| !r.used) {
-        let text = format!("receiver {:?} is not used by any route", receiver.name);
+        let mut text = format!("receiver {:?} is not used by any route", receiver.name);
+        if config.is_detached(receiver) {
+            text += ", so its on-call settings page nobody; use the same name in both files";
+        }
         linter.warn_undelivered(&format!("receivers[{i}]"), text);
     }
     linter.services(config);

@@ -110,6 +110,7 @@ pub(super) fn resolve(
         tree,
         extensions,
         replaced: BTreeMap::new(),
+        template_files: BTreeMap::new(),
         limits: options
             .iter()
             .filter_map(|(name, it)| Some((name.clone(), it.limit.as_ref()?.0)))

@@ -9,6 +9,7 @@ use alloc::{
 
 use super::{
     Config, ConfigError, Warning, glob,
+    hold::has_templates,
     location::{find, find_texts},
     source::file_problem,
 };
@@ -78,6 +79,7 @@ impl Config {
                 let text = "the file is not valid UTF-8; invalid bytes are replaced with U+FFFD";
                 self.warnings.push(Warning(file_problem(format!("{}: {text}", file.path))));
             }
+            self.template_files.insert(file.path.clone(), has_templates(&text));
             set.parse(name, &text).map_err(|error| {
                 let line = error.line(name).unwrap_or(1);
                 let problem = Problem { line, ..file_problem(error.to_string()) };

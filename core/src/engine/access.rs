@@ -137,6 +137,7 @@ impl Auditor {
             | Request::Beat { .. }
             | Request::JobFailed(..)
             | Request::JobStarted(..)
+            | Request::ReportJob(_)
             | Request::Reload { dry_run: true }
             | Request::WhatIf(_) => {}
         }

@@ -44,6 +44,7 @@ use crate::{
     metrics::Suppressed,
     nflog::{self, Notified},
     notify::Integration,
+    on_call::job_result::{JobReport, Outcome},
     on_call::{
         AcknowledgementDraft, AcknowledgementError, BeatError, Escalated, EscalationDraft,
         OverrideDraft,
@@ -873,29 +874,23 @@ impl Engine {
 
 // Heartbeats.
 impl Engine {
-    pub(super) fn select_heartbeats(
-        &self,
-        name: &str,
-        labels: &Labels,
-    ) -> Result<Vec<usize>, RequestError> {
-        let selected = self.state.config().extensions().heartbeats.select(name, labels);
-        selected.map_err(|error| match error {
-            BeatError::Unknown => RequestError::UnknownHeartbeat,
-            error => RequestError::Invalid(error.to_string()),
-        })
-    }
-
-    pub(super) fn beat(
+    pub(super) fn report_job(
         &mut self,
         now: Now,
-        name: &str,
-        labels: &Labels,
-        source: BeatSource,
+        report: &JobReport,
     ) -> Result<Handled, RequestError> {
-        let beats = self.select_heartbeats(name, labels)?;
         let heartbeats = &self.state.config().extensions().heartbeats;
-        let has_failed = heartbeats.reports_failure(&beats, labels);
-        let source = if has_failed { BeatSource::Failure } else { source };
+        let beats =
+            heartbeats.select(&report.name, &report.labels).map_err(|error| match error {
+                BeatError::Unknown => RequestError::UnknownHeartbeat,
+                error => RequestError::Invalid(error.to_string()),
+            })?;
+        let selected = Vec::from_iter(beats.iter().map(|at| &*heartbeats.as_slice()[*at]));
+        let source = match report.outcome(&selected) {
+            Outcome::Beat => BeatSource::Request,
+            Outcome::Failure => BeatSource::Failure,
+            Outcome::Nothing => return Ok(Handled::Done(Response::BeatAccepted)),
+        };
         let (state, records) = (self.state.lend(now), &mut self.records);
         let posts = self.on_call.on_beats(&state, records, &beats, source);
         self.publish_heartbeats(now, &posts);

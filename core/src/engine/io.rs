@@ -53,6 +53,8 @@ pub enum Input {
     },
     /// The configuration files have changed (`--config.auto-reload`). The result is only logged.
     FilesChanged,
+    /// This configuration file keeps changing, so `--config.auto-reload` cannot load it.
+    FileUnsettled(String),
     /// The operator requests a reload (SIGHUP). The result is only logged.
     Hangup,
     /// The files of an [`Output::Glob`], or the error from reading them or from setting up TLS.

@@ -204,7 +204,19 @@ impl Engine {
             Loading::Failed(error) => return self.end_reload(Err(error)),
             Loading::Loaded(config) => config,
         };
-        if self.state.config().access_rules().is_some() {
+        if self.reloader.is_automatic() {
+            if let Some(reason) = config.needs_confirmation(self.state.config()) {
+                self.report(now, &Observation::ReloadHeld(&reason));
+                let active = self.state.config();
+                return self.reloader.finish(
+                    Err(reason),
+                    active,
+                    &self.settings,
+                    &mut self.effects,
+                );
+            }
+            Arc::make_mut(&mut config).keep_access_warning(self.state.config());
+        } else if self.state.config().access_rules().is_some() {
             Arc::make_mut(&mut config).check_rules_remain(self.state.config());
         }
         self.mark_refired(now);

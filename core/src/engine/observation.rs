@@ -122,6 +122,8 @@ pub(super) enum Observation<'a> {
     Configured(&'a Config),
     /// A configuration was rejected.
     ReloadFailed(&'a str),
+    /// An automatic reload is held back. The text has the file and the remedy.
+    ReloadHeld(&'a str),
     /// A journal append was issued.
     Appended(&'a Append),
     /// The journal cannot be written.

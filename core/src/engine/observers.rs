@@ -423,6 +423,7 @@ impl Observers {
                 }));
             }
             Observation::ReloadFailed(_) => metrics.record_reload_failed(),
+            Observation::ReloadHeld(reason) => metrics.record_reload_held(reason),
             Observation::Appended(append) => {
                 metrics.journal.record_append(append.bytes.len() as u64, append.sync);
             }
@@ -677,7 +678,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
             let table = cx.silences.table();
             silence_changed(table.get(&id.0)?, *change)
         }
-        Observation::ReloadFailed(err) => {
+        Observation::ReloadFailed(err) | Observation::ReloadHeld(err) => {
             let file = cx.settings.config_file.clone().unwrap_or_default();
             Event::ConfigurationFailed { file, err: (*err).into() }
         }

@@ -39,10 +39,14 @@ pub(super) struct Reloader {
     phase: Phase,
     /// Whether the reload in progress is a dry run.
     is_dry_run: bool,
+    /// Whether only `--config.auto-reload` has asked for the reload in progress.
+    is_automatic: bool,
     callers: Vec<CallId>,
     /// Requests that arrived during a reload. One more reload serves them all, since the file may
     /// have changed after it was read.
     next_reload: Option<Vec<CallId>>,
+    /// Whether a client or a signal has asked for that reload.
+    is_next_manual: bool,
     /// The same for dry runs, which have a lower priority.
     next_dry_run: Vec<CallId>,
     /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
@@ -70,6 +74,14 @@ enum Phase {
     Regrouping(Box<Regrouping>),
 }
 
+/// The cause of a reload.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trigger {
+    Client(CallId),
+    Signal,
+    ChangedFiles,
+}
+
 /// How an input has advanced a reload.
 pub(super) enum Loading {
     /// No reload waited for the input.
@@ -95,21 +107,25 @@ impl Reloader {
             self.next_dry_run.push(caller);
             self.begin_reload(settings, fx);
         } else {
-            self.reload(Some(caller), "api", settings, fx);
+            self.reload(Trigger::Client(caller), settings, fx);
         }
     }
 
-    /// Queues a reload, and starts it unless another is in progress. The log says `by` what.
-    pub(super) fn reload(
-        &mut self,
-        caller: Option<CallId>,
-        by: &str,
-        settings: &Arc<Settings>,
-        fx: &mut Effects,
-    ) {
+    /// Queues a reload, and starts it unless another is in progress.
+    pub(super) fn reload(&mut self, trigger: Trigger, settings: &Arc<Settings>, fx: &mut Effects) {
+        let (by, caller) = match trigger {
+            Trigger::Client(caller) => ("api", Some(caller)),
+            Trigger::Signal => ("signal", None),
+            Trigger::ChangedFiles => ("auto-reload", None),
+        };
         fx.log(Event::ReloadRequested { by: by.into() });
         self.next_reload.get_or_insert_default().extend(caller);
+        self.is_next_manual |= trigger != Trigger::ChangedFiles;
         self.begin_reload(settings, fx);
+    }
+
+    pub(super) const fn is_automatic(&self) -> bool {
+        self.is_automatic
     }
 
     /// Returns the calls that wait for the reload in progress.
@@ -130,10 +146,11 @@ impl Reloader {
         if let Some(callers) = self.next_reload.take() {
             self.callers = callers;
             self.is_dry_run = false;
+            self.is_automatic = !core::mem::take(&mut self.is_next_manual);
             return true;
         }
         self.callers = core::mem::take(&mut self.next_dry_run);
-        self.is_dry_run = true;
+        (self.is_dry_run, self.is_automatic) = (true, false);
         !self.callers.is_empty()
     }
 

@@ -10,10 +10,7 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::{
-    job_result::is_failure,
-    record::{Content, Id, ON_CALL_RETENTION, Record},
-};
+use super::record::{Content, Id, ON_CALL_RETENTION, Record};
 use crate::{
     label::{Labels, Matchers, index::Lists},
     nflog::notified::next,
@@ -293,14 +290,6 @@ impl Heartbeats {
             return Err(BeatError::Unexpected(first.expect.to_string()));
         }
         Ok(found)
-    }
-
-    /// Returns whether the labels of a beat report a failure. Those that the `selected` heartbeats
-    /// expect are no result, whatever their names.
-    pub(crate) fn reports_failure(&self, selected: &[usize], labels: &Labels) -> bool {
-        let is_expected =
-            |name| selected.iter().any(|at| self.list[*at].expect.get(name).is_some());
-        labels.iter().any(|(name, value)| is_failure(name, value) && !is_expected(name))
     }
 }
 

@@ -1,20 +1,184 @@
-//! The names and values with which the clients of other monitors report a failed job.
+//! The one judge of what a request to a heartbeat reports in its path, query and body.
 
-const NAMES: [&str; 8] =
-    ["status", "state", "success", "result", "exit_code", "exit_status", "status_code", "rc"];
+use alloc::{string::String, sync::Arc, vec::Vec};
 
-/// `firing` is not a failure: it is the status in the webhook of a watchdog.
-const FAILURES: [&str; 8] =
-    ["down", "fail", "failed", "failure", "error", "false", "critical", "triggered"];
+use super::Heartbeat;
+use crate::label::Labels;
 
-/// Returns whether a parameter or a field of a beat reports a failure.
-pub(crate) fn is_failure(name: &str, value: &str) -> bool {
-    let is_among =
-        |words: &[&str], it: &str| words.iter().any(|word| word.eq_ignore_ascii_case(it));
-    let has_failed = |number: f64| match name.eq_ignore_ascii_case("success") {
-        true => number == 0.0,
-        false => number.is_finite() && number != 0.0 && number != 200.0,
+/// The names whose numbers are exit statuses. systemd fails with 200 and above, so only 0 succeeds.
+const EXIT_NAMES: &str = "exit_code exit_status rc monitor_exit_code monitor_exit_status";
+
+/// The names of systemd's own verdict, which overrules the exit status.
+const SERVICE_NAMES: &str = "service_result monitor_service_result";
+
+/// The other names of a result. Their numbers may be HTTP statuses.
+const STATUS_NAMES: &str = "status state result status_code http_code success";
+
+const SUCCESSES: &str = "success succeeded ok up true resolved operational";
+
+/// The second line has the values of systemd's `$SERVICE_RESULT`.
+const FAILURES: &str = "down fail failed failure error false critical triggered partial_outage \
+    protocol timeout exit-code signal core-dump watchdog start-limit-hit resources oom-kill";
+
+/// The values of systemd's `$EXIT_CODE` and `$EXIT_STATUS` for a process that a signal has ended.
+const SIGNALS: &str = "killed dumped HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
+    ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
+
+/// A request to a heartbeat. Only the heartbeat's settings can say what it reports.
+#[derive(Clone, Debug)]
+pub struct JobReport {
+    pub(crate) name: Arc<str>,
+    /// The query, which selects among the label sets of `expect`.
+    pub(crate) labels: Labels,
+    path: Option<Claim>,
+    /// The fields of the query and the body that may be a result, with their names and values.
+    fields: Vec<(String, String, Claim)>,
+}
+
+/// What a request means for a heartbeat.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Beat,
+    Failure,
+    Nothing,
+}
+
+/// What one part of a request says. Of several parts, the later variant wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Claim {
+    /// A text that looks like a test or a warning of Uptime Kuma.
+    Notice,
+    /// A signal or an unset variable, which a service that is stopped on purpose has too.
+    Interrupted,
+    Success,
+    /// An exit status other than 0.
+    ExitStatus,
+    /// systemd calls the run a success, as `SuccessExitStatus=` can tell it to.
+    ServiceSuccess,
+    /// An alerting system's webhook: its alert has resolved.
+    Resolved,
+    /// An alerting system's webhook: its alert fires.
+    Firing,
+    Failure,
+    /// The job has only started or was skipped, or the request is a test.
+    NoResult,
+}
+
+impl JobReport {
+    /// Returns the report of a request without a status in its path.
+    pub(crate) fn new(name: Arc<str>, labels: Labels) -> Self {
+        Self { name, labels, path: None, fields: Vec::new() }
+    }
+
+    /// Returns the report of a request whose only fields are its labels.
+    pub(crate) fn of_labels(name: Arc<str>, labels: &Labels) -> Self {
+        let mut report = Self::new(name, labels.clone());
+        labels.iter().for_each(|(name, value)| report.add(name, value));
+        report
+    }
+
+    /// Adds the last segment of the path, unless it is not a known status. A number there is an
+    /// exit status.
+    pub(crate) fn with_status(self, status: &str) -> Option<Self> {
+        let claim = match (status, status.parse::<i64>()) {
+            ("start" | "log", _) => Claim::NoResult,
+            // `NAME/0` is `NAME`.
+            (_, Ok(0)) => return Some(self),
+            (_, Ok(_)) => Claim::Failure,
+            ("success", _) => Claim::ServiceSuccess,
+            _ if is_signal(status) => Claim::Failure,
+            _ => of_word(status)?,
+        };
+        Some(self.claiming(claim))
+    }
+
+    /// Sets the meaning of the path.
+    pub(crate) fn claiming(self, claim: Claim) -> Self {
+        Self { path: Some(claim), ..self }
+    }
+
+    /// Adds a field of the query or the body.
+    pub(crate) fn add(&mut self, name: &str, value: &str) {
+        if let Some(claim) = of_field(name, value.trim()) {
+            self.add_claim(name, value, claim);
+        }
+    }
+
+    /// Adds a field whose meaning follows from the sender's format.
+    pub(crate) fn add_claim(&mut self, name: &str, value: &str, claim: Claim) {
+        self.fields.push((name.into(), value.into(), claim));
+    }
+
+    /// Judges the request for the label sets that it selects. An expected label is no result,
+    /// whatever its name.
+    pub(crate) fn outcome(&self, selected: &[&Heartbeat]) -> Outcome {
+        self.judge(selected.iter().any(|it| it.has_timeout()), |name, value| {
+            selected.iter().any(|it| it.expect.get(name) == Some(value))
+        })
+    }
+
+    /// Returns whether the labels alone decide, so that [`of_labels`](Self::of_labels) can.
+    pub(crate) fn is_plain_beat(&self) -> bool {
+        self.judge(true, |name, value| self.labels.get(name) == Some(value)) == Outcome::Beat
+    }
+
+    fn judge(&self, has_timeout: bool, is_label: impl Fn(&str, &str) -> bool) -> Outcome {
+        let fields = self.fields.iter().filter(|(name, value, _)| !is_label(name, value));
+        match fields.map(|it| it.2).chain(self.path).max() {
+            None | Some(Claim::Success | Claim::ServiceSuccess) => Outcome::Beat,
+            Some(Claim::Interrupted | Claim::ExitStatus | Claim::Failure) => Outcome::Failure,
+            Some(Claim::Notice | Claim::NoResult) => Outcome::Nothing,
+            // With a timeout, the sender is a watchdog whose alert always fires.
+            Some(Claim::Firing) if has_timeout => Outcome::Beat,
+            Some(Claim::Resolved) if has_timeout => Outcome::Nothing,
+            Some(Claim::Firing) => Outcome::Failure,
+            Some(Claim::Resolved) => Outcome::Beat,
+        }
+    }
+}
+
+fn of_field(name: &str, value: &str) -> Option<Claim> {
+    let (is_exit, is_service) = (is_among(EXIT_NAMES, name), is_among(SERVICE_NAMES, name));
+    if !is_exit && !is_service && !is_among(STATUS_NAMES, name) {
+        return None;
+    }
+    let Some(number) = value.parse::<f64>().ok().filter(|it| it.is_finite()) else {
+        return match of_word(value) {
+            Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
+            None if is_signal(value) => Some(Claim::Interrupted),
+            None if value.is_empty() && (is_exit || is_service) => Some(Claim::Interrupted),
+            claim => claim,
+        };
     };
-    let value = value.trim();
-    is_among(&NAMES, name) && (is_among(&FAILURES, value) || value.parse().is_ok_and(has_failed))
+    let has_succeeded = if is_exit {
+        number == 0.0
+    } else if name.eq_ignore_ascii_case("success") {
+        number != 0.0
+    } else {
+        // curl prints the status 000 if there was no response.
+        number == 0.0 && value != "000" || (200.0..300.0).contains(&number)
+    };
+    Some(match has_succeeded {
+        true => Claim::Success,
+        false if is_exit => Claim::ExitStatus,
+        false => Claim::Failure,
+    })
+}
+
+fn of_word(word: &str) -> Option<Claim> {
+    let words = [
+        (SUCCESSES, Claim::Success),
+        (FAILURES, Claim::Failure),
+        ("firing alerting no_data", Claim::Firing),
+        ("exec-condition", Claim::NoResult),
+    ];
+    words.into_iter().find(|it| is_among(it.0, word)).map(|it| it.1)
+}
+
+fn is_signal(word: &str) -> bool {
+    word.starts_with("RTMIN") || SIGNALS.split(' ').any(|it| it == word)
+}
+
+fn is_among(words: &str, word: &str) -> bool {
+    words.split(' ').any(|it| it.eq_ignore_ascii_case(word))
 }

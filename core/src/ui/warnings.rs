@@ -110,6 +110,14 @@ pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#configuration",
         });
     }
+    for receiver in cx.view.config.receivers.iter().filter(|it| cx.view.config.is_detached(it)) {
+        all.push(Warning {
+            summary: format!("No route uses receiver {}", receiver.name),
+            details: "Its on-call settings page nobody; use the same name in both files"
+                .to_string(),
+            anchor: "#configuration",
+        });
+    }
     if let Some(error) = &cx.view.disk.error {
         all.push(Warning {
             summary: "Changes cannot be written to disk".to_string(),
@@ -117,7 +125,13 @@ pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
             anchor: "#storage",
         });
     }
-    if cx.view.metrics.has_failed_to_reload() {
+    if let Some(reason) = cx.view.metrics.reload_hold() {
+        all.push(Warning {
+            summary: "Changes to the configuration are not applied".to_string(),
+            details: reason.to_string(),
+            anchor: "#configuration",
+        });
+    } else if cx.view.metrics.has_failed_to_reload() {
         all.push(Warning {
             summary: "The configuration reload failed".to_string(),
             details: "The previous configuration is still active; see the log for the error"

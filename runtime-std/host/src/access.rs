@@ -27,7 +27,7 @@ const TOKEN_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct AccessControl {
     /// Whether there are rules, so that requests take no lock without them.
-    has_rules: AtomicBool,
+    pub(crate) has_rules: Arc<AtomicBool>,
     rules: RwLock<Option<ActiveRules>>,
     last_token_check: Mutex<TokenCheck>,
     refusals: Mutex<RefusalLimit>,
@@ -76,7 +76,7 @@ impl AccessControl {
     /// Takes the rules of the first configuration.
     pub fn new(rules: Option<Arc<Rules>>, clock: Clock, log: Log) -> Self {
         Self {
-            has_rules: AtomicBool::new(rules.is_some()),
+            has_rules: AtomicBool::new(rules.is_some()).into(),
             rules: RwLock::new(rules.map(ActiveRules::new)),
             last_token_check: Mutex::new(TokenCheck { at: Instant::now(), errors: Vec::new() }),
             refusals: Mutex::default(),

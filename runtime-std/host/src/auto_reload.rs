@@ -1,12 +1,13 @@
 //! `--config.auto-reload`: asks the engine for a reload when the configuration files have changed.
 //!
 //! The content is polled, because Kubernetes updates a volume by swapping a symbolic link, which
-//! file watches miss. The engine reads the files again, and logs the result.
+//! file watches miss. The engine reads the files again, decides whether they need a manual reload,
+//! and reports the result.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    hash::{DefaultHasher, Hash, Hasher as _},
-    io,
+    collections::BTreeMap,
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+    io, mem,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -15,12 +16,11 @@ use std::{
     time::Duration,
 };
 
-use campana_core::{cli::Settings, config::TemplateFile, engine::Input, event::Event};
+use campana_core::{cli::Settings, config::TemplateFile, engine::Input};
 
 use crate::{
     files,
     loading::{self, Texts},
-    log::Log,
     memory,
     unwind::catch_panic,
 };
@@ -51,8 +51,8 @@ pub struct Watcher {
     /// Why those cannot be loaded. The cause may be another file, such as a certificate that has
     /// not arrived yet, so they are tried again at each interval.
     error: Option<String>,
-    /// The files that had content at the last reload.
-    filled: BTreeSet<String>,
+    /// The number of polls in a row at which the files were still changing.
+    unsettled_polls: u32,
 }
 
 /// The result of one poll.
@@ -60,18 +60,13 @@ pub struct Watcher {
 enum Outcome {
     Unchanged,
     Reload,
-    /// This file has become empty, as it is while a program writes it.
-    Empty(String),
+    /// This file has been changing for more than an interval.
+    Unsettled(String),
 }
 
-/// The state of the files at one time.
+/// A hash of each file, or of the error in its place.
 #[derive(Debug, PartialEq, Eq)]
-struct Reading {
-    /// A hash of the contents and of the read errors.
-    digest: u64,
-    /// Whether each file that would be valid without content has any.
-    has_content: BTreeMap<String, bool>,
-}
+struct Reading(BTreeMap<String, u64>);
 
 impl Reading {
     fn of(
@@ -79,19 +74,32 @@ impl Reading {
         texts: Result<&Texts, &(String, String)>,
         templates: Result<&[TemplateFile], &String>,
     ) -> Self {
-        let templates =
-            templates.map(|all| Vec::from_iter(all.iter().map(|it| (&it.path, &it.text))));
-        let mut hasher = DefaultHasher::new();
-        (texts, &templates).hash(&mut hasher);
-        let extensions = texts.ok().and_then(|it| it.extensions.as_ref());
-        let extensions = settings.extensions_file().as_ref().zip(extensions);
-        let all = templates.into_iter().flatten().chain(extensions);
-        let has_content = all.map(|(path, text)| (path.clone(), !text.is_empty())).collect();
-        Self { digest: hasher.finish(), has_content }
+        let mut all = BTreeMap::new();
+        let mut add = |name: &str, content: &[u8]| {
+            all.insert(
+                name.to_owned(),
+                BuildHasherDefault::<DefaultHasher>::new().hash_one(content),
+            );
+        };
+        match texts {
+            Ok(Texts { main, extensions }) => {
+                let names = [settings.config_file(), settings.extensions_file()];
+                for (name, text) in names.into_iter().zip([main, extensions]) {
+                    name.iter().zip(text).for_each(|(name, text)| add(name, text));
+                }
+            }
+            Err((name, error)) => add(name, error.as_bytes()),
+        }
+        match templates {
+            Ok(files) => files.iter().for_each(|it| add(&it.path, &it.text)),
+            Err(error) => add("a template file", error.as_bytes()),
+        }
+        Self(all)
     }
 
-    fn files(&self, has_content: bool) -> impl Iterator<Item = &String> {
-        self.has_content.iter().filter(move |it| *it.1 == has_content).map(|it| it.0)
+    /// Returns a file that differs in another reading, or that only one of them has.
+    fn changed_file<'a>(&'a self, other: &'a Self) -> Option<&'a String> {
+        self.0.keys().chain(other.0.keys()).find(|it| self.0.get(*it) != other.0.get(*it))
     }
 }
 
@@ -104,15 +112,14 @@ impl Watcher {
         templates: &[TemplateFile],
     ) -> Self {
         let last = Reading::of(&settings, Ok(texts), Ok(templates));
-        let filled = last.files(true).cloned().collect();
-        Self { settings, globs, last: Some(last), error: None, filled }
+        Self { settings, globs, last: Some(last), error: None, unsettled_polls: 0 }
     }
 
     /// Starts the thread, if the flag is set. `push` passes an input to the event loop.
     ///
     /// # Errors
     /// The thread cannot be created.
-    pub fn spawn(mut self, log: Log, push: impl Fn(Input) + Send + 'static) -> io::Result<()> {
+    pub fn spawn(mut self, push: impl Fn(Input) + Send + 'static) -> io::Result<()> {
         if !self.settings.config_auto_reload() {
             return Ok(());
         }
@@ -122,18 +129,12 @@ impl Watcher {
             loop {
                 thread::sleep(interval);
                 if WAS_RELOADED.swap(false, Relaxed) {
-                    self.last = None;
+                    (self.last, self.unsettled_polls) = (None, 0);
                 }
                 match self.poll(|| thread::sleep(interval.min(SETTLE_TIME))) {
                     Outcome::Unchanged => {}
                     Outcome::Reload => push(Input::FilesChanged),
-                    Outcome::Empty(file) => {
-                        let warning = format!(
-                            "{file} has become empty, so the files are not reloaded automatically; if \
-                             that is intended, write a comment into it"
-                        );
-                        log.write(&Event::ConfigurationWarning { warning });
-                    }
+                    Outcome::Unsettled(file) => push(Input::FileUnsettled(file)),
                 }
             }
         };
@@ -150,6 +151,7 @@ impl Watcher {
 
     /// Reads the files. A change counts if they are the same after `wait`.
     fn poll(&mut self, wait: impl Fn()) -> Outcome {
+        let unsettled_polls = mem::take(&mut self.unsettled_polls);
         let texts = Texts::read(&self.settings);
         if self.error.is_none() && self.last == Some(self.reading(texts.as_ref())) {
             return Outcome::Unchanged;
@@ -162,8 +164,15 @@ impl Watcher {
         let has_changed = self.last.as_ref() != Some(&reading);
         if has_changed {
             wait();
-            if self.reading(Texts::read(&self.settings).as_ref()) != reading {
-                return Outcome::Unchanged;
+            let later = self.reading(Texts::read(&self.settings).as_ref());
+            if let Some(file) = reading.changed_file(&later) {
+                self.unsettled_polls = unsettled_polls.saturating_add(1);
+                if self.unsettled_polls != 2 {
+                    return Outcome::Unchanged;
+                }
+                // Only a reload ends the hold, even if the files settle with their old content.
+                self.last = None;
+                return Outcome::Unsettled(file.clone());
             }
         }
         let complete = |it| catch_panic(|| loading::complete(it, &self.settings, |_| ())).flatten();
@@ -171,13 +180,8 @@ impl Watcher {
         if !has_changed && error == self.error {
             return Outcome::Unchanged;
         }
-        // An empty extensions file is valid, but would remove all schedules and access rules.
-        let emptied = reading.files(false).find(|it| self.filled.contains(*it)).cloned();
-        if emptied.is_none() && error.is_none() {
-            self.filled = reading.files(true).cloned().collect();
-        }
         (self.last, self.error) = (Some(reading), error);
-        emptied.map_or(Outcome::Reload, Outcome::Empty)
+        Outcome::Reload
     }
 }
 
@@ -245,17 +249,22 @@ mod tests {
     fn a_file_that_is_being_written_is_not_loaded() {
         let mut files = Files::new("writing");
         let path = files.0.join("more");
-        assert_eq!(files.write("more", ""), [Empty(path.display().to_string()), Unchanged]);
         fs::write(&path, "heartbeats:\n").unwrap();
         let rest = || fs::write(&path, "heartbeats:\n- name: job\n").unwrap();
         assert_eq!(files.1.poll(rest), Unchanged);
         assert_eq!(files.1.poll(|| ()), Reload);
-        // A file that was never filled holds nothing up.
-        let main = format!("{MAIN}templates: ['*.tmpl']");
-        for (name, text) in [("main", &*main), ("a.tmpl", ""), ("a.tmpl", "text")] {
-            assert_eq!(files.write(name, text), [Reload, Unchanged], "{name}: {text}");
-        }
-        assert!(matches!(files.write("a.tmpl", ""), [Empty(_), Unchanged]));
+    }
+
+    #[test]
+    fn a_file_that_keeps_changing_is_reported_once_until_it_settles() {
+        let mut files = Files::new("unsettled");
+        let path = files.0.join("more");
+        let outcomes = [1, 2, 3].map(|it| {
+            fs::write(&path, format!("# {it}")).unwrap();
+            files.1.poll(|| fs::write(&path, "# later").unwrap())
+        });
+        assert_eq!(outcomes, [Unchanged, Unsettled(path.display().to_string()), Unchanged]);
+        assert_eq!(files.write("more", "# nothing\n"), [Reload, Unchanged]);
     }
 
     #[test]

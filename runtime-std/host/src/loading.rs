@@ -10,7 +10,7 @@ use campana_core::{
 use crate::{files, trust, validate};
 
 /// The contents of the two configuration files. A file that the flags do not name is `None`.
-#[derive(Clone, Debug, Hash)]
+#[derive(Clone, Debug)]
 pub(crate) struct Texts {
     pub(crate) main: Option<Vec<u8>>,
     pub(crate) extensions: Option<Vec<u8>>,

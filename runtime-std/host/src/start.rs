@@ -135,12 +135,13 @@ fn start(
         let failed = |err| Event::ListenFailed { address: "--web.config.file".into(), err };
         WebConfig::open(file, has_http2, clock, log).map_err(failed)
     });
-    let web = web.transpose()?;
+    let mut web = web.transpose()?;
     let listeners = bind(&settings)?;
     let (sockets, gossip) = gossip::open(&log, &settings)?.unzip();
     let external_url = external_url(&settings, &listeners)?;
     let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
     let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock, log));
+    web.iter_mut().for_each(|it| it.has_rules = access.has_rules.clone());
     let start = Start::new(settings.clone(), config, seed)
         .with_address(external_url.text.as_str().into(), process::hostname().into())
         .with_saved(saved)

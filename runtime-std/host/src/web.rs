@@ -3,13 +3,16 @@
 
 use std::{
     hint,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering::Acquire},
+    },
     time::{Duration, Instant},
 };
 
 use campana_core::{
     api::{Checked, Guard, Head, Login, PasswordCheck, Response},
-    config::{Origin, ServerTls, Web, web},
+    config::{Origin, ServerTls, Web, has_settings, web},
     event::Event,
 };
 use rustls::{CommonState, ServerConfig};
@@ -36,6 +39,8 @@ pub struct WebConfig {
     tls: Mutex<Option<Handshake>>,
     last_check: Mutex<LastCheck>,
     verify_lock: Mutex<()>,
+    /// Whether there are access rules, which refuse clients even if this file has no users.
+    pub(crate) has_rules: Arc<AtomicBool>,
 }
 
 /// The settings of a TLS handshake.
@@ -66,7 +71,7 @@ struct LastCheck {
 impl WebConfig {
     /// Reads the file and the files that it references.
     pub fn open(file: &str, has_http2: bool, clock: Clock, log: Log) -> Result<Self, String> {
-        let web = read(file)?;
+        let web = parse(file, &files::read(file)?)?;
         let tls = make(&web, has_http2, log)?;
         web.tls.iter().filter_map(ServerTls::event).for_each(|event| log.write(&event));
         let web = Arc::new(web);
@@ -81,6 +86,7 @@ impl WebConfig {
             tls: Mutex::new(tls),
             last_check: Mutex::new(last_check),
             verify_lock: Mutex::default(),
+            has_rules: Arc::default(),
         })
     }
 
@@ -130,9 +136,17 @@ impl WebConfig {
     }
 
     fn load(&self, active: &Web) -> Result<(Web, Option<Handshake>), String> {
-        let web = read(&self.file)?;
+        let text = files::read(&self.file)?;
+        let web = parse(&self.file, &text)?;
         if web.tls.is_some() != active.tls.is_some() {
             return Err("TLS cannot be switched on or off without a restart".into());
+        }
+        // A generator that fails, or that is still writing, leaves a valid file behind.
+        if web != *active && !has_settings(&text) {
+            return Err("the file has no settings; if that is intended, restart the server".into());
+        }
+        if authenticates(active) && !authenticates(&web) && !self.has_rules.load(Acquire) {
+            return Err("authentication cannot be switched off without a restart".into());
         }
         let tls = make(&web, self.has_http2, self.log)?;
         Ok((web, tls))
@@ -185,9 +199,13 @@ impl WebConfig {
     }
 }
 
-fn read(file: &str) -> Result<Web, String> {
+fn parse(file: &str, text: &[u8]) -> Result<Web, String> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    web(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())
+    web(text, &Origin { file, directory }).map_err(|e| e.to_string())
+}
+
+fn authenticates(web: &Web) -> bool {
+    !web.users.is_empty() || web.tls.as_ref().is_some_and(|it| it.client_auth.is_verified())
 }
 
 fn make(web: &Web, has_http2: bool, log: Log) -> Result<Option<Handshake>, String> {

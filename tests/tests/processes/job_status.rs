@@ -34,6 +34,13 @@ fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
             ("job?status=down&status=up", &[], "200", "missing"),
             ("job", &["-dstatus=up&status=up"], "200", "up"),
             ("job", &["-dstatus=down&status=up"], "200", "missing"),
+            ("job/exec-condition", &[], "200", "missing"),
+            ("job?status_code=204", &[], "200", "up"),
+            ("job/KILL", &[], "200", "missing"),
+            ("job/success", &[], "200", "up"),
+            ("job", &[r#"-Fdata={"heartbeat":{"status":0},"monitor":{}}"#], "200", "missing"),
+            ("job", &[r#"-d{"heartbeat":null,"monitor":null}"#], "200", "missing"),
+            ("job/", &[], "200", "up"),
         ],
     );
 }

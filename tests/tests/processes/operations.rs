@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 
 campana_tests::on_both! {
     a_broken_file_is_logged_once_and_its_repair_is_loaded,
+    a_held_change_is_shown_until_a_manual_reload_accepts_it,
     optional_entries_follow_the_receivers_of_the_main_file,
     a_switch_survives_a_kill_and_takes_any_output,
     the_days_of_an_override_follow_the_clock_of_its_schedule,
@@ -73,6 +74,40 @@ fn a_broken_file_is_logged_once_and_its_repair_is_loaded(executable: &Path) {
     server.request("POST", "/-/reload", b"").expect("a response");
     fs::write(home.join("e.yml"), "heartbeats: [{name: job}]").expect("writable");
     wait("the undo", || get(&server, "/api/v2/heartbeats").contains("job"));
+}
+
+fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
+    let directory = campana_tests::tempdir();
+    let home = directory.path();
+    let write = |name: &str, text: &str| fs::write(home.join(name), text).expect("writable");
+    let config = |name: &str| format!("{}templates: [t.tmpl]", CONFIG.replace("duty", name));
+    let jobs = "heartbeats: [{name: job}]\n";
+    let rules = format!("{jobs}access: {{anonymous: [admin, health, metrics, read, reload]}}");
+    write("t.tmpl", "{{ define \"a\" }}{{ end }}");
+    let server = launcher(executable, home, &rules).config(&config("first")).flags(AUTO_RELOAD);
+    let server = server.start();
+    let is_active = |name: &str| get(&server, "/api/v2/receivers").contains(name);
+    for (name, file, text, reason) in [
+        ("second", "t.tmpl", "{{/* generated */}}\n", "t.tmpl has become empty"),
+        ("third", "e.yml", jobs, "e.yml would turn access control off"),
+        ("fourth", "e.yml", "# generated\n---\n", "e.yml has become empty"),
+    ] {
+        write(file, text);
+        write("config.yml", &config(name));
+        wait(reason, || get(&server, "/").contains(reason));
+        assert!(get(&server, "/").contains("campanactl reload") && !is_active(name));
+        assert!(has_metric(&server, "alertmanager_config_last_reload_successful 0"));
+
+        assert_eq!(server.request("POST", "/-/reload", b"").expect("a response").status, 200);
+        assert!(is_active(name) && !get(&server, "/").contains(reason));
+        write("config.yml", &config("later"));
+        wait("the next change applies", || is_active("later"));
+        assert!(has_metric(&server, "alertmanager_config_last_reload_successful 1"));
+        assert_eq!(get(&server, "/").contains("removed the access rules"), name == "third");
+    }
+
+    write("e.yml", "escalations: [{receiver: renamed, repeat: 1h}]\nreceivers: [{name: renamed}]");
+    wait("the warning", || get(&server, "/").contains("No route uses receiver renamed"));
 }
 
 fn optional_entries_follow_the_receivers_of_the_main_file(executable: &Path) {

@@ -113,8 +113,13 @@ pub(super) fn users_are_reloaded(name: &'static str) {
     });
     let logged = program.log().iter().filter(|line| line.contains("not a bcrypt hash")).count();
     assert_eq!(logged, 1, "once is enough");
-    test.write("web.yml", "");
-    wait("nobody needs a password", || ask(&program, "GET /-/healthy", "").status == 200);
+    for (text, error) in [("", "has no settings"), ("basic_auth_users: {}", "be switched off")] {
+        test.write("web.yml", text);
+        wait("the file is refused", || {
+            assert_eq!(ask(&program, "GET /-/healthy", "").status, 401, "{text:?}");
+            program.log().iter().any(|line| line.contains(error))
+        });
+    }
 }
 
 pub(super) fn headers_are_set(name: &'static str) {

@@ -1,0 +1,144 @@
+//! What the requests of each sender report.
+
+use alloc::{format, string::String};
+use core::time::Duration;
+
+use super::*;
+use crate::{
+    api::{BodyEnds, OTHER_BODY_MAX},
+    label::Matchers,
+    on_call::{
+        Heartbeat,
+        job_result::Outcome::{self, *},
+    },
+};
+
+fn heartbeat(timeout: Duration) -> Heartbeat {
+    Heartbeat {
+        name: "job".into(),
+        matchers: Matchers::default(),
+        expect: Labels::from_pairs([("state", "1")]),
+        timeout,
+        alert_labels: Labels::empty(),
+    }
+}
+
+/// Returns the outcome for a switch, and that for a heartbeat with a timeout.
+fn outcomes(target: &str, body: &[u8]) -> [Outcome; 2] {
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let report = read_report(&format!("job{path}"), query, body).expect(target);
+    [Duration::MAX, Duration::from_secs(60)].map(|it| report.outcome(&[&heartbeat(it)]))
+}
+
+fn part(name: &str, value: &str) -> String {
+    format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n")
+}
+
+fn multipart(log: &str, status: &str) -> String {
+    part("\"log\"; filename=\"status\"", log) + &part("\"status\"", status) + "--b--\r\n"
+}
+
+#[test]
+fn paths_and_queries() {
+    let beats = "/0 /success /RESOLVED /up ?status=RESOLVED ?status=204 ?status_code=299 ?rc=0 \
+        ?success=1 ?state=1 ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
+        ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
+        ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24";
+    let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
+        /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
+        ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
+        ?exit_status= ?exit_status=SEGV ?exit_status=RTMIN+3 ?exit_code=exited&exit_status=1 \
+        ?result=timeout&exit_status=0 ?MONITOR_SERVICE_RESULT=start-limit-hit /KILL?status=ok \
+        ?result=success&exit_code=1 /success?status=down";
+    let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
+    for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
+        for target in targets.split(' ') {
+            assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");
+        }
+    }
+    for status in ["finish", "exited", "$EXIT_STATUS", "1.5"] {
+        assert!(read_report(&format!("job/{status}"), "", b"").is_none(), "{status}");
+    }
+}
+
+#[test]
+fn a_failure_is_found_in_a_report_but_not_in_output() {
+    for (body, outcome) in [
+        (r#"{"success": false}"#, Failure),
+        (r#"{"status": "FAILED"}"#, Failure),
+        (r#"{"exit_code": 1.0}"#, Failure),
+        (r#"{"status": "failed", "log": "unescaped "quotes""}"#, Failure),
+        ("status=down&msg=disk full", Failure),
+        (&multipart("ok", "down"), Failure),
+        (&multipart("down", "up"), Beat),
+        (r#"{"heartbeat": {"status": 1}, "state": "ohio", "status": 200.0}"#, Beat),
+        (r#"{"status": 201, "state": 1, "exit_code": null}"#, Beat),
+        (r#"{"steps": [{"status": "error"}]}"#, Beat),
+        ("{\"status\": \"error\"}\n{\"status\": \"ok\"}", Beat),
+        ("GET /?a&status=down&b returned 200", Beat),
+        ("status=error msg=retrying\nstatus=ok", Beat),
+    ] {
+        assert_eq!(outcomes("", body.as_bytes()), [outcome; 2], "{body}");
+    }
+}
+
+#[test]
+fn each_form_of_uptime_kumas_webhook() {
+    let up = r#"{"monitorID":1,"status":1,"response":"{\"status\":\"down\"}"}"#;
+    for (beat, text, outcome) in [
+        (r#"{"monitorID":1,"status":0}"#, "it will expire in 2 days", Failure),
+        (up, "[shop] [Up] 200 - OK", Beat),
+        (r#"{"monitorID":1,"status":3}"#, "maintenance", Nothing),
+        ("null", "campana Testing", Nothing),
+        ("null", "Domain name example.org will expire in 7 days", Nothing),
+    ] {
+        let json = format!(r#"{{"heartbeat":{beat},"monitor":{{"id":1}},"msg":"{text}"}}"#);
+        let form = part("\"data\"", &json) + "--b--\r\n";
+        let mut query = format!("?msg={text}");
+        if beat != "null" {
+            query += &format!("&heartbeat={beat}&monitor={{}}");
+        }
+        for (target, body) in [("", &*json), ("", &form), (&query, "")] {
+            assert_eq!(outcomes(target, body.as_bytes()), [outcome; 2], "{target} {body}");
+        }
+    }
+}
+
+#[test]
+fn a_firing_alert_fails_a_switch_and_feeds_a_watchdog() {
+    for (status, state, expected) in [
+        ("firing", "", [Failure, Beat]),
+        ("firing", "alerting", [Failure, Beat]),
+        ("resolved", "", [Beat, Nothing]),
+        ("resolved", "ok", [Beat, Nothing]),
+    ] {
+        let alerts = r#"[{"status": "error"}]"#;
+        let body = format!(
+            r#"{{"receiver":"a","status":"{status}","alerts":{alerts},"state":"{state}"}}"#
+        );
+        assert_eq!(outcomes("", body.as_bytes()), expected, "{body}");
+    }
+}
+
+#[test]
+fn a_failure_is_found_wherever_a_long_output_is_cut() {
+    let line = r#"é \"a\" \\\u00e9\n"#;
+    for shift in 0..line.len() {
+        let log = format!("{0}{1}{0}", "x".repeat(shift), line.repeat(10_000));
+        let kuma = format!(r#"{{"heartbeat":{{"status":0,"response":"{log}"}},"monitor":{{}}}}"#);
+        for body in [
+            format!(r#"{{"log": "{log}", "status": "down"}}"#),
+            format!(r#"{{"status": "down", "log": "{log}"}}"#),
+            format!("log={log}&status=down"),
+            multipart(&log, "down"),
+            part("\"data\"", &kuma) + "--b--\r\n",
+            kuma,
+        ] {
+            let mut ends = BodyEnds::default();
+            body.as_bytes().chunks(1 + shift * 5000).for_each(|it| ends.push(it));
+            let kept = ends.finish();
+            assert!(kept.len() <= OTHER_BODY_MAX);
+            assert_eq!(outcomes("", &kept), [Failure; 2], "{shift}");
+        }
+    }
+}

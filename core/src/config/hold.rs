@@ -1,0 +1,92 @@
+//! The changes that `--config.auto-reload` holds back until somebody reloads by hand.
+//!
+//! A file without settings and a file that is cut off are valid, and a generator leaves them behind
+//! when it fails. Loading them would remove schedules, templates or access rules without an error.
+
+use alloc::{format, string::String};
+
+use super::{Config, source::decode};
+use crate::yaml::{self, Node};
+
+const REMEDY: &str = "run campanactl reload, or send SIGHUP";
+
+impl Config {
+    /// Returns why this configuration must not replace `active` automatically, with the remedy.
+    pub(crate) fn needs_confirmation(&self, active: &Self) -> Option<String> {
+        let lost_settings = active.extensions.has_settings && !self.extensions.has_settings;
+        let extensions = self.extensions.file.as_deref().filter(|_| lost_settings);
+        let template = self.template_files.iter().find_map(|(path, has_any)| {
+            (!has_any && active.template_files.get(path) == Some(&true)).then_some(&**path)
+        });
+        let (file, problem) = match (extensions.or(template), active.access_rules()) {
+            (Some(file), _) => (file, "has become empty"),
+            (None, Some(rules)) if self.access_rules().is_none() => {
+                (&*rules.file, "would turn access control off")
+            }
+            _ => return None,
+        };
+        Some(format!(
+            "{file} {problem}, so no change is loaded automatically; restore the file, or if that \
+             is intended, {REMEDY}"
+        ))
+    }
+
+    /// Keeps the warning about removed access rules, because an automatic reload follows every
+    /// manual one.
+    pub(crate) fn keep_access_warning(&mut self, active: &Self) {
+        self.extensions.has_lost_access_rules =
+            active.extensions.has_lost_access_rules && self.access_rules().is_none();
+    }
+}
+
+/// Describes the hold for a file that never stays the same for long enough.
+pub(crate) fn unsettled(file: &str) -> String {
+    format!(
+        "{file} keeps changing, so no change is loaded automatically; stop its writer, or {REMEDY}"
+    )
+}
+
+/// Returns whether a YAML file has any key with a value.
+pub fn has_settings(text: &[u8]) -> bool {
+    let root = decode(text).ok().and_then(|it| yaml::load(&it).ok().flatten());
+    root.as_ref().is_some_and(has_values)
+}
+
+pub(super) fn has_values(root: &Node) -> bool {
+    root.entries().iter().any(|(_, value)| !value.is_null())
+}
+
+/// Returns whether a template file has more than comments. A generator's header may use `#`.
+pub(super) fn has_templates(text: &str) -> bool {
+    let is_comment = |action: &str| action.trim_start_matches(['-', ' ']).starts_with("/*");
+    let has_text =
+        |text: &str| text.lines().any(|it| !it.trim().is_empty() && !it.starts_with('#'));
+    let mut rest = text;
+    while let Some((before, action)) = rest.split_once("{{") {
+        let end = action.split_once("*/").and_then(|it| it.1.split_once("}}"));
+        match end {
+            Some((_, after)) if is_comment(action) && !has_text(before) => rest = after,
+            _ => return true,
+        }
+    }
+    has_text(rest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn comments_and_keys_without_values_are_not_settings() {
+        for text in ["", " \n", "\u{feff}", "# generated\n", "---\n", "{}", "null", "people:\n"] {
+            assert!(!has_settings(text.as_bytes()), "{text:?}");
+        }
+        assert!(has_settings(b"people: []"));
+        for text in ["", "\r\n", "# generated\n", "{{/* {{ a }} */}}\n{{- /* b */ -}}"] {
+            assert!(!has_templates(text), "{text:?}");
+        }
+        for text in ["text", "# {{ .Status }}", "{{/* a */}}b", "{{ define \"a\" }}*/{{ end }}"] {
+            assert!(has_templates(text), "{text:?}");
+        }
+    }
+}
