@@ -40,21 +40,6 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(Stri
     let (mut text, mut digest) = (String::new(), 0);
     if let Ok((run, fleet)) = attempt(|| play_on_fleet(&schedule, arguments.traces)) {
         digest = run.digest;
-        if let Ok(g) = std::env::var("DBG") {
-            for v in fleet.world.host_ids().filter_map(|it| fleet.world.node(it)) {
-                text += "--\n";
-                for it in v
-                    .snapshot()
-                    .view()
-                    .nflog
-                    .iter()
-                    .map(|it| format!("{it:?}\n"))
-                    .filter(|it| it.contains(&g))
-                {
-                    text += &it;
-                }
-            }
-        } // DBG
         if arguments.timeline {
             let Schedule { members, settings, flags, config, link, clocks, disk_delay, .. } =
                 &schedule;
