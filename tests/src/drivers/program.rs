@@ -15,8 +15,11 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::http;
 
-/// The timeout for a process to start listening or to exit.
+/// The timeout for a process to start listening, to log a line or to exit.
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The timeout for the end of the log after an exit. A descendant may keep the pipe open.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A running process, which is killed on drop.
 #[derive(Debug)]
@@ -99,7 +102,8 @@ impl Program {
         self.child.id()
     }
 
-    /// Returns the log lines so far.
+    /// Returns the log lines so far. A line can arrive after the response or notification that it
+    /// accompanies. The log is complete after [`Self::stop`], [`Self::wait`] and [`Self::kill`].
     pub fn log(&self) -> Vec<String> {
         self.log.lock().expect("no thread panics with the lock held").clone()
     }
@@ -114,6 +118,24 @@ impl Program {
             thread::sleep(Duration::from_millis(20));
         }
         false
+    }
+
+    /// Waits for a log line that contains all `parts`, and returns every such line so far.
+    ///
+    /// # Panics
+    /// On timeout.
+    #[track_caller]
+    pub fn wait_lines(&self, parts: &[&str]) -> Vec<String> {
+        let end = Instant::now() + TIMEOUT;
+        loop {
+            let mut lines = self.log();
+            lines.retain(|line| parts.iter().all(|part| line.contains(*part)));
+            if !lines.is_empty() {
+                return lines;
+            }
+            assert!(Instant::now() < end, "no line has {parts:?}:\n{}", self.log().join("\n"));
+            thread::sleep(Duration::from_millis(20));
+        }
     }
 
     /// Makes a request. Like a real sender, it retries a post of alerts while the disk of a loaded
@@ -175,6 +197,7 @@ impl Program {
         let end = Instant::now() + TIMEOUT;
         while Instant::now() < end {
             if let Some(status) = self.child.try_wait().map_err(|e| e.to_string())? {
+                self.drain_log();
                 return Ok(status.code().unwrap_or(-1));
             }
             thread::sleep(Duration::from_millis(5));
@@ -187,6 +210,16 @@ impl Program {
         // Both calls fail only if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
+        self.drain_log();
+    }
+
+    /// Waits until the whole log of the exited process is read.
+    fn drain_log(&mut self) {
+        let Some(reader) = self.reader.take() else { return };
+        let end = Instant::now() + DRAIN_TIMEOUT;
+        while !reader.is_finished() && Instant::now() < end {
+            thread::sleep(Duration::from_millis(1));
+        }
     }
 
     fn wait_listening(&mut self, listening: &str) -> Result<(), String> {
@@ -202,8 +235,7 @@ impl Program {
                 return Ok(());
             }
             if let Some(status) = ended {
-                // Wait until the whole log is read, unless the reader was already joined.
-                self.reader.take().map(thread::JoinHandle::join);
+                self.drain_log();
                 return Err(format!("it ended with {status}:\n{}", self.log().join("\n")));
             }
             thread::sleep(Duration::from_millis(5));
@@ -214,6 +246,8 @@ impl Program {
 
 impl Drop for Program {
     fn drop(&mut self) {
+        // Nobody can read the log any more, so there is no need to wait for its end.
+        self.reader = None;
         self.kill();
     }
 }

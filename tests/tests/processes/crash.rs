@@ -235,8 +235,6 @@ impl CrashTest {
             over.store(true, Relaxed);
         });
         self.figures.kills += 1;
-        // Let the reader drain the log lines that were written before the kill.
-        thread::sleep(Duration::from_millis(50));
         self.note(round, &acknowledged.into_inner().expect("no thread panics"), &program.log());
         self.check_disk(round, is_always);
     }

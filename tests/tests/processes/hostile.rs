@@ -98,7 +98,7 @@ impl Test {
 
     #[track_caller]
     fn logs(&self, text: &str) {
-        let found = self.program.wait_log(text, Duration::from_secs(10));
+        let found = self.program.wait_log(text, Duration::from_secs(30));
         assert!(found, "{text:?} is missing in {:#?}", self.program.log());
     }
 }
@@ -510,7 +510,7 @@ fn signals_reload_and_stop_the_server(executable: &Path) {
     let mut test = Test::start(executable, &[]);
     fs::write(test.config(), CONFIG.replace("team", "crew")).expect("the directory is writable");
     test.program.signal(Signal::HUP);
-    let end = Instant::now() + Duration::from_secs(10);
+    let end = Instant::now() + Duration::from_secs(30);
     let status = || test.program.request("GET", "/api/v2/status", b"").expect("a response").text();
     while !status().contains("receiver: crew") {
         assert!(Instant::now() < end, "it does not reload");
@@ -544,7 +544,11 @@ fn a_lost_data_directory_is_logged_and_survived(executable: &Path) {
     fs::write(test.data(), "").expect("the directory is writable");
     test.logs("level=ERROR");
     test.assert_healthy();
-    assert!(test.metric("alertmanager_nflog_maintenance_errors_total") >= 1.0);
+    let end = Instant::now() + Duration::from_secs(30);
+    while test.metric("alertmanager_nflog_maintenance_errors_total") < 1.0 {
+        assert!(Instant::now() < end, "the failure is not counted");
+        thread::sleep(Duration::from_millis(20));
+    }
     test.program.signal(Signal::TERM);
     // The unsaved state is lost, which the server must report but cannot prevent.
     test.program.wait().expect("it ends all the same");

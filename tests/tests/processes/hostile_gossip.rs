@@ -204,8 +204,11 @@ fn survives_hostile_gossip(executable: &Path) {
     send(&coming_and_going, a.gossip);
     let growth = resident_kib(a.program.id()).saturating_sub(before);
     assert!(growth < GROWTH_MAX_KIB, "{growth} KiB more");
-    assert!(metric(&a, "campana_cluster_messages_refused_total") > 100.0);
-    assert!(metric(&a, "alertmanager_cluster_peer_name_conflicts_total") > 0.0);
+    wait("the messages are counted", &[&a], GOSSIP_TIMEOUT, || {
+        metric(&a, "campana_cluster_messages_refused_total") > 100.0
+            && metric(&a, "alertmanager_cluster_peer_name_conflicts_total") > 0.0
+    });
+    a.program.wait_lines(&["Rejected a gossip message"]);
     let log = a.program.log();
     let count_logged = |text: &str| log.iter().filter(|line| line.contains(text)).count();
     assert_eq!(count_logged("Rejected a gossip message"), 1);

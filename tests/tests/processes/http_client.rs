@@ -294,7 +294,6 @@ fn one(server: &Server, end: &str) -> Received {
 fn all_settings(name: &str) {
     let mocks = Mocks::new();
     let mut program = play(&built_program(name), &mocks);
-    let log = program.log().join("\n");
     let basic = one(&mocks.plain, "/plain");
     assert_eq!(basic.header("authorization"), Some("Basic dTp0MHBzM2NyZXQ="));
     let headers = one(&mocks.plain, "/headers");
@@ -320,8 +319,7 @@ fn all_settings(name: &str) {
     redirects(&mocks);
     tokens(&mocks);
     let failed = |case: &str, why: &str| {
-        let is_it = |line: &&str| line.contains(case) && line.contains(why);
-        assert!(log.lines().any(|line| is_it(&line)), "{case}: {why}\n{log}");
+        program.wait_lines(&[case, why]);
     };
     failed("denied", "Proxy Authentication Required");
     failed("stay", "unexpected status code 302");
@@ -329,6 +327,7 @@ fn all_settings(name: &str) {
     failed("token_none", "invalid_client");
     failed("untrusted", "tls: ");
     failed("misnamed", "tls: ");
+    let log = program.log().join("\n");
     for secret in ["t0ps3cret", "pr0xypass", "nowhere.invalid/"] {
         assert!(!log.contains(secret), "{secret}\n{log}");
     }

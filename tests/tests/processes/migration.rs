@@ -66,9 +66,8 @@ fn moves(campana: &Path) {
     // campana imports the files, and logs that it did.
     let launcher = Launcher::new(campana, &directory).flags(["--dispatch.warm-up=0s"]);
     let mut program = launcher.start();
-    let log = program.log().join("\n");
     for (file, entries) in [("silences", 2), ("nflog", 1)] {
-        assert!(log.contains(&format!("file={file} entries={entries}")), "{log}");
+        program.wait_lines(&[format!("file={file} entries={entries}").as_str()]);
     }
     assert_eq!(silences(&program), before);
     post(&program, "/api/v2/alerts", ALERTS);

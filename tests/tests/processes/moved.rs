@@ -88,7 +88,7 @@ fn a_pod_moves(moving: &Path, staying: &Path) {
     silence_and_post(&moved, &stayed);
     wait("the new address", &[&moved, &stayed], MOVE, || lists(&stayed, &moved));
     assert_one_cluster(&moved, &stayed);
-    let moves = logged(&stayed, "Peer moved to a new address");
+    let moves = stayed.program.wait_lines(&["Peer moved to a new address"]);
     let fields = format!("peer={FIRST} address={} previous={}", moved.gossip, first.gossip);
     assert!(matches!(&moves[..], [line] if line.ends_with(&fields)), "{moves:?}");
 }
@@ -119,7 +119,7 @@ fn two_pods_share_a_name(name: &str) {
     twin.post("Down", None);
     let all = [&first, &second, &twin];
     wait("the twin notifies", &all, SETTLE_TIMEOUT, || twin.notifications() == ["firing Down"]);
-    assert_eq!(logged(&twin, "no longer waiting").len(), 1);
+    assert_eq!(twin.program.wait_lines(&["no longer waiting"]).len(), 1);
     assert!(lists(&second, &first) && !lists(&second, &twin));
     for (member, kept, ignored) in [(&second, &first, &twin), (&twin, &twin, &first)] {
         let expected = format!(
@@ -128,7 +128,8 @@ fn two_pods_share_a_name(name: &str) {
              peer={FIRST} address={} other={}",
             kept.gossip, ignored.gossip
         );
-        assert_eq!(logged(member, &expected).len(), 1, "{:?}", member.program.log());
+        let lines = member.program.wait_lines(&[expected.as_str()]);
+        assert_eq!(lines.len(), 1, "{:?}", member.program.log());
     }
     first.program.kill();
     wait("the twin's address", &[&second, &twin], MOVE * 2, || lists(&second, &twin));

@@ -66,8 +66,7 @@ fn a_broken_file_is_logged_once_and_its_repair_is_loaded(executable: &Path) {
     thread::sleep(Duration::from_secs(1));
     fs::write(home.join("e.yml"), "heartbeats: [{name: job}]").expect("writable");
     wait("the repair", || get(&server, "/api/v2/heartbeats").contains("job"));
-    let log = server.log();
-    assert_eq!(log.iter().filter(|it| it.contains("did you mean name?")).count(), 1, "{log:?}");
+    assert_eq!(server.wait_lines(&["did you mean name?"]).len(), 1, "{:?}", server.log());
 
     // An edit that is reloaded by hand, and undone before a poll can confirm it.
     fs::write(home.join("e.yml"), "heartbeats: [{name: other}]").expect("writable");

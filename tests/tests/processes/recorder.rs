@@ -144,13 +144,13 @@ fn events_match_the_alertmanager_recording(executable: &Path) {
     play(&program, read);
     events.behave(Behaviour::Responds(200));
     wait(|| String::from_utf8_lossy(&bodies(&events)).into_owned(), "\"alertResolved\":", 1);
-    let metrics = program.request("GET", "/metrics", b"").expect("a response").text();
+    let metrics = || program.request("GET", "/metrics", b"").expect("a response").text();
     let count = format!(
         "alertmanager_events_recorded_total{{event_type=\"alert_created\",\
          output=\"file:{}\",result=\"success\"}} 4\n",
         file.display()
     );
-    assert!(metrics.contains(&count), "{count}{metrics}");
+    wait(metrics, &count, 1);
     assert_eq!(program.stop().expect("it ends"), 0);
     let recorded = read();
     assert!(recorded.ends_with('\n'));

@@ -139,7 +139,7 @@ fn firing_and_resolved_notifications_arrive_once(executable: &Path) {
         assert_eq!(firing.contains("/a/"), has_link, "{firing}");
         assert!(!resolved.contains("/a/"), "{resolved}");
     }
-    assert!(host.log().iter().any(|line| line.contains("rejected the request for +15555550101")));
+    host.program().wait_lines(&["rejected the request for +15555550101"]);
     for (integration, count) in [("feishu", 2), ("webhook", 0)] {
         let name = "alertmanager_notification_requests_total";
         let line = format!("{name}{{integration=\"{integration}\"}} {count}\n");

@@ -124,9 +124,8 @@ fn a_notification_is_sent_although_its_templates_fail(executable: &Path) {
     };
     let counts = ["discord", "pagerduty", "mattermost"].map(replaced);
     assert_eq!(counts, [1.0, 1.0, 0.0]);
-    let is_logged =
-        |line: &&String| line.contains("Template rendering failed") && line.contains("title: ");
-    assert_eq!(program.log().iter().filter(is_logged).count(), 1, "{}", program.log().join("\n"));
+    let lines = program.wait_lines(&["Template rendering failed", "title: "]);
+    assert_eq!(lines.len(), 1, "{}", program.log().join("\n"));
 }
 
 fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {

@@ -141,6 +141,7 @@ fn a_wrong_password_is_tried_once_for_all_receivers(executable: &Path) {
     let program = site.start(executable);
     fire(&program, "First");
     assert!(program.wait_log("refused the login of user", WAIT_MAX), "{:#?}", program.log());
+    site.server.program.wait_lines(&["login attempt"]);
     thread::sleep(Duration::from_secs(2));
     let logins = site.server.program.log().iter().filter(|it| *it == "login attempt").count();
     assert_eq!(logins, 1);

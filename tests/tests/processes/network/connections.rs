@@ -125,8 +125,11 @@ fn dropped_connections_cost_one_attempt(executable: &Path) {
     wait("the storm is delivered", &program, || server.received().len() == 5);
     let last_pooled = server.received().iter().map(|received| received.connection).max();
     assert!(last_pooled >= Some(2), "the storm used {last_pooled:?} + 1 connections");
-    // The responses are on their way.
-    thread::sleep(Duration::from_secs(1));
+    let metrics = || program.request("GET", "/metrics", b"").expect("it responds").text();
+    let responses = "alertmanager_notification_latency_seconds_count{integration=\"webhook\"} 5\n";
+    wait("the responses arrive", &program, || metrics().contains(responses));
+    // The connections are on their way back to the pool.
+    thread::sleep(Duration::from_millis(300));
     post(&program, &["Later"]);
     wait("two attempts", &program, || server.received().len() >= 7);
     let is_pooled = |received: &Received| Some(received.connection) <= last_pooled;

@@ -19,10 +19,10 @@ campana_tests::on_both! {
 /// Time for two checks of files that are checked once a second.
 const TWO_CHECKS: Duration = Duration::from_millis(2500);
 
-/// Counts the log lines about an unusable change of a file.
+/// Waits for a log line about an unusable change of a file, and counts such lines.
+#[track_caller]
 fn complaints(program: &Program, mistake: &str) -> usize {
-    let is_it = |line: &&String| line.contains("changed TLS file") && line.contains(mistake);
-    program.log().iter().filter(is_it).count()
+    program.wait_lines(&["changed TLS file", mistake]).len()
 }
 
 fn a_receiver_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {

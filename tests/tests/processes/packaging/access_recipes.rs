@@ -171,7 +171,7 @@ fn the_recipes_for_other_programs_work(executable: &Path) {
         call("POST /api/v2/silences", &silence.to_string());
         let stored = &call("GET /api/v2/silences", "")[0];
         assert_eq!(stored["createdBy"], user);
-        assert!(server.wait_log("author=ann", Duration::from_secs(10)));
+        assert!(server.wait_log("author=ann", Duration::from_secs(30)));
         call(&format!("DELETE /api/v2/silence/{}", stored["id"].as_str().expect("an ID")), "");
     }
 }

@@ -139,11 +139,7 @@ fn an_sms_reply_acknowledges_once_after_a_crash(executable: &Path) {
         [&created["createdBy"], &created["comment"]],
         [NUMBERS[1], "Reply to team/twilio[0]"]
     );
-    assert!(
-        host.log()
-            .iter()
-            .any(|it| it.contains("acknowledgement.create") && it.contains(NUMBERS[1]))
-    );
+    host.program().wait_lines(&["acknowledgement.create", NUMBERS[1]]);
     let path = format!("acknowledgements/{}", created["id"].as_str().expect("an ID"));
     call(&host, "DELETE", &path, "");
     twilio.assert_idle();

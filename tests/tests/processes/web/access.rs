@@ -182,8 +182,9 @@ pub(super) fn every_route_needs_its_permission(name: &'static str) {
         }
     }
     // Hundreds of requests were refused.
-    assert!(program.wait_log("Access denied", TIMEOUT));
-    let logged = program.log().iter().filter(|line| line.contains("Access denied")).count();
+    let count = || program.wait_lines(&["Access denied"]).len();
+    super::wait("the refusals are logged", || count() >= 21);
+    let logged = count();
     assert!((21..=60).contains(&logged), "{logged}");
 }
 

@@ -244,7 +244,7 @@ pub(super) fn the_trail_has_outcomes_authors_and_rule_changes(name: &'static str
     }
     let url = format!("--alertmanager.url=http://ann:secret@{}", program.address());
     let export = || ctl(&test.directory, &[&url, "history", "export", "--user=ann"]).success();
-    until(|| export().contains("access.add"));
+    until(|| export().lines().count() >= 7);
     let describe = |line: &str| {
         let record: Value = serde_json::from_str(line).expect("JSON");
         let fields = ["action", "outcome", "endsAt", "author"].map(|it| record[it].as_str());

@@ -1,7 +1,5 @@
 //! Cross-origin requests from browsers.
 
-use std::time::Duration;
-
 use campana_tests::http::{self, Response};
 
 use super::{Program, Test, wait};
@@ -70,7 +68,7 @@ pub(super) fn cross_origin_requests_change_nothing(name: &'static str) {
     }
     let loaded = "Completed loading of configuration file";
     let count = || program.log().iter().filter(|line| line.contains(loaded)).count();
-    let before = count();
+    let before = program.wait_lines(&[loaded]).len();
     // Clients other than browsers are unaffected, and so is the server's own web UI.
     let own = format!("Origin: {}\r\n", program.url());
     for (n, headers) in ["", &own].into_iter().enumerate() {
@@ -113,5 +111,5 @@ pub(super) fn an_allowed_origin_uses_the_api(name: &'static str) {
     }
     let error = test.run(&["--web.cors.origin=https://(a"]).expect_err("it is no expression");
     assert!(error.contains("--web.cors.origin") && error.contains("missing closing )"), "{error}");
-    assert!(!program.wait_log("panicked", Duration::ZERO));
+    assert!(!program.log().concat().contains("panicked"));
 }
