@@ -320,6 +320,12 @@ impl Table {
             self.indexed -= 1;
             self.version += 1;
         }
+        // It is kept for days, and mostly only listed.
+        if stored.silence.matcher_sets.iter().flatten().any(|it| it.op().is_regex()) {
+            for set in &mut Arc::make_mut(&mut stored.silence).matcher_sets {
+                *set = Matchers::new(set.iter().map(Matcher::dormant).collect());
+            }
+        }
     }
 
     /// Indexes the silences again that end after `at`.

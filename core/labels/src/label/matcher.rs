@@ -65,7 +65,15 @@ impl Matcher {
     #[inline]
     pub fn new(name: &str, op: Op, value: &str) -> Result<Self, RegexError> {
         let regex = if op.is_regex() { Some(Regex::anchored(value)?) } else { None };
-        Ok(Self { name: Arc::from(name), op, value: Arc::from(value), regex })
+        let value = regex.as_ref().map_or_else(|| value.into(), Regex::shared_pattern);
+        Ok(Self { name: Arc::from(name), op, value, regex })
+    }
+
+    /// Returns a copy that has no compiled expression until it is evaluated again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn dormant(&self) -> Self {
+        Self { regex: self.regex.as_ref().map(Regex::dormant), ..self.clone() }
     }
 
     /// Creates a matcher, or clones `known` if it is equal. In fallback mode `known` is the other

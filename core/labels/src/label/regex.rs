@@ -9,12 +9,13 @@ use self::{
     literal::Plan,
     names::Names,
     parse::{Parsed, REGEX_BYTES_MAX},
+    program::Program,
 };
+use once_cell::race::OnceBox;
 use regex_automata::{
     Input,
     meta::{Builder, Config, Regex as Engine},
-    nfa::thompson::WhichCaptures,
-    util::{iter::Searcher, lazy},
+    util::iter::Searcher,
 };
 
 mod class;
@@ -23,8 +24,8 @@ mod escape;
 pub(crate) mod literal;
 mod names;
 pub(crate) mod parse;
+mod program;
 pub(crate) mod required;
-mod size;
 pub(crate) mod state;
 #[cfg(test)]
 mod tests;
@@ -56,7 +57,12 @@ pub const REGEX_LITERALS_MAX: usize = 64;
 pub struct Regex(Arc<Inner>);
 
 struct Inner {
-    pattern: Box<str>,
+    pattern: Arc<str>,
+    /// Empty only while the expression is [dormant](Regex::dormant).
+    compiled: OnceBox<Compiled>,
+}
+
+struct Compiled {
     /// The names of the groups, the whole match first.
     groups: Box<[Option<Box<str>>]>,
     prefix: Option<Box<str>>,
@@ -71,23 +77,17 @@ enum Matching {
     /// The whole value is one of these; sorted.
     Words(Box<[Arc<str>]>),
     /// The value is the prefix followed by anything.
-    Open {
-        min_len: usize,
-        newline: bool,
-    },
+    Open { min_len: usize, newline: bool },
     /// The whole value is one of many names.
     Names(Names),
-    /// The value matches the [tokens](wildcard::tokens) in `required`. The engine is for unusual
-    /// values.
-    Wildcard(Lazy),
-    Engine(Lazy),
+    /// The value matches the [tokens](wildcard::tokens) in `required`. The first unusual value
+    /// compiles the program.
+    Wildcard(OnceBox<Program>),
+    /// Any other anchored expression.
+    Program(Program),
+    /// An unanchored expression, with its groups.
+    Search(Engine),
 }
-
-/// A regex engine that is built on first use.
-///
-/// An engine takes about 10 kB and 50 µs to build, and most patterns of silences are never
-/// evaluated, since another matcher of the silence decides first.
-type Lazy = lazy::Lazy<Engine, Box<dyn Fn() -> Engine + Send + Sync>>;
 
 /// The byte range of a capture group; `None` if the group did not participate in the match.
 pub type Group = Option<Range<usize>>;
@@ -104,51 +104,28 @@ impl Regex {
     /// # Errors
     /// The pattern is not valid RE2 in Go's syntax, or exceeds a limit.
     pub fn anchored(pattern: &str) -> Result<Self, RegexError> {
-        if pattern.len() > REGEX_BYTES_MAX
-            && pattern.len() <= REGEX_NAMES_BYTES_MAX
-            && let Some(names) = Names::read(pattern)
-        {
-            return Ok(Self(Arc::new(Inner {
-                pattern: pattern.into(),
-                groups: [None].into(),
-                prefix: None,
-                min_len: 0,
-                required: Box::default(),
-                matching: Matching::Names(names),
-            })));
-        }
-        let whole = format!("^(?:{pattern})$");
-        let (analysis, min_len, parsed) = match wildcard::analyze(pattern) {
-            Some((analysis, min_len)) => (analysis, min_len, None),
-            None => {
-                let parsed = parse::parse(&whole, false)?;
-                let min_len = parsed.hir.properties().minimum_len().unwrap_or(0);
-                (literal::analyze(&parsed.hir), min_len, Some(parsed))
-            }
-        };
-        let matching = match analysis.plan {
-            Plan::Words(words) => Matching::Words(words.into_iter().map(Arc::from).collect()),
-            Plan::Open { min_len, newline } => Matching::Open { min_len, newline },
-            Plan::Engine => match (Names::read(pattern), &parsed) {
-                (Some(names), _) => Matching::Names(names),
-                (None, Some(parsed)) => Matching::Engine(engine(whole, parsed, false)?),
-                (None, None) => Matching::Wildcard(lazy_engine(whole, false)),
-            },
-        };
-        let required = match (&matching, &parsed) {
-            (Matching::Open { .. }, _) => Box::default(),
-            (Matching::Words(words), _) if words.len() <= REGEX_LITERALS_MAX => Box::default(),
-            (_, Some(parsed)) => required::extract(&parsed.hir),
-            (_, None) => wildcard::tokens(pattern),
-        };
-        Ok(Self(Arc::new(Inner {
-            pattern: pattern.into(),
-            groups: parsed.map_or_else(|| [None].into(), |parsed| parsed.groups.into()),
-            prefix: analysis.prefix.map(Box::from),
-            min_len,
-            required,
-            matching,
-        })))
+        Ok(Self::of(pattern, Compiled::anchored(pattern)?))
+    }
+
+    fn of(pattern: &str, compiled: Compiled) -> Self {
+        let compiled = OnceBox::with_value(compiled.into());
+        Self(Arc::new(Inner { pattern: pattern.into(), compiled }))
+    }
+
+    /// Returns a copy of an anchored expression that has only its text until it is used again.
+    pub(super) fn dormant(&self) -> Self {
+        Self(Arc::new(Inner { pattern: self.0.pattern.clone(), compiled: OnceBox::new() }))
+    }
+
+    fn compiled(&self) -> &Compiled {
+        self.0.compiled.get_or_init(|| {
+            Compiled::anchored(&self.0.pattern).expect("it was compiled before").into()
+        })
+    }
+
+    /// Returns the pattern without copying it.
+    pub(super) fn shared_pattern(&self) -> Arc<str> {
+        self.0.pattern.clone()
     }
 
     /// Compiles `pattern` for searching anywhere in a string, with capture groups.
@@ -157,15 +134,15 @@ impl Regex {
     /// The pattern is not valid RE2 in Go's syntax, or exceeds a limit.
     pub fn unanchored(pattern: &str) -> Result<Self, RegexError> {
         let parsed = parse::parse(pattern, true)?;
-        let matching = Matching::Engine(engine(pattern.into(), &parsed, true)?);
-        Ok(Self(Arc::new(Inner {
-            pattern: pattern.into(),
-            groups: parsed.groups.into(),
-            prefix: None,
-            min_len: parsed.hir.properties().minimum_len().unwrap_or(0),
-            required: Box::default(),
-            matching,
-        })))
+        let matching = Matching::Search(build(pattern, &parsed, search_engine)?);
+        let (groups, required) = (parsed.groups.into(), Box::default());
+        Ok(Self::of(pattern, Compiled { groups, prefix: None, min_len: 0, required, matching }))
+    }
+
+    /// Returns the bytes of an unanchored expression's automata.
+    #[doc(hidden)]
+    pub fn search_bytes(&self) -> usize {
+        if let Matching::Search(it) = &self.compiled().matching { it.memory_usage() } else { 0 }
     }
 
     /// Returns the expression as given, without the anchors.
@@ -176,22 +153,29 @@ impl Regex {
     /// Returns whether an anchored expression matches the whole of `value`, or whether an
     /// unanchored one matches somewhere in it. `value` is UTF-8.
     pub fn is_match(&self, value: &[u8]) -> bool {
-        match &self.0.matching {
+        let Compiled { prefix, min_len, required, matching, .. } = self.compiled();
+        let prefix = prefix.as_deref().unwrap_or("").as_bytes();
+        let run = |it: &Program| core::str::from_utf8(value).is_ok_and(|value| it.is_match(value));
+        match matching {
             Matching::Words(words) => {
                 words.binary_search_by(|word| word.as_bytes().cmp(value)).is_ok()
             }
-            Matching::Open { min_len, newline } => {
-                let prefix = self.0.prefix.as_deref().unwrap_or("");
-                value.strip_prefix(prefix.as_bytes()).is_some_and(|rest| {
-                    rest.len() >= *min_len && (*newline || memchr::memchr(b'\n', rest).is_none())
-                })
-            }
+            Matching::Open { min_len, newline } => value.strip_prefix(prefix).is_some_and(|rest| {
+                rest.len() >= *min_len && (*newline || memchr::memchr(b'\n', rest).is_none())
+            }),
             Matching::Names(names) => {
                 core::str::from_utf8(value).is_ok_and(|value| names.contains(value))
             }
-            Matching::Wildcard(engine) => wildcard::is_match(&self.0.required, value)
-                .unwrap_or_else(|| engine.is_match(value)),
-            Matching::Engine(engine) => value.len() >= self.0.min_len && engine.is_match(value),
+            Matching::Wildcard(program) => {
+                wildcard::is_match(required, value).unwrap_or_else(|| {
+                    let compile = || wildcard_program(&self.0.pattern).into();
+                    value.starts_with(prefix) && run(program.get_or_init(compile))
+                })
+            }
+            Matching::Program(it) => {
+                value.len() >= *min_len && value.starts_with(prefix) && run(it)
+            }
+            Matching::Search(engine) => engine.is_match(value),
         }
     }
 
@@ -204,7 +188,7 @@ impl Regex {
     /// Returns every value an anchored expression matches, sorted, when these are a few literals.
     /// An empty list means that it matches nothing.
     pub fn literals(&self) -> Option<&[Arc<str>]> {
-        match &self.0.matching {
+        match &self.compiled().matching {
             Matching::Words(words) if words.len() <= REGEX_LITERALS_MAX => Some(words),
             _ => None,
         }
@@ -213,26 +197,24 @@ impl Regex {
     /// Returns the non-empty literal prefix of all values that an anchored expression matches, if
     /// there is one.
     pub fn prefix(&self) -> Option<&str> {
-        self.0.prefix.as_deref()
+        self.compiled().prefix.as_deref()
     }
 
     /// Returns the literals that the values of an anchored expression contain: one of each choice.
     pub(super) fn required(&self) -> impl Iterator<Item = required::Choice<'_>> {
-        required::choices(&self.0.required)
+        required::choices(&self.compiled().required)
     }
 
     /// Returns the group names in order; the first entry is the whole match.
     pub fn group_names(&self) -> impl ExactSizeIterator<Item = Option<&str>> {
-        self.0.groups.iter().map(Option::as_deref)
+        self.compiled().groups.iter().map(Option::as_deref)
     }
 
     /// Returns the leftmost non-overlapping matches in `text`, each as the ranges of its groups,
     /// the whole match first. Only an unanchored expression yields matches.
     pub fn find_captures<'a>(&'a self, text: &'a str) -> impl Iterator<Item = Vec<Group>> + 'a {
-        let engine = match &self.0.matching {
-            Matching::Engine(engine) | Matching::Wildcard(engine) => Some(engine),
-            Matching::Words(_) | Matching::Open { .. } | Matching::Names(_) => None,
-        };
+        let Compiled { groups, matching, .. } = self.compiled();
+        let engine = if let Matching::Search(engine) = matching { Some(engine) } else { None };
         let mut search = engine
             .map(|engine| (engine, Searcher::new(Input::new(text)), engine.create_captures()));
         core::iter::from_fn(move || {
@@ -241,41 +223,85 @@ impl Regex {
                 engine.search_captures(input, captures);
                 Ok(captures.get_match())
             })?;
-            let spans = 0..self.0.groups.len();
+            let spans = 0..groups.len();
             Some(spans.map(|i| captures.get_group(i).map(|span| span.range())).collect())
         })
     }
 }
 
-/// Prepares the engine for `parsed`, the parse result of `whole`.
-fn engine(whole: String, parsed: &Parsed, is_search: bool) -> Result<Lazy, RegexError> {
-    if parsed.height > REGEX_ENGINE_DEPTH_MAX {
-        return Err(RegexError::new(RegexErrorKind::NestingDepth, &whole));
-    }
-    if size::bound(&parsed.hir) > REGEX_NFA_BYTES_MAX {
-        // The automaton may be too large, and only building it shows whether it is.
-        let Some(engine) = build(parsed, is_search) else {
-            return Err(RegexError::new(RegexErrorKind::TooLarge, &whole));
+impl Compiled {
+    fn anchored(pattern: &str) -> Result<Self, RegexError> {
+        if pattern.len() > REGEX_BYTES_MAX
+            && pattern.len() <= REGEX_NAMES_BYTES_MAX
+            && let Some(names) = Names::read(pattern)
+        {
+            let (matching, required) = (Matching::Names(names), Box::default());
+            return Ok(Self {
+                groups: [None].into(),
+                prefix: None,
+                min_len: 0,
+                required,
+                matching,
+            });
+        }
+        let (analysis, min_len, parsed) = match wildcard::analyze(pattern) {
+            Some((analysis, min_len)) => (analysis, min_len, None),
+            None => {
+                let parsed = parse::parse(&anchor(pattern), false)?;
+                let min_len = parsed.hir.properties().minimum_len().unwrap_or(0);
+                // More words than the pattern lists would take more memory than its program.
+                let listed = 1 + memchr::memchr_iter(b'|', pattern.as_bytes()).count();
+                let analysis = literal::analyze(&parsed.hir, listed.max(REGEX_LITERALS_MAX));
+                (analysis, min_len, Some(parsed))
+            }
         };
-        return Ok(Lazy::new(Box::new(move || engine.clone())));
+        let matching = match analysis.plan {
+            Plan::Words(words) => Matching::Words(words.into_iter().map(Arc::from).collect()),
+            Plan::Open { min_len, newline } => Matching::Open { min_len, newline },
+            Plan::Engine => match (Names::read(pattern), &parsed) {
+                (Some(names), _) => Matching::Names(names),
+                (None, Some(it)) => Matching::Program(build(&anchor(pattern), it, program)?),
+                (None, None) => Matching::Wildcard(OnceBox::new()),
+            },
+        };
+        let required = match (&matching, &parsed) {
+            (Matching::Open { .. }, _) => Box::default(),
+            (Matching::Words(words), _) if words.len() <= REGEX_LITERALS_MAX => Box::default(),
+            (_, Some(parsed)) => required::extract(&parsed.hir),
+            (_, None) => wildcard::tokens(pattern),
+        };
+        let groups = parsed.map_or_else(|| [None].into(), |parsed| parsed.groups.into());
+        Ok(Self { groups, prefix: analysis.prefix.map(Box::from), min_len, required, matching })
     }
-    Ok(lazy_engine(whole, is_search))
 }
 
-/// Prepares the engine for a pattern that is known to be valid and within the limits.
-fn lazy_engine(whole: String, is_search: bool) -> Lazy {
-    Lazy::new(Box::new(move || {
-        let parsed = parse::parse(&whole, is_search).expect("the pattern was checked before");
-        build(&parsed, is_search).expect("the size bound is below the limit")
-    }))
+fn anchor(pattern: &str) -> String {
+    format!("^(?:{pattern})$")
 }
 
-/// Builds an engine; `None` if it is too large.
-fn build(parsed: &Parsed, is_search: bool) -> Option<Engine> {
-    let groups = if is_search { WhichCaptures::All } else { WhichCaptures::None };
-    let config = Config::new()
-        .nfa_size_limit(Some(REGEX_NFA_BYTES_MAX))
-        .onepass(is_search)
-        .which_captures(groups);
+/// Compiles `parsed`, the parse result of `whole`, within the limits of depth and size.
+fn build<T>(
+    whole: &str,
+    parsed: &Parsed,
+    compile: fn(&Parsed) -> Option<T>,
+) -> Result<T, RegexError> {
+    if parsed.height > REGEX_ENGINE_DEPTH_MAX {
+        return Err(RegexError::new(RegexErrorKind::NestingDepth, whole));
+    }
+    compile(parsed).ok_or_else(|| RegexError::new(RegexErrorKind::TooLarge, whole))
+}
+
+fn program(parsed: &Parsed) -> Option<Program> {
+    Program::new(&parsed.hir, REGEX_NFA_BYTES_MAX)
+}
+
+fn wildcard_program(pattern: &str) -> Program {
+    let parsed = parse::parse(&anchor(pattern), false).ok();
+    parsed.as_ref().and_then(program).expect("a wildcard pattern is valid and short")
+}
+
+fn search_engine(parsed: &Parsed) -> Option<Engine> {
+    // A lazy DFA would keep up to 2 MB for each thread.
+    let config = Config::new().nfa_size_limit(Some(REGEX_NFA_BYTES_MAX)).hybrid(false);
     Builder::new().configure(config).build_from_hir(&parsed.hir).ok()
 }

@@ -5,7 +5,7 @@ use alloc::{string::String, vec, vec::Vec};
 use regex_syntax::hir::{Class, Dot, Hir, HirKind, Look, Repetition};
 
 /// Maximum number of literals that a regular expression is expanded to for direct comparison. With
-/// more it runs in the regex engine, whose cost does not grow with their number.
+/// more it runs as a program.
 pub const REGEX_WORDS_MAX: usize = 1024;
 
 /// Maximum total bytes of the literals of [`REGEX_WORDS_MAX`], for the same reason.
@@ -38,12 +38,13 @@ pub(super) struct Analysis {
     pub prefix: Option<String>,
 }
 
-/// Analyses an expression of the form `^(?:...)$`.
-pub(super) fn analyze(hir: &Hir) -> Analysis {
+/// Analyses an expression of the form `^(?:...)$`. It is expanded to at most `words_max` words.
+pub(super) fn analyze(hir: &Hir, words_max: usize) -> Analysis {
     let Some(body) = body(hir) else { return Analysis { plan: Plan::Engine, prefix: None } };
     let mut prefix = Prefix::default();
     body.iter().all(|hir| prefix.extend(hir, 0));
-    let plan = match words_of(body, 0) {
+    let is_few = count_of(body, 0).is_some_and(|it| it <= words_max);
+    let plan = match is_few.then(|| words_of(body, 0)).flatten() {
         Some(words) => Plan::Words(words),
         None => open(body).unwrap_or(Plan::Engine),
     };
@@ -81,6 +82,30 @@ fn open(body: &[Hir]) -> Option<Plan> {
     };
     // A minimum of two or more characters cannot be expressed as a byte count.
     (*min <= 1).then_some(Plan::Open { min_len: *min as usize, newline })
+}
+
+/// Returns an upper bound on the number of [`words`], which is much cheaper than listing them.
+pub(super) fn count(hir: &Hir, depth: u32) -> Option<usize> {
+    match hir.kind() {
+        _ if depth > DEPTH => None,
+        HirKind::Empty | HirKind::Literal(_) => Some(1),
+        HirKind::Class(Class::Unicode(class)) => Some(class.iter().map(|it| it.len()).sum()),
+        HirKind::Class(Class::Bytes(_)) => Some(0),
+        HirKind::Look(_) => None,
+        HirKind::Repetition(rep) => {
+            let (max, one) = (rep.max?, count(&rep.sub, depth + 1)?);
+            (rep.min..=max).try_fold(0_usize, |sum, it| sum.checked_add(one.checked_pow(it)?))
+        }
+        HirKind::Capture(capture) => count(&capture.sub, depth + 1),
+        HirKind::Concat(items) => count_of(items, depth + 1),
+        HirKind::Alternation(items) => {
+            items.iter().try_fold(0_usize, |sum, it| sum.checked_add(count(it, depth + 1)?))
+        }
+    }
+}
+
+fn count_of(items: &[Hir], depth: u32) -> Option<usize> {
+    items.iter().try_fold(1_usize, |product, it| product.checked_mul(count(it, depth)?))
 }
 
 /// Returns all strings that the concatenation of `items` matches, sorted, if there are few.

@@ -7,7 +7,7 @@ use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
 use regex_syntax::hir::{Hir, HirKind};
 
-use super::literal::{DEPTH, product, words};
+use super::literal::{DEPTH, count, product, words};
 
 /// Maximum literals that adjacent parts of an expression are multiplied out to.
 const PRODUCT_MAX: usize = 16;
@@ -81,6 +81,8 @@ fn of_sequence(items: &[Hir], depth: u32) -> Vec<Vec<String>> {
 
 /// Returns all strings that an expression matches, in lower case, if there are few.
 fn few_words(hir: &Hir, depth: u32) -> Option<Vec<String>> {
+    // Folding the case of `(?i)` shortens the list.
+    count(hir, depth).filter(|it| *it <= 4 * PRODUCT_MAX)?;
     let all = words(hir, depth).map(folded)?;
     (!all.is_empty() && all.len() <= PRODUCT_MAX).then_some(all)
 }

@@ -6,14 +6,13 @@ use alloc::{
 };
 
 use proptest::prelude::*;
-use regex_automata::nfa::thompson::{Compiler, Config, WhichCaptures};
 use serde::Deserialize;
 
 use super::{
-    Engine, Matching, REGEX_LITERALS_MAX, Regex, RegexErrorKind as Kind, build,
+    Engine, Matching, REGEX_LITERALS_MAX, Regex, RegexErrorKind as Kind, anchor,
     literal::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX},
     parse::{self, REGEX_BYTES_MAX},
-    size,
+    program, search_engine,
 };
 
 /// Alertmanager's recorded result for an expression against the values in the first line.
@@ -104,7 +103,8 @@ fn limits() {
     let too_large = |pattern: &str| Regex::anchored(pattern).unwrap_err().kind() == Kind::TooLarge;
     assert!(too_large(&"a".repeat(REGEX_BYTES_MAX)));
     assert!(too_large(&"\\pL".repeat(5000)));
-    assert!(too_large("(?:\\pL\\pN){500}"));
+    assert!(too_large(&"(?:.a?){1000}".repeat(300)));
+    assert!(Regex::unanchored("(?:\\pL\\pN){500}").is_err_and(|it| it.kind() == Kind::TooLarge));
     assert!(too_large(&"(?i)[\\x{100}-\\x{ffff}]".repeat(4000)));
     let names: Vec<_> = (0..5000).map(|i| format!("host-{i}")).collect();
     let many = Regex::anchored(&names.join("|")).unwrap();
@@ -113,42 +113,41 @@ fn limits() {
     assert_eq!(many.prefix(), Some("host-"));
 }
 
-/// Compiles the pattern with the engine, bypassing the fast paths of `anchored`.
+/// Compiles the pattern with the library's engine, which shares only the parser with `anchored`.
 fn slow(pattern: &str) -> Engine {
-    let whole = format!("^(?:{pattern})$");
-    build(&parse::parse(&whole, false).unwrap(), false).unwrap()
-}
-
-/// Returns whether a pattern's automata stay within the precomputed size bound.
-fn stays_in_bound(pattern: &str) -> bool {
-    let Ok(parsed) = parse::parse(pattern, true) else { return true };
-    let bytes = |is_reverse, groups| {
-        let config = Config::new().reverse(is_reverse).which_captures(groups);
-        let nfa = Compiler::new().configure(config).build_from_hir(&parsed.hir);
-        nfa.unwrap().memory_usage()
-    };
-    let bound = size::bound(&parsed.hir);
-    bytes(false, WhichCaptures::All) + bytes(true, WhichCaptures::None) <= bound
+    search_engine(&parse::parse(&anchor(pattern), false).unwrap()).unwrap()
 }
 
 #[test]
-fn automata_stay_within_the_precomputed_bound() {
+fn memory_follows_the_text() {
+    let hosts = Vec::from_iter((0..40).map(|it| format!("host-{it:05}.dc1.example.com")));
     for pattern in [
-        "",
-        "a",
-        ".",
-        "192.168.1.1:.*",
-        "(?s).{20,40}x?",
-        "\\pL",
-        "[^\\pL]{3}",
-        "(?i)\\pN{10}|[à-ÿ]+",
-        "(a|b|cd|(e|f)*){0,7}",
-        "\\b(?m:^a$)\\B",
-        "[\\x{80}-\\x{10ffff}]{5}",
-        "[a-z\\x{3040}-\\x{309f}]*",
-        "(((((a?)?)?)?)?)?",
+        &format!("({}):.*", hosts.join("|")),
+        r"host-17[0-9]{3}\.dc1\.example\.com:9100",
+        "(dev-|prod-)?team-17(-.*)?",
+        "(?i)payments-(api|db)",
+        "((((((((a+b)+b)+b)+b)+b)+b)+b)+b)+",
     ] {
-        assert!(stays_in_bound(&pattern.replace("\\\\", "\\")), "{pattern}");
+        let regex = Regex::anchored(pattern).unwrap();
+        let Matching::Program(program) = &regex.compiled().matching else { panic!("{pattern}") };
+        assert!(program.bytes() <= 24 * pattern.len(), "{pattern}: {}", program.bytes());
+    }
+}
+
+#[test]
+fn a_dormant_expression_is_compiled_by_its_next_use() {
+    let regex = Regex::anchored("a[0-9]+").unwrap().dormant();
+    assert!(regex.pattern() == "a[0-9]+" && regex.0.compiled.get().is_none());
+    assert!(regex.is_match(b"a12") && !regex.is_match(b"a"));
+}
+
+#[test]
+fn ambiguous_patterns_take_linear_time() {
+    let value = "a".repeat(100_000);
+    for pattern in ["(a*)*b", "(a|aa)+b", "((((a*)*)*)*)*b", ".*a.*a.*a.*b", "(.*,){0,9}.*b.*"] {
+        let regex = Regex::anchored(pattern).unwrap();
+        assert!(!regex.is_match(value.as_bytes()), "{pattern}");
+        assert!(regex.is_match(format!("{value}b").as_bytes()), "{pattern}");
     }
 }
 
@@ -206,8 +205,9 @@ fn literals_and_prefixes() {
 
 #[test]
 fn fast_paths_are_taken() {
-    let engine =
-        |pattern: &str| matches!(Regex::anchored(pattern).unwrap().0.matching, Matching::Engine(_));
+    let engine = |pattern: &str| {
+        matches!(Regex::anchored(pattern).unwrap().compiled().matching, Matching::Program(_))
+    };
     for pattern in ["", "a", "a|b", ".*", ".+", "(?s).*", "a.*", "a.+", "(a.*)", "[^\\n]+", "a.*?"]
     {
         assert!(!engine(pattern), "{pattern}");
@@ -310,6 +310,23 @@ fn pattern() -> impl Strategy<Value = String> {
     fragments.prop_map(|fragments| fragments.concat())
 }
 
+/// Generates valid expressions over a small alphabet, so that many values match.
+fn nested_pattern() -> impl Strategy<Value = String> {
+    let leaves =
+        ["a", "b", "ab", "é", "", ".", ".*", "[^a]", "\\s", "\\b", "\\B", "(?m:^)", "(?m:$)"];
+    let repeats = ["*", "+", "?", "{2}", "{0,2}", "{2,}"];
+    let leaf = prop::sample::select(leaves.to_vec()).prop_map(String::from);
+    leaf.prop_recursive(4, 24, 3, move |inner| {
+        let parts = prop::collection::vec(inner.clone(), 2..4);
+        prop_oneof![
+            parts.clone().prop_map(|it| it.concat()),
+            parts.prop_map(|it| format!("({})", it.join("|"))),
+            (inner, prop::sample::select(repeats.to_vec()))
+                .prop_map(|(it, n)| format!("({it}){n}")),
+        ]
+    })
+}
+
 fn value() -> impl Strategy<Value = String> {
     const FRAGMENTS: &[&str] =
         &["a", "b", "ab", "foo", "bar", "é", "É", "k", "K", "A", "1", "-", "\n", "(", "{"];
@@ -328,8 +345,15 @@ proptest! {
     }
 
     #[test]
-    fn automata_stay_in_bounds(pattern in "(\\PC|[a-z(|)*+?{}0-9.\\[\\]^$-]|\\\\[pPwWdDsSbB][LN]?){0,24}") {
-        prop_assert!(stays_in_bound(&pattern));
+    fn programs_agree_with_the_engine(
+        pattern in nested_pattern(),
+        values in prop::collection::vec("[abé\n ]{0,6}", 60),
+    ) {
+        let program = program(&parse::parse(&anchor(&pattern), false).unwrap()).unwrap();
+        let engine = slow(&pattern);
+        for value in values {
+            prop_assert_eq!(program.is_match(&value), engine.is_match(&value), "{:?}", value);
+        }
     }
 
     #[test]

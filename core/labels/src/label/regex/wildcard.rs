@@ -1,7 +1,7 @@
 //! Short patterns of literal text and the wildcards `.`, `.*` and `.+`, such as `10.1.2.3:.*`.
 //!
 //! Most silences have this form. It is always valid, and parsing it would be most of the cost of
-//! loading a silence. Matching it needs no regex engine, which takes 10 kB.
+//! loading a silence. Matching it needs no compiled program.
 
 use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
@@ -97,20 +97,20 @@ mod tests {
     use proptest::prelude::*;
 
     use super::{
-        super::{literal, parse, size},
+        super::{literal, parse, program},
         *,
     };
-    use crate::label::regex::{REGEX_ENGINE_DEPTH_MAX, REGEX_NFA_BYTES_MAX, Regex};
+    use crate::label::regex::{REGEX_ENGINE_DEPTH_MAX, Regex};
 
     /// Returns whether the pattern has the form, after comparing the result with the parser's.
     fn agrees_with_the_parser(pattern: &str) -> bool {
         let Some(found) = analyze(pattern) else { return false };
         let parsed = parse::parse(&format!("^(?:{pattern})$"), false).expect("a valid pattern");
         let min_len = parsed.hir.properties().minimum_len().unwrap_or(0);
-        assert_eq!(found, (literal::analyze(&parsed.hir), min_len), "{pattern:?}");
+        assert_eq!(found, (literal::analyze(&parsed.hir, 1), min_len), "{pattern:?}");
         assert_eq!(parsed.groups, [None]);
         assert!(parsed.height <= REGEX_ENGINE_DEPTH_MAX);
-        assert!(size::bound(&parsed.hir) <= REGEX_NFA_BYTES_MAX);
+        assert!(program(&parsed).is_some());
         true
     }
 
