@@ -66,7 +66,11 @@ pub use self::{
     documents::split_documents, hold::has_settings, invisible::explain as explain_invisible,
     rollback::Rollback,
 };
-pub(crate) use self::{expand::Expansion, load::load_with, raw::limit::Limit};
+pub(crate) use self::{
+    expand::Expansion,
+    load::{Warnings, load_with},
+    raw::limit::Limit,
+};
 pub use crate::schema::Warning;
 use crate::{
     access,

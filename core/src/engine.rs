@@ -87,7 +87,7 @@ use crate::{
     view::{self, ClusterView, View},
 };
 
-pub(crate) use self::resume::state as group_state;
+pub(crate) use self::{boot::load_config_with, resume::state as group_state};
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},

@@ -22,6 +22,10 @@ use crate::{
     yaml::{Out, emit::Fields},
 };
 
+/// How many receivers are formatted together. With their defaults, all at once would be the peak of
+/// a reload's memory.
+const RECEIVERS_PER_BATCH: usize = 32;
+
 /// Formats a configuration as YAML.
 pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     let mut fields = Fields::default();
@@ -29,16 +33,22 @@ pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     if let Some(root) = &file.route {
         fields.put("route", route(root));
     }
+    if !file.inhibit_rules.is_empty() {
+        fields
+            .put("inhibit_rules", Out::List(file.inhibit_rules.iter().map(inhibit_rule).collect()));
+    }
+    let mut text = core::mem::take(&mut fields).done().emit();
+    text.extend((!file.receivers.is_empty()).then_some("receivers:\n"));
+    for some in file.receivers.chunks(RECEIVERS_PER_BATCH) {
+        // A list in a map is not indented, so it can be written in parts.
+        text +=
+            &Out::List(some.iter().map(|it| receiver(it, options.get(&it.name))).collect()).emit();
+    }
     let mut list = |key: &str, items: Vec<Out>| {
         if !items.is_empty() || key == "templates" {
             fields.put(key, Out::List(items));
         }
     };
-    list("inhibit_rules", file.inhibit_rules.iter().map(inhibit_rule).collect());
-    list(
-        "receivers",
-        file.receivers.iter().map(|it| receiver(it, options.get(&it.name))).collect(),
-    );
     list("templates", file.templates.iter().map(|glob| Out::text(glob)).collect());
     list("mute_time_intervals", file.mute_time_intervals.iter().map(interval).collect());
     list("time_intervals", file.time_intervals.iter().map(interval).collect());
@@ -48,7 +58,7 @@ pub(super) fn dump(file: &File, options: &OptionsByName) -> String {
     if let Some(recorder) = file.event_recorder.as_ref().filter(|recorder| !recorder.is_zero()) {
         fields.put("event_recorder", recorder.print());
     }
-    fields.done().emit()
+    text + &fields.done().emit()
 }
 
 fn route(raw: &Route) -> Out {

@@ -100,6 +100,10 @@ impl Extensions {
         }
     }
 
+    pub(super) const fn has_receivers(&self) -> bool {
+        !self.receiver_starts.is_empty()
+    }
+
     /// Returns whether any receiver [escalates](Self::escalates).
     #[inline]
     pub(crate) fn has_steps(&self) -> bool {

@@ -30,7 +30,15 @@ use crate::{
 /// # Errors
 /// The input is too long, not UTF-8, not YAML, or fails validation; see [`ConfigError`].
 pub fn load(text: &[u8], origin: &Origin<'_>, rules: &LoadOptions) -> Result<Config, ConfigError> {
-    load_with(text, origin, rules, Expansion::Off)
+    load_with(text, origin, rules, Expansion::Off, Warnings::Find)
+}
+
+/// Whether a load looks for warnings, which takes lints and sample renders.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Warnings {
+    Find,
+    /// Nobody would read them. The configuration stays incomplete.
+    Skip,
 }
 
 /// Like [`load`], with a meaning for `${env:NAME}`.
@@ -39,6 +47,7 @@ pub(crate) fn load_with(
     origin: &Origin<'_>,
     rules: &LoadOptions,
     expansion: Expansion<'_>,
+    warnings: Warnings,
 ) -> Result<Config, ConfigError> {
     let error = |file: &str, text: &[u8], mut problems: Vec<Problem>| {
         let shown = problems.iter_mut().take(CONFIG_PROBLEMS_MAX);
@@ -57,8 +66,12 @@ pub(crate) fn load_with(
             _ => error(origin.file, loader.texts.main, problems),
         }
     })?;
-    loader.inspect(&mut config, expansion);
     config.hash = config_hash(text);
+    if warnings == Warnings::Skip {
+        config.document = None;
+        return Ok(config);
+    }
+    loader.inspect(&mut config, expansion, has_references);
     config.relocate_warnings();
     if config.needs().is_empty() { config.complete(&[]) } else { Ok(config) }
 }
@@ -87,7 +100,7 @@ impl Loader<'_> {
             Expansion::Placeholders => {}
             // An unset variable or a misplaced reference explains the errors that follow from it.
             Expansion::Values(_) => {
-                for (section, _, mut root) in self.documents() {
+                for (section, _, mut root) in self.documents(None) {
                     self.prepare(&mut root, section, expansion).map_err(|all| {
                         all.into_iter().map(|it| in_file(section, it)).collect::<Vec<_>>()
                     })?;
@@ -157,22 +170,31 @@ impl Loader<'_> {
     }
 
     /// Returns the files that are valid YAML: the top-level section, the directory and the content.
-    fn documents(&self) -> impl Iterator<Item = (&'static str, &str, Node)> {
+    /// `main` is the main file, if it is parsed already.
+    fn documents(
+        &self,
+        mut main: Option<Node>,
+    ) -> impl Iterator<Item = (&'static str, &str, Node)> {
         let more = self.texts.extensions.as_ref().map(|(name, text)| {
             (EXTENSIONS, name.rsplit_once('/').map_or("", |(directory, _)| directory), *text)
         });
         let files = [(MAIN, self.origin.directory, self.texts.main)].into_iter().chain(more);
-        files.filter_map(|(section, directory, text)| {
-            Some((section, directory, yaml::load(&decode(text).ok()?).ok()??))
+        files.filter_map(move |(section, directory, text)| {
+            let root = main.take().or_else(|| yaml::load(&decode(text).ok()?).ok()?)?;
+            Some((section, directory, root))
         })
     }
 
     /// Lints the configuration, and notes where it names files.
-    fn inspect(&self, config: &mut Config, expansion: Expansion<'_>) {
+    fn inspect(&self, config: &mut Config, expansion: Expansion<'_>, has_references: bool) {
         let (mut found, mut paths) = (lint::resolved(config), PathLocations::new());
+        // The lints read a file as it is written, and the document has what was added to it.
+        let is_as_written = !has_references && !config.extensions.has_receivers();
+        let main = config.document.take_if(|_| is_as_written).map(Arc::unwrap_or_clone);
+        let mut returned = None;
         let linter =
             SettingsLinter { config, schema: self.schema, mode: self.rules.mode, expansion };
-        for (section, directory, mut root) in self.documents() {
+        for (section, directory, mut root) in self.documents(main) {
             self.schema.walk(&mut root, section, &mut |place, node| {
                 let new = linter.check(place, node).into_iter();
                 found.extend(new.map(|(severity, it)| (severity, in_file(section, it))));
@@ -182,7 +204,9 @@ impl Loader<'_> {
                     paths.entry(path).or_insert_with(|| in_file(section, place.problem("")));
                 }
             });
+            returned = returned.or((is_as_written && section == MAIN).then_some(root));
         }
+        config.document = config.document.take().or(returned.map(Arc::new));
         let main = decode(self.texts.main).unwrap_or_default();
         let ignored = second_document(&main, "a second YAML document is ignored");
         for (severity, problem) in found.into_iter().chain(ignored.map(|it| (Severity::Strict, it)))

@@ -89,7 +89,7 @@ impl Config {
         let mut renderer = SampleRenderer::new(&set);
         self.check_templates(&mut renderer, files);
         self.relocate_warnings();
-        self.templates = Some(renderer.prepared_set());
+        self.templates = Some(set);
         Ok(self)
     }
 

@@ -68,6 +68,14 @@ impl Start {
 /// # Errors
 /// All errors in the file.
 pub fn load_config(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
+    load_config_with(text, settings, config::Warnings::Find)
+}
+
+pub(crate) fn load_config_with(
+    text: &[u8],
+    settings: &Settings,
+    warnings: config::Warnings,
+) -> Result<Config, ConfigError> {
     let file = settings.config_file.as_deref();
     let origin = config::Origin {
         file: file.unwrap_or(config::EMBEDDED),
@@ -82,9 +90,11 @@ pub fn load_config(text: &[u8], settings: &Settings) -> Result<Config, ConfigErr
         Some(variables) if settings.config_expand_env => config::Expansion::Values(variables),
         Some(_) => config::Expansion::Off,
     };
-    let mut config =
-        config::load_with(text, &origin, &rules, expansion)?.in_zone(&settings.local_zone);
-    config.warnings.extend(config::lint_warnings(&config, text));
+    let mut config = config::load_with(text, &origin, &rules, expansion, warnings)?
+        .in_zone(&settings.local_zone);
+    if warnings == config::Warnings::Find {
+        config.warnings.extend(config::lint_warnings(&config, text));
+    }
     if !settings.features.event_recorder {
         config.event_recorder = None;
     } else if config.event_recorder.iter().any(|it| !it.kafka_outputs.is_empty()) {

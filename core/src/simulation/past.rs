@@ -18,8 +18,8 @@ use super::{ReplayError, run::Run, simulation_settings};
 use crate::{
     alert::Alert,
     cli::Settings,
-    config::{Config, ConfigError, split_extensions},
-    engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config},
+    config::{Config, ConfigError, Warnings, split_extensions},
+    engine::{Capability, Engine, Input, Start, history::HISTORY_FILE_PERIOD, load_config_with},
     event::Level,
     history::{
         RecordedHistory, Step, TICK,
@@ -47,7 +47,15 @@ const FIRST: Instant = Instant::from_nanos(1 << 58);
 /// # Errors
 /// The configuration is invalid.
 pub fn load_routing(text: &[u8], settings: &Settings) -> Result<Config, ConfigError> {
-    let mut config = load_config(text, &settings.clone().without_variables())?;
+    load_without_files(text, settings, Warnings::Find)
+}
+
+fn load_without_files(
+    text: &[u8],
+    settings: &Settings,
+    warnings: Warnings,
+) -> Result<Config, ConfigError> {
+    let mut config = load_config_with(text, &settings.clone().without_variables(), warnings)?;
     if config.templates.is_none() {
         config.templates = Some(template::Set::with_defaults().in_zone(&settings.local_zone));
     }
@@ -65,7 +73,8 @@ pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, ReplayErr
     let (main, _) = split_extensions(text);
     let end = main.find("\nevent_recorder:").map_or(main.len(), |at| at + 1);
     let text = [&main[..end], &text[main.len()..]].concat();
-    load_routing(text.as_bytes(), &settings).map_err(ReplayError::RecordedConfig)
+    load_without_files(text.as_bytes(), &settings, Warnings::Skip)
+        .map_err(ReplayError::RecordedConfig)
 }
 
 /// Returns the settings of a recorded process for its replay.
@@ -451,7 +460,7 @@ mod tests {
             "route: {{receiver: a, group_by: [alertname], group_wait: 1s, {timers}}}
 receivers: [{{name: a, webhook_configs: [{{url: 'http://h/'}}, {{url: 'http://h/2'}}]}}]"
         );
-        let config = load_config(text.as_bytes(), &settings()).expect("valid");
+        let config = load_routing(text.as_bytes(), &settings()).expect("valid");
         let start = Start::new(Arc::new(settings()), Arc::new(config), Seed::from_number(1))
             .with_saved(Saved { history: Some(Vec::new()), ..Saved::default() });
         Run::begin(Now { instant: FIRST, wall: START }, start, SlowReceivers::default())

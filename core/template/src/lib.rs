@@ -14,5 +14,5 @@ mod compat;
 pub mod limits;
 pub mod template;
 
-use campana_base::{map, time, wire};
+use campana_base::{hash, time, wire};
 use campana_labels::label;

@@ -28,6 +28,7 @@ mod layout;
 mod lex;
 mod links;
 mod markdown;
+mod memo;
 mod method;
 mod number;
 pub(crate) mod parse;

@@ -7,6 +7,7 @@
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
 
+pub(super) mod samples;
 mod shorten;
 
 use alloc::{
@@ -20,6 +21,7 @@ use core::cell::{Cell, OnceCell, RefCell};
 
 use serde_json::Value as Json;
 
+use self::samples::{Samples, Syntax};
 use super::{
     News, NotificationAlert,
     constraint::{self, Constraint, Repair, Rule},
@@ -63,6 +65,8 @@ pub(super) struct Diagnostics {
     pub(super) failed: RefCell<Vec<FailedTemplate>>,
     /// All rendered templates; collected only for a sample render.
     pub(super) rendered: Option<RefCell<Vec<RenderedTemplate>>>,
+    /// The results of earlier sample renders, if this is one.
+    pub(super) samples: Option<Samples>,
     /// Warnings for the operator.
     pub(super) warnings: RefCell<Vec<String>>,
     /// Those among the warnings that name recipients who do not get the notification.
@@ -391,12 +395,16 @@ impl<'a> Render<'a> {
         {
             return Ok("-".into());
         }
-        let text = if is_html {
-            self.set().render_html(template, self.value(), &self.env)
-        } else if template.contains("{{") {
-            self.set().render(template, self.value(), &self.env)
-        } else {
+        if !is_html && !template.contains("{{") {
             return Ok(template.into());
+        }
+        let render = || match is_html {
+            true => self.set().render_html(template, self.value(), &self.env),
+            false => self.set().render(template, self.value(), &self.env),
+        };
+        let text = match self.samples() {
+            None => render(),
+            Some(samples) => self.sample_text(samples, role, (template, is_html), render),
         };
         text.inspect_err(|error| {
             if error.is_limit() {
@@ -420,7 +428,15 @@ impl<'a> Render<'a> {
         if self.error.is_some() {
             return Ok(Json::Null);
         }
-        let json = json.and_then(|json| render_json(&json, self.set(), self.value(), &self.env));
+        let json = json.and_then(|json| {
+            let render = || render_json(&json, self.set(), self.value(), &self.env);
+            match self.samples() {
+                None => render(),
+                Some(it) => {
+                    self.sample(it, (Syntax::Structure, &json.to_string()), || json.clone(), render)
+                }
+            }
+        });
         json.inspect_err(|error| match error {
             StructureError::Template(error) => self.fail_template(role, field, "", error),
             StructureError::NotJson(why) => self.fail(role, field, "", why.clone()),

@@ -7,13 +7,13 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::cell::RefCell;
+use core::{cell::RefCell, mem};
 
 pub use super::render::{Role, TemplateFailure};
 use super::{
     Integration, Job, News, Notification, NotificationAlert,
     data::Data,
-    render::{Diagnostics, FailedTemplate, RenderedTemplate, template_data},
+    render::{Diagnostics, FailedTemplate, RenderedTemplate, samples::Samples, template_data},
     service::AttemptContext,
     twilio::LACKS_CODE,
 };
@@ -51,6 +51,9 @@ pub struct SampleRenderer<'a> {
     /// The static errors by template and whether it is HTML. Cached, since receivers share many
     /// templates.
     known: BTreeMap<(String, bool), Vec<ExecError>>,
+    samples: Samples,
+    /// The sample jobs so far, by the states of their alerts. Others differ only in their receivers.
+    jobs: BTreeMap<[bool; 2], Job>,
 }
 
 /// Builds an integration's first request for sample alerts, and returns the first template that
@@ -67,7 +70,7 @@ pub fn run(
 impl<'a> SampleRenderer<'a> {
     /// Creates a checker with an empty cache.
     pub const fn new(templates: &'a Set) -> Self {
-        Self { templates, known: BTreeMap::new() }
+        Self { templates, known: BTreeMap::new(), samples: Samples::new(), jobs: BTreeMap::new() }
     }
 
     /// Builds an integration's first request for sample alerts, first firing and then resolved.
@@ -79,14 +82,21 @@ impl<'a> SampleRenderer<'a> {
     ) -> Vec<TemplateDefect> {
         let mut defects: Vec<TemplateDefect> = Vec::new();
         for resolved in [[false, false], [true, true]] {
-            let job = job(receiver, integration, self.templates, resolved);
+            let first = || job(receiver, integration, self.templates, resolved);
+            let job = self.jobs.entry(resolved).or_insert_with(first);
+            Arc::make_mut(&mut job.notification).receiver = receiver.clone();
+            job.integration = integration.clone();
             if job.sent_alerts().next().is_none() {
                 // Without `send_resolved`, resolved alerts alone cause no notification.
                 continue;
             }
-            let diagnostics =
-                Diagnostics { rendered: Some(RefCell::default()), ..Diagnostics::default() };
-            build_first_request(&job, &News::default(), &diagnostics);
+            let diagnostics = Diagnostics {
+                rendered: Some(RefCell::default()),
+                samples: Some(mem::take(&mut self.samples)),
+                ..Diagnostics::default()
+            };
+            build_first_request(job, &News::default(), &diagnostics);
+            self.samples = diagnostics.samples.unwrap_or_default();
             for rendered in diagnostics.rendered.into_iter().flat_map(RefCell::into_inner) {
                 let RenderedTemplate { role, template, is_html } = rendered;
                 let mut known =
@@ -111,9 +121,8 @@ impl<'a> SampleRenderer<'a> {
                 }
             }
         }
-        let print = integration.kind.print();
         for defect in &mut defects {
-            if let Some(field) = field_of(&print, "", &defect.template) {
+            if let Some(field) = field_of(&integration.kind.print(), "", &defect.template) {
                 defect.broken.field = field;
             }
         }
@@ -141,19 +150,6 @@ impl<'a> SampleRenderer<'a> {
         let errors = [false, true].map(|html| self.known.get(&(defect.template.clone(), html)));
         let mut errors = errors.into_iter().flatten().flatten();
         errors.any(|it| it.is_undefined_template() && it.to_string() == defect.broken.error)
-    }
-
-    /// Returns the set with the template strings of all sample renders so far compiled in advance.
-    #[doc(hidden)]
-    pub fn prepared_set(&self) -> Set {
-        let mut set = self.templates.clone();
-        for (template, is_html) in self.known.keys() {
-            // Text without actions is not rendered.
-            if *is_html || template.contains("{{") {
-                set.prepare(template, *is_html);
-            }
-        }
-        set
     }
 
     fn static_errors(
@@ -295,6 +291,30 @@ mod tests {
             first_failure(DiscordConfig { message, ..DiscordConfig::default() }).expect("broken");
         assert_eq!(broken.field, "message");
         assert!(broken.error.contains("can't evaluate field Nope"), "{}", broken.error);
+    }
+
+    #[test]
+    fn each_receiver_gets_the_failures_of_a_shared_template() {
+        let title = "{{ index .Alerts 5 }}".into();
+        let config = DiscordConfig {
+            title,
+            message: "{{ slice .Receiver 5 }}".into(),
+            ..Default::default()
+        };
+        let (kind, http) = (Kind::Discord(config.into()), Arc::default());
+        let integration =
+            Integration { name: kind.name(), kind, index: 0, send_resolved: true, http };
+        let (set, integration) = (Set::with_defaults(), Arc::new(integration));
+        let mut renderer = SampleRenderer::new(&set);
+        for (receiver, fields) in
+            [("database", "title"), ("db", "title message"), ("network", "title")]
+        {
+            let defects = renderer.flaws(&receiver.into(), &integration);
+            assert_eq!(
+                Vec::from_iter(defects.iter().map(|it| &*it.broken.field)).join(" "),
+                fields
+            );
+        }
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 
 use super::{
-    Changes,
+    Changes, Set,
     ast::{At, Branch, Call, List, Node, Pipe, Templates, Tree},
     call_error::CallError,
     env::Env,
@@ -28,6 +28,7 @@ pub(super) struct Exec<'a> {
     templates: &'a Templates,
     root: &'a Tree,
     pub(super) env: &'a Env<'a>,
+    pub(super) set: &'a Set,
     pub(super) local: &'a LocalZone,
     pub(super) out: String,
     vars: Vec<(&'a str, Val)>,
@@ -54,12 +55,11 @@ enum Flow {
 
 /// Runs `tree` with `data` as its dot.
 pub(super) fn run<'a>(
+    set: &'a Set,
     templates: &'a Templates,
     tree: &'a Tree,
     data: &'a Value,
     env: &'a Env<'a>,
-    local: &'a LocalZone,
-    changes: Option<&'a Changes>,
 ) -> Result<String> {
     let root = Val::from(data.clone());
     let route_labels = match data {
@@ -70,7 +70,8 @@ pub(super) fn run<'a>(
         templates,
         root: tree,
         env,
-        local,
+        set,
+        local: &set.local,
         out: String::with_capacity(OUTPUT_CAPACITY),
         vars: Vec::with_capacity(VARIABLES_CAPACITY),
         base: 0,
@@ -80,7 +81,7 @@ pub(super) fn run<'a>(
         depth: 0,
         route_labels,
         data,
-        changes,
+        changes: set.changes.as_deref(),
     };
     exec.vars.push(("$", root.clone()));
     exec.list(&root, &tree.root)?;

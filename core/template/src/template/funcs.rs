@@ -14,7 +14,6 @@ use super::{
     value::{IntType, Safe, StringsType, Text, Val, Value},
 };
 use crate::{
-    label::Regex,
     time::duration::parse_go,
     wire::url::{self, InvalidEscape},
 };
@@ -213,7 +212,7 @@ pub(super) fn join(exec: &mut Exec<'_>, args: &[Val]) -> Result {
 pub(super) fn is_match(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let subject = text(args, 1);
     exec.charge(10 + subject.len() / 64)?;
-    let regex = Regex::unanchored(&text(args, 0))?;
+    let regex = exec.set.regex(&text(args, 0))?;
     Ok(Value::Bool(regex.is_match(subject.as_bytes())).into())
 }
 
@@ -221,7 +220,7 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let replacement = text(args, 1);
     let subject = text(args, 2);
     exec.charge(10 + subject.len() / 64)?;
-    let regex = Regex::unanchored(&text(args, 0))?;
+    let regex = exec.set.regex(&text(args, 0))?;
     let names: Vec<Option<&str>> = regex.group_names().collect();
     let mut out = String::new();
     let mut end = 0;

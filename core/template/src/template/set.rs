@@ -1,7 +1,8 @@
 //! Sets of named templates, and rendering against them.
 
-use alloc::{format, string::String, sync::Arc};
-use core::fmt;
+use alloc::{borrow::Cow, format, string::String, sync::Arc};
+
+use once_cell::race::OnceBox;
 
 use super::{
     Changes,
@@ -9,37 +10,54 @@ use super::{
     defaults,
     env::Env,
     error::{ExecError, ParseError},
-    exec, func, html, parse,
+    exec, func, html,
+    memo::Memo,
+    parse, symbols,
     value::Value,
 };
-use crate::{map::Map, time::zone::LocalZone};
+use crate::{
+    label::{Regex, regex::RegexError},
+    time::zone::LocalZone,
+};
 
 /// Maximum bytes of one template source. The default templates total 30 kilobytes.
 pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
 
-/// Maximum text template strings of a configuration that are compiled in advance; further ones are
-/// parsed for each notification. Receivers share most of their strings.
-const TEMPLATES_PREPARED_TEXT_MAX: usize = 2000;
+/// Maximum bytes of the text template strings that stay compiled; further ones are parsed for each
+/// notification. Receivers share most of their strings.
+const COMPILED_TEXT_BYTES_MAX: usize = 1 << 20;
 
-/// As [`TEMPLATES_PREPARED_TEXT_MAX`], for HTML. Each holds an escaped copy of the templates that
-/// it calls, which is tens of kilobytes for an email.
-const TEMPLATES_PREPARED_HTML_MAX: usize = 100;
+/// Maximum HTML strings that stay compiled. Each holds an escaped copy of the templates that it
+/// calls, which is tens of kilobytes for an email.
+const COMPILED_HTML_MAX: usize = 100;
+
+/// Maximum bytes of the expressions of `match` and `reReplaceAll` that stay compiled. A pattern can
+/// come from a label, so their number has no other bound.
+const COMPILED_REGEX_BYTES_MAX: usize = 4 << 20;
+
+/// What an entry costs besides its source or its automata.
+const TEXT_OVERHEAD_BYTES: usize = 32;
+const REGEX_OVERHEAD_BYTES: usize = 8 << 10;
 
 /// Named templates. A clone shares them.
 #[derive(Clone, Debug, Default)]
 pub struct Set {
     pub(super) templates: Arc<Templates>,
-    prepared: Arc<Prepared>,
-    local: LocalZone,
-    changes: Option<Arc<Changes>>,
+    compiled: Arc<Compiled>,
+    pub(super) local: LocalZone,
+    pub(super) changes: Option<Arc<Changes>>,
 }
 
-/// The template strings that were [compiled in advance](Set::prepare), by their source.
-#[derive(Clone, Default)]
-struct Prepared {
-    text: Map<String, Program>,
-    html: Map<String, Program>,
+/// What was compiled for the first use of each string.
+#[derive(Debug, Default)]
+struct Compiled {
+    text: Memo<Compilation, COMPILED_TEXT_BYTES_MAX>,
+    html: Memo<Compilation, COMPILED_HTML_MAX>,
+    regexes: Memo<Result<Regex, RegexError>, COMPILED_REGEX_BYTES_MAX>,
 }
+
+/// `None` if a string has nothing to run.
+type Compilation = Result<Option<Program>, ExecError>;
 
 /// A template string that is ready to run: parsed and, for HTML, given its escapers.
 #[derive(Clone)]
@@ -57,13 +75,17 @@ impl Set {
 
     /// Creates a set of the default templates.
     pub fn with_defaults() -> Self {
-        let mut set = Self::new();
-        for text in defaults::sources() {
-            if let Err(error) = set.parse("", &text) {
-                debug_assert!(false, "a default template is broken: {error}");
+        static DEFAULTS: OnceBox<Arc<Templates>> = OnceBox::new();
+        let templates = DEFAULTS.get_or_init(|| {
+            let mut set = Self::new();
+            for text in defaults::sources() {
+                if let Err(error) = set.parse("", &text) {
+                    debug_assert!(false, "a default template is broken: {error}");
+                }
             }
-        }
-        set
+            set.templates.into()
+        });
+        Self { templates: templates.clone(), ..Self::new() }
     }
 
     /// Sets the zone of `now`, `.Local` and `tz "Local"`, which is UTC otherwise.
@@ -96,8 +118,8 @@ impl Set {
     pub fn parse(&mut self, name: &str, text: &str) -> Result<(), ParseError> {
         check_length(name, text)?;
         let trees = parse::parse(name, text)?;
-        // Prepared strings refer to the old definitions.
-        self.prepared = Arc::default();
+        // Compiled strings refer to the old definitions.
+        self.compiled = Arc::default();
         let templates = Arc::make_mut(&mut self.templates);
         for tree in trees {
             let keep = ast::is_empty(&tree.root) && templates.contains_key(&tree.name);
@@ -106,19 +128,6 @@ impl Set {
             }
         }
         Ok(())
-    }
-
-    /// Compiles a template string in advance, so that rendering it needs no parsing or escaping
-    /// analysis. No result changes: a string with an error is skipped, and fails when rendered.
-    #[doc(hidden)]
-    pub fn prepare(&mut self, text: &str, is_html: bool) {
-        if is_html && self.prepared.html.len() < TEMPLATES_PREPARED_HTML_MAX {
-            let Ok(Some(program)) = self.compile_html(text) else { return };
-            Arc::make_mut(&mut self.prepared).html.insert(text.into(), program);
-        } else if !is_html && self.prepared.text.len() < TEMPLATES_PREPARED_TEXT_MAX {
-            let Ok(Some(program)) = self.compile(text) else { return };
-            Arc::make_mut(&mut self.prepared).text.insert(text.into(), program);
-        }
     }
 
     /// Returns the names of the templates in the set.
@@ -131,10 +140,7 @@ impl Set {
     /// # Errors
     /// The template has a syntax error, fails, or exceeds a limit.
     pub fn render(&self, text: &str, data: &Value, env: &Env<'_>) -> Result<String, ExecError> {
-        match self.prepared.text.get(text) {
-            Some(program) => self.run(Some(program), data, env),
-            None => self.run(self.compile(text)?.as_ref(), data, env),
-        }
+        self.run(&self.program(text), data, env)
     }
 
     /// Renders a template string as HTML, escaping the output of each action for its context.
@@ -147,20 +153,37 @@ impl Set {
         data: &Value,
         env: &Env<'_>,
     ) -> Result<String, ExecError> {
-        match self.prepared.html.get(text) {
-            Some(program) => self.run(Some(program), data, env),
-            None => self.run(self.compile_html(text)?.as_ref(), data, env),
-        }
+        self.run(&self.compiled.html.get(text, || (self.compile_html(text), 1)), data, env)
     }
 
-    fn run(
-        &self,
-        program: Option<&Program>,
-        data: &Value,
-        env: &Env<'_>,
-    ) -> Result<String, ExecError> {
-        let Some(Program { root, templates }) = program else { return Ok(String::new()) };
-        exec::run(templates, root, data, env, &self.local, self.changes.as_deref())
+    /// Returns whether a string can render for one receiver and fail for another with the same
+    /// alerts, because it does more with the receiver's name than to print it.
+    #[doc(hidden)]
+    pub fn may_fail_by_receiver(&self, text: &str) -> bool {
+        let inspects = |it: &Program| symbols::inspects_receiver(&it.templates, &it.root);
+        text.contains("{{") && self.program(text).iter().flatten().any(inspects)
+    }
+
+    /// Returns the unanchored expression of a pattern.
+    pub(super) fn regex(&self, pattern: &str) -> Result<Regex, RegexError> {
+        let compile = || {
+            let regex = Regex::unanchored(pattern);
+            let bytes = regex.as_ref().map_or(0, Regex::search_bytes);
+            (regex, bytes + pattern.len() + REGEX_OVERHEAD_BYTES)
+        };
+        self.compiled.regexes.get(pattern, compile).into_owned()
+    }
+
+    fn program(&self, text: &str) -> Cow<'_, Compilation> {
+        self.compiled.text.get(text, || (self.compile(text), text.len() + TEXT_OVERHEAD_BYTES))
+    }
+
+    fn run(&self, program: &Compilation, data: &Value, env: &Env<'_>) -> Result<String, ExecError> {
+        match program {
+            Ok(Some(Program { root, templates })) => exec::run(self, templates, root, data, env),
+            Ok(None) => Ok(String::new()),
+            Err(error) => Err(error.clone()),
+        }
     }
 
     /// Parses a template string. Returns `None` if it has nothing to run.
@@ -196,13 +219,6 @@ impl Set {
     }
 }
 
-/// Omits the strings, since a URL or a key can be a template.
-impl fmt::Debug for Prepared {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Prepared").finish_non_exhaustive()
-    }
-}
-
 impl Program {
     /// Returns the program that starts at the unnamed template, if there is one.
     fn unnamed(templates: Arc<Templates>) -> Option<Self> {
@@ -224,12 +240,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_prepared_string_follows_new_definitions() {
+    fn a_compiled_string_follows_new_definitions() {
         let text = r#"{{ template "a" . }}"#;
         let mut set = Set::new();
         set.parse("", r#"{{ define "a" }}old {{ . }}{{ end }}"#).unwrap();
-        set.prepare(text, false);
-        set.prepare(text, true);
         let render = |set: &Set| {
             let (data, env) = (Value::text("<"), Env::default());
             [set.render(text, &data, &env).unwrap(), set.render_html(text, &data, &env).unwrap()]
@@ -240,13 +254,17 @@ mod tests {
     }
 
     #[test]
-    fn the_number_of_prepared_strings_is_limited() {
-        let mut set = Set::new();
-        for n in 0..=TEMPLATES_PREPARED_TEXT_MAX {
-            set.prepare(&format!("{{{{ {n} }}}}"), false);
-            set.prepare(&format!("{{{{ {n} }}}}"), true);
+    fn only_printing_the_receiver_cannot_fail_for_another_one() {
+        let mut set = Set::with_defaults();
+        set.parse("", r#"{{ define "cut" }}{{ slice .Receiver 0 9 }}{{ end }}"#).unwrap();
+        for (text, may_fail) in [
+            (r#"{{ template "email.default.html" . }}{{ .CommonLabels.Receiver | len }}"#, false),
+            (r#"{{ .Receiver }} {{ $.Receiver | reReplaceAll "-" " " | toUpper }}"#, false),
+            (r#"{{ range .Alerts }}{{ template "cut" $ }}{{ end }}"#, true),
+            (r#"{{ if eq .Receiver "db" }}{{ end }}"#, true),
+            ("{{ $name := .Receiver }}", true),
+        ] {
+            assert_eq!(set.may_fail_by_receiver(text), may_fail, "{text}");
         }
-        assert_eq!(set.prepared.text.len(), TEMPLATES_PREPARED_TEXT_MAX);
-        assert_eq!(set.prepared.html.len(), TEMPLATES_PREPARED_HTML_MAX);
     }
 }

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use super::{
-    ast::{List, Node, Operand, OperandKind, Pipe, Pos},
+    ast::{List, Node, Operand, OperandKind, Pipe, Pos, Templates, Tree},
     parse,
 };
 
@@ -21,30 +21,68 @@ pub enum Symbol {
 
 /// Returns the symbols of all branches and definitions with their lines; none after a syntax error.
 pub fn symbols(text: &str) -> BTreeSet<(usize, Symbol)> {
-    let mut found = Found(Vec::new());
+    let mut found = Found::default();
     parse::parse("", text).iter().flatten().for_each(|tree| found.list(&tree.root));
     let breaks: Vec<Pos> = memchr::memchr_iter(b'\n', text.as_bytes()).collect();
     let line = |pos| 1 + breaks.partition_point(|it| *it < pos);
-    found.0.into_iter().map(|(pos, symbol)| (line(pos), symbol)).collect()
+    found.all.into_iter().map(|(pos, symbol)| (line(pos), symbol)).collect()
 }
 
-struct Found(Vec<(Pos, Symbol)>);
+/// Returns whether a template, or one that it calls, uses `.Receiver` for more than printing it.
+pub(super) fn inspects_receiver(templates: &Templates, root: &Tree) -> bool {
+    let (mut found, mut called) =
+        (Found { skips_printed: true, ..Found::default() }, BTreeSet::new());
+    found.list(&root.root);
+    while let Some((_, symbol)) = found.all.pop() {
+        match symbol {
+            Symbol::Field(name) if *name == *"Receiver" => return true,
+            Symbol::Template(name) if called.insert(name.clone()) => {
+                templates.get(&name).inspect(|it| found.list(&it.root));
+            }
+            _ => {}
+        }
+    }
+    false
+}
+
+/// The functions that accept every string.
+const TOTAL_FUNCTIONS: &str = "html js markdownEscape print printf reReplaceAll slackEscape title \
+    toJson toLower toUpper trimSpace trunc urlquery";
+
+#[derive(Default)]
+struct Found {
+    all: Vec<(Pos, Symbol)>,
+    /// Whether to omit the actions that only print, through [`TOTAL_FUNCTIONS`].
+    skips_printed: bool,
+}
 
 impl Found {
     fn list(&mut self, list: &List) {
         for node in list {
             match node {
                 Node::Text(..) | Node::Break(_) | Node::Continue(_) => {}
-                Node::Action(action) => self.pipe(&action.pipe),
+                Node::Action(action) => self.action(&action.pipe),
                 Node::If(branch) | Node::With(branch) | Node::Range(branch) => {
                     self.pipe(&branch.pipe);
                     branch.other.iter().chain([&branch.list]).for_each(|it| self.list(it));
                 }
                 Node::Template(call) => {
-                    self.0.push((call.pos, Symbol::Template(call.name.clone())));
+                    self.all.push((call.pos, Symbol::Template(call.name.clone())));
                     call.pipe.iter().for_each(|it| self.pipe(it));
                 }
             }
+        }
+    }
+
+    fn action(&mut self, pipe: &Pipe) {
+        let start = self.all.len();
+        self.pipe(pipe);
+        let is_total = |(_, symbol): &(Pos, Symbol)| match symbol {
+            Symbol::Function(name) => TOTAL_FUNCTIONS.split(' ').any(|it| *it == **name),
+            _ => true,
+        };
+        if self.skips_printed && pipe.decl.is_empty() && self.all[start..].iter().all(is_total) {
+            self.all.truncate(start);
         }
     }
 
@@ -54,7 +92,7 @@ impl Found {
 
     fn operand(&mut self, Operand { pos, kind }: &Operand) {
         match kind {
-            OperandKind::Identifier(name) => self.0.push((*pos, Symbol::Function(name.clone()))),
+            OperandKind::Identifier(name) => self.all.push((*pos, Symbol::Function(name.clone()))),
             OperandKind::Pipe(pipe) => self.pipe(pipe),
             OperandKind::Field(names) => self.fields(*pos, names),
             OperandKind::Variable(names) => self.fields(*pos, &names[1..]),
@@ -70,7 +108,7 @@ impl Found {
         let mut is_label = false;
         for name in names {
             if !is_label {
-                self.0.push((pos, Symbol::Field(name.clone())));
+                self.all.push((pos, Symbol::Field(name.clone())));
             }
             is_label = name.ends_with("Labels") || name.ends_with("Annotations");
         }

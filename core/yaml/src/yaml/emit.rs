@@ -1,9 +1,10 @@
 //! YAML output in the style of `gopkg.in/yaml.v2`, so that a printed configuration equals
 //! Alertmanager's byte for byte.
 
-use alloc::{borrow::ToOwned as _, boxed::Box, format, string::String, vec::Vec};
-use core::cmp::Ordering;
-use core::fmt::Write as _;
+use alloc::{
+    borrow::ToOwned as _, boxed::Box, collections::BTreeMap, format, string::String, vec::Vec,
+};
+use core::{cmp::Ordering, fmt::Write as _, ops::Range};
 
 use super::scalar::{Resolved, is_base60, resolve};
 
@@ -104,7 +105,8 @@ impl Out {
 
     /// Writes the value as a document.
     pub fn emit(&self) -> String {
-        let mut writer = Writer { out: String::new(), column: 0, flow_next: false };
+        let mut writer =
+            Writer { out: String::new(), column: 0, flow_next: false, templates: BTreeMap::new() };
         writer.document(self);
         writer.out
     }
@@ -191,15 +193,18 @@ struct AllowedStyles {
     literal: bool,
 }
 
-struct Writer {
+struct Writer<'a> {
     out: String,
     column: usize,
     /// Whether the next list or map uses flow style.
     flow_next: bool,
+    /// Where each template was written, by its first column and its indentation, with its last
+    /// column. Every receiver repeats the default templates.
+    templates: BTreeMap<(usize, usize, &'a str), (Range<usize>, usize)>,
 }
 
-impl Writer {
-    fn document(&mut self, value: &Out) {
+impl<'a> Writer<'a> {
+    fn document(&mut self, value: &'a Out) {
         match value {
             Out::Map(entries) if !entries.is_empty() => self.map(entries, 0, false),
             Out::List(items) if !items.is_empty() => self.list(items, 0, false),
@@ -211,23 +216,24 @@ impl Writer {
     }
 
     fn put(&mut self, text: &str) {
-        for c in text.chars() {
-            self.column = if c == '\n' { 0 } else { self.column + 1 };
-            self.out.push(c);
+        for byte in text.bytes() {
+            let is_first_of_char = byte & 0xC0 != 0x80;
+            self.column =
+                if byte == b'\n' { 0 } else { self.column + usize::from(is_first_of_char) };
         }
+        self.out.push_str(text);
     }
 
     fn line(&mut self, indent: usize) {
         if self.column > 0 {
             self.put("\n");
         }
-        for _ in 0..indent {
-            self.put(" ");
-        }
+        self.out.extend(core::iter::repeat_n(' ', indent));
+        self.column += indent;
     }
 
     /// Writes entries; with `inline`, the first one continues the current line.
-    fn map(&mut self, entries: &[(Key, Out)], indent: usize, inline: bool) {
+    fn map(&mut self, entries: &'a [(Key, Out)], indent: usize, inline: bool) {
         for (i, (key, value)) in entries.iter().enumerate() {
             if i > 0 || !inline {
                 self.line(indent);
@@ -258,7 +264,7 @@ impl Writer {
         }
     }
 
-    fn list(&mut self, items: &[Out], indent: usize, inline: bool) {
+    fn list(&mut self, items: &'a [Out], indent: usize, inline: bool) {
         for (i, item) in items.iter().enumerate() {
             if i > 0 || !inline {
                 self.line(indent);
@@ -273,7 +279,7 @@ impl Writer {
         }
     }
 
-    fn leaf(&mut self, value: &Out, indent: usize, flow: bool) {
+    fn leaf(&mut self, value: &'a Out, indent: usize, flow: bool) {
         match value {
             Out::Bare(text) => self.put(text),
             Out::Text(text) => self.scalar(text, indent, flow, false),
@@ -317,7 +323,27 @@ impl Writer {
         }
     }
 
-    fn scalar(&mut self, text: &str, indent: usize, flow: bool, key: bool) {
+    fn scalar(&mut self, text: &'a str, indent: usize, flow: bool, key: bool) {
+        let is_word = text.starts_with(|it: char| it.is_ascii_alphabetic())
+            && text.bytes().all(|it| it.is_ascii_alphanumeric() || b"_-./@".contains(&it));
+        if is_word && resolve(text) == Resolved::Text {
+            return self.put(text);
+        }
+        if flow || key || !text.contains('{') {
+            return self.styled(text, indent, flow, key);
+        }
+        let (place, start) = ((self.column, indent, text), self.out.len());
+        if let Some((written, column)) = self.templates.get(&place) {
+            self.out.extend_from_within(written.clone());
+            self.column = *column;
+        } else {
+            self.styled(text, indent, flow, key);
+            self.templates.insert(place, (start..self.out.len(), self.column));
+        }
+    }
+
+    /// Writes a string in the style that the Go library chooses for it.
+    fn styled(&mut self, text: &str, indent: usize, flow: bool, key: bool) {
         let allowed = allowed_styles(text);
         let mut style = if text.contains('\n') {
             Style::Literal
