@@ -14,7 +14,7 @@ const USAGE: &str = "usage: sidebyside [SCENARIO...] [--smoke DIR] [--page]
 
 Benchmarks campana and campana-std against Alertmanager, and writes BENCHMARKS.md, benchmarks.svg
 and benchmarks.json in docs/ after each scenario. Needs strace and an otherwise idle machine.
-Name scenarios to repeat only those, on the commit and machine of the stored results.
+Name scenarios to repeat only those; the page then gives their commit and machine if these differ.
 
   --smoke DIR    check the scenarios with tiny workloads and any build, and write to DIR
   --page         write the page from the stored results, without measuring
@@ -70,11 +70,12 @@ fn measure(named: &[Scenario], directory: &Path, is_smoke: bool) -> Result<(), S
     let subjects = [alertmanager?, campana?, campana_std?];
     let origin = Origin::detect(&subjects)?;
     let (mut results, scenarios) = match named {
-        [] => (Results::new(origin), &SCENARIOS[..]),
-        _ => (Results::resume(directory, &origin)?, named),
+        [] => (Results::new(origin.clone()), &SCENARIOS[..]),
+        _ => (Results::read(directory)?, named),
     };
     let mut failed = Vec::new();
     for scenario in scenarios {
+        results.begin(scenario, &origin);
         if !run(scenario, &subjects, &mut results) {
             failed.push(scenario.name);
         }

@@ -23,13 +23,10 @@ servers' cores and use loopback.
 ";
 
 pub(crate) fn render(results: &Results) -> String {
-    let Origin { commit, is_static, alertmanager, machine, is_runner_optimized } = &results.origin;
-    let linking = if *is_static { "statically" } else { "dynamically" };
     let mut text = format!(
-        "# Benchmarks\n\n\
-         campana at commit `{commit:.8}` ({linking} linked) and Alertmanager {alertmanager}, with \
-         the same workloads on one machine:\n{machine}. Lower is better in every row.\n\n\
-         ![Selected results of campana relative to Alertmanager](benchmarks.svg)\n"
+        "# Benchmarks\n\n{} Lower is better in every row.\n\n\
+         ![Selected results of campana relative to Alertmanager](benchmarks.svg)\n",
+        describe(&results.origin)
     );
     let rows = || SCENARIOS.iter().flat_map(Scenario::rows);
     if rows().any(|row| Implementation::ALL.iter().any(|&it| results.median(row, it).is_none())) {
@@ -41,8 +38,11 @@ pub(crate) fn render(results: &Results) -> String {
         text += &cheaper;
     }
     for scenario in &SCENARIOS {
+        let origin = results.other_origins.get(scenario.name);
+        let origin =
+            origin.map_or_else(String::new, |it| format!("This table has {}\n\n", describe(it)));
         text += &format!(
-            "\n## {}\n\n{}\n\n| Measurement | Alertmanager | campana | campana-std |\n\
+            "\n## {}\n\n{}\n\n{origin}| Measurement | Alertmanager | campana | campana-std |\n\
              |---|--:|--:|--:|\n",
             scenario.title, scenario.about
         );
@@ -53,10 +53,18 @@ pub(crate) fn render(results: &Results) -> String {
         }
     }
     text += METHOD;
-    if !is_runner_optimized {
+    if !results.origin.is_runner_optimized {
         text += "In this run they were built without optimization, which adds to elapsed times.\n";
     }
     text
+}
+
+fn describe(Origin { commit, is_static, alertmanager, machine, .. }: &Origin) -> String {
+    let linking = if *is_static { "statically" } else { "dynamically" };
+    format!(
+        "campana at commit `{commit:.8}` ({linking} linked) and Alertmanager {alertmanager}, with \
+         the same workloads on one machine:\n{machine}."
+    )
 }
 
 fn cheaper_item(results: &Results, row: &Row) -> Option<String> {

@@ -4,14 +4,17 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Implementation, Origin, chart, page, scenarios::Row};
+use crate::{Implementation, Origin, Scenario, chart, page, scenarios::Row};
 
 const STORED: &str = "benchmarks.json";
 
-/// All values that were measured on one commit and machine.
+/// All measured values, and where they come from.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Results {
     pub(crate) origin: Origin,
+    /// The scenarios that were repeated on another commit or machine, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) other_origins: BTreeMap<String, Origin>,
     /// The value of each round, by row and server.
     rows: BTreeMap<String, BTreeMap<Implementation, Vec<f64>>>,
 }
@@ -19,7 +22,7 @@ pub struct Results {
 impl Results {
     /// Returns results without values.
     pub fn new(origin: Origin) -> Self {
-        Self { origin, rows: BTreeMap::new() }
+        Self { origin, ..Self::default() }
     }
 
     /// Reads the results that are stored in a directory.
@@ -33,20 +36,16 @@ impl Results {
             .map_err(|why| format!("{}: {why}; restore it, or run all scenarios", path.display()))
     }
 
-    /// Reads stored results in order to repeat some of their scenarios.
-    ///
-    /// # Errors
-    /// As [`Self::read`], or if they have another origin.
-    pub fn resume(directory: &Path, origin: &Origin) -> Result<Self, String> {
-        let stored = Self::read(directory)?;
-        if stored.origin != *origin {
-            return Err(format!(
-                "cannot add to results of another build or machine; run all scenarios\n\
-                 stored: {:?}\nnow:    {origin:?}",
-                stored.origin
-            ));
+    /// Prepares to measure a scenario. Its values of another origin are removed, so that a table
+    /// never compares servers from different runs.
+    pub fn begin(&mut self, scenario: &Scenario, origin: &Origin) {
+        let before = self.other_origins.remove(scenario.name);
+        if before.as_ref().unwrap_or(&self.origin) != origin {
+            scenario.rows().for_each(|row| _ = self.rows.remove(&key(row)));
         }
-        Ok(stored)
+        if *origin != self.origin {
+            self.other_origins.insert(scenario.name.into(), origin.clone());
+        }
     }
 
     /// Writes the results, the page and the chart into a directory.
@@ -91,17 +90,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_resumes_only_on_its_commit_and_machine() {
+    fn a_table_never_mixes_commits_or_machines() {
+        let [first, second, ..] = &crate::SCENARIOS;
+        let rows = [first, second].map(|it| it.rows().next().unwrap());
+        let commit = Origin { commit: "other".into(), ..Origin::default() };
+        let machine = Origin { machine: "other".into(), ..Origin::default() };
+        for (origin, kept) in [(Origin::default(), Some(1.5)), (commit, None), (machine, None)] {
+            let mut results = Results::default();
+            rows.iter().for_each(|row| results.set(row, Implementation::Campana, vec![1.5]));
+            results.begin(first, &origin);
+            assert_eq!(
+                rows.map(|it| results.median(it, Implementation::Campana)),
+                [kept, Some(1.5)]
+            );
+            assert_eq!(page::render(&results).contains("other"), kept.is_none());
+        }
+    }
+
+    #[test]
+    fn stored_results_are_read_back_or_refused() {
         let directory = tempfile::tempdir().unwrap();
         let mut results = Results::default();
         results.set(&Row::new("a", "s"), Implementation::Campana, vec![1.5]);
         results.write(directory.path()).unwrap();
-        let resume = |origin| Results::resume(directory.path(), &origin);
-        assert_eq!(resume(Origin::default()), Ok(results));
-        assert!(resume(Origin { commit: "other".into(), ..Origin::default() }).is_err());
-        assert!(resume(Origin { machine: "other".into(), ..Origin::default() }).is_err());
+        assert_eq!(Results::read(directory.path()), Ok(results));
         fs::write(directory.path().join(STORED), "<<<<<<<").unwrap();
-        let error = resume(Origin::default()).unwrap_err();
+        let error = Results::read(directory.path()).unwrap_err();
         assert!(error.contains("benchmarks.json: expected value at line 1"), "{error}");
     }
 

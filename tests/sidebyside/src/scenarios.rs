@@ -2,12 +2,14 @@
 
 mod api;
 mod cluster;
+mod expressions;
 mod ingest;
 mod large;
 mod notify;
 mod outage;
 mod restart;
 mod steady;
+mod teams;
 mod templates;
 
 use std::{
@@ -22,12 +24,13 @@ use serde::Deserialize;
 use crate::Subject;
 
 /// All scenarios, in the order of the run and the page.
-pub const SCENARIOS: [Scenario; 8] = [
+pub const SCENARIOS: [Scenario; 9] = [
     steady::SCENARIO,
     ingest::SCENARIO,
     notify::SCENARIO,
     api::SCENARIO,
     large::SCENARIO,
+    expressions::SCENARIO,
     restart::SCENARIO,
     outage::SCENARIO,
     cluster::SCENARIO,

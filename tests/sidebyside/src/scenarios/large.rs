@@ -4,16 +4,18 @@ use std::{ops::Range, time::Duration};
 
 use serde_json::{Value, json};
 
-use super::{ALERTS, MIB, Part, Row, SILENCES, Scenario, Schedule, Values};
+use super::{ALERTS, MIB, Part, Row, SILENCES, Scenario, Schedule, Values, teams};
 use crate::{Subject, load};
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "large",
     title: "Large installation",
-    about: "1,000 teams each have a receiver and a route with a regular expression. There are 50 \
-            inhibit rules, 5,000 alerts whose text\nchanges with every post, and 2,000 silences, \
-            60% of them with a regular expression. A poll lists the groups and the silences,\n\
-            and each of three reloads adds a team. No group flushes meanwhile.",
+    about: "1,000 teams each have a route with a regular expression, and email, Opsgenie, \
+            PagerDuty, Slack and a webhook. Slack's\ntemplates use functions. There are 50 \
+            inhibit rules, 5,000 alerts whose text changes with every post, and 2,000 silences.\n\
+            60% of these have a regular expression, and 5% a list of 40 hosts. A poll lists the \
+            groups and the silences, and each of\nthree reloads adds a team. No group flushes \
+            meanwhile.",
     rounds: 3,
     schedule: Schedule::InTurn,
     parts: &[Part {
@@ -58,25 +60,12 @@ fn measure(subject: &Subject) -> Values {
 }
 
 fn config(teams: usize) -> String {
-    let route = |n| {
-        let matcher = format!("namespace=~\"(dev-|prod-)?team-{n}(-.*)?\"");
-        json!({"receiver": format!("team-{n}"), "matchers": [matcher], "continue": true})
-    };
-    let receiver = |n| json!({"name": format!("team-{n}"), "webhook_configs": [{"url": "http://127.0.0.1:1/"}]});
     let rule = |n| {
         let (source, target) = (format!("alertname=Down{n}"), "severity=~\"warning|info\"");
         json!({"source_matchers": [source], "target_matchers": [target], "equal": ["instance"]})
     };
-    let config = json!({
-        "route": {
-            "receiver": "team-0",
-            "group_by": ["alertname", "namespace"],
-            "group_wait": "10h",
-            "routes": Vec::from_iter((0..teams).rev().map(route)),
-        },
-        "receivers": Vec::from_iter((0..teams).map(receiver)),
-        "inhibit_rules": Vec::from_iter((0..50).map(rule)),
-    });
+    let mut config = teams::config(teams, teams::integrations);
+    config["inhibit_rules"] = (0..50).map(rule).collect();
     config.to_string()
 }
 
@@ -113,17 +102,11 @@ fn silence(n: usize) -> Vec<u8> {
         0 | 1 => ("instance", format!("host-{host:05}.dc1.example.com:9100")),
         2 => ("instance", format!("host-{host:05}.*")),
         3 => ("pod", format!(".*-{host:05}-.*")),
+        _ if n % 20 == 4 => ("instance", teams::host_list(host, 101)),
         _ => ("instance", format!("(host|node)-{host:05}.dc[0-9].*")),
     };
-    let silence = json!({
-        "matchers": [
-            {"name": "env", "value": "prod", "isRegex": false},
-            {"name": name, "value": value, "isRegex": n % 5 > 1},
-        ],
-        "startsAt": load::before_now(Duration::from_secs(1)),
-        "endsAt": load::from_now(Duration::from_secs(86_400)),
-        "createdBy": "somebody",
-        "comment": "planned work",
-    });
-    silence.to_string().into_bytes()
+    teams::silence(&json!([
+        {"name": "env", "value": "prod", "isRegex": false},
+        {"name": name, "value": value, "isRegex": n % 5 > 1},
+    ]))
 }
