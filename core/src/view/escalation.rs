@@ -72,7 +72,15 @@ impl View {
         let routes = self.routes(id, entry);
         let routes = routes.iter().map(|it| self.config.tree.route(*it));
         let sources = routes.filter(|it| self.config.muted_by(it, now).is_empty());
-        let sources = sources.map(|it| &it.receiver);
+        // Only a new alert under `per: group` looks at its group, which takes a search.
+        let members = |route: RouteId| {
+            let group = self
+                .groups
+                .iter()
+                .filter(move |it| it.1.route == route && it.1.members.binary_search(&id).is_ok());
+            group.take(1).flat_map(|it| it.1.members.iter()).filter_map(|it| self.alerts.get(it.0))
+        };
+        let sources = sources.map(|it| (&it.receiver, move || members(it.id)));
         let next = self.schedule(now).next_by_hand(sources, entry.nflog_hash, &entry.alert);
         next.filter(|_| !self.is_escalation_muted(id, entry, now))
             .map(|it| it.0)

@@ -1,6 +1,7 @@
 //! Creates manual escalations.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::iter;
 
 use super::acknowledge;
 use crate::{
@@ -27,8 +28,8 @@ pub(in crate::engine) struct Created {
 struct Unmuted(BTreeMap<GroupId, Vec<AlertId>>);
 
 impl Unmuted {
-    /// Returns the receivers with steps of the routes on which an alert is not muted.
-    fn sources<'c>(&mut self, cx: &mut Context<'c>, id: AlertId) -> Vec<&'c Arc<str>> {
+    /// Returns an alert's groups in which it is not muted, each with its receiver that has steps.
+    fn sources<'c>(&mut self, cx: &mut Context<'c>, id: AlertId) -> Vec<(&'c Arc<str>, GroupId)> {
         let (config, now, entry) = (cx.state.config, cx.state.now.wall, cx.state.alert(id));
         if cx.state.hold(entry) == Some(Hold::Muted) {
             return Vec::new();
@@ -41,7 +42,7 @@ impl Unmuted {
             if config.extensions().escalates(&route.receiver)
                 && self.0.entry(group).or_insert_with(preview).binary_search(&id).is_ok()
             {
-                sources.push(&route.receiver);
+                sources.push((&route.receiver, group));
             }
         }
         sources
@@ -71,12 +72,13 @@ pub(in crate::engine) fn create(
         let sources = unmuted.sources(cx, id);
         let (entry, schedule) = (cx.state.alert(id), cx.schedule());
         let (hash, alert) = (entry.nflog_hash, &entry.alert);
+        let members = |group| cx.state.members(group).iter().map(|it| cx.state.alert(*it));
+        let sources = sources.into_iter().map(|(source, group)| (source, move || members(group)));
         // A form that is submitted twice must not skip a step.
         let earlier = cx.records.manual_escalations();
         if draft.seen_at.is_some_and(|at| earlier.since(hash, at).any(|it| it.1.at > at)) {
             obstacle = Some(EscalationError::Outdated);
-        } else if let Some((next, moved)) = schedule.next_by_hand(sources.into_iter(), hash, alert)
-        {
+        } else if let Some((next, moved)) = schedule.next_by_hand(sources, hash, alert) {
             moves.push((hash, moved));
             steps.extend(next.into_iter().map(|receiver| EscalatedStep {
                 fingerprint: entry.fingerprint,
@@ -84,7 +86,7 @@ pub(in crate::engine) fn create(
                 receiver,
             }));
         } else if obstacle.is_none() {
-            let all = entry.routes.iter().map(|it| &config.tree.route(*it).receiver);
+            let all = entry.routes.iter().map(|it| (&config.tree.route(*it).receiver, iter::empty));
             obstacle = schedule.next_by_hand(all, hash, alert).map(|_| EscalationError::Muted);
         }
     }
@@ -124,7 +126,7 @@ pub(in crate::engine) fn start_counts(cx: &mut Context<'_>, of: &ManualEscalatio
     let own = cx.state.alerts.iter().filter(|it| is_its(it.1.nflog_hash));
     let mut unmuted = Unmuted::default();
     for (id, hash) in Vec::from_iter(own.map(|it| (it.0, it.1.nflog_hash))) {
-        for source in unmuted.sources(cx, id) {
+        for (source, _) in unmuted.sources(cx, id) {
             let count = cx.records.count(source, hash).unwrap_or_default();
             if count.since.is_none_or(|at| at > of.at) {
                 cx.records.write_count(now, source, hash, count.started(of.at));

@@ -3,9 +3,9 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::{ops::RangeInclusive, time::Duration};
 
-use super::{DueStep, Schedule};
+use super::{Count, DueStep, Schedule};
 use crate::{
-    alert::Alert,
+    alert::{Alert, Entry},
     nflog::hashes::sorted,
     on_call::{Escalation, ManualEscalation, manual::Move},
     time::Timestamp,
@@ -36,16 +36,26 @@ impl<'a> Schedule<'a> {
     /// Returns the receivers of an alert's next step under some `sources`, and the move that makes
     /// it due now. That is the first step which the alert has not reached, or else the next one of
     /// its count. Acknowledgements are taken to end, and a count that does not run to start.
-    pub(crate) fn next_by_hand(
+    ///
+    /// Each source comes with the alerts of the group, which matter before the alert's first flush.
+    pub(crate) fn next_by_hand<'g, G: Iterator<Item = &'g Entry>>(
         &self,
-        sources: impl Iterator<Item = &'a Arc<str>>,
+        sources: impl Iterator<Item = (&'a Arc<str>, impl Fn() -> G)>,
         hash: u64,
         alert: &'a Alert,
     ) -> Option<(Vec<Arc<str>>, Move)> {
         let mut ahead = Vec::new();
-        for source in sources {
+        for (source, group) in sources {
+            let count = self.records.count(source, hash).unwrap_or_default();
             for escalation in self.escalations.matching(source, &alert.labels) {
-                ahead.extend(self.progress(source, hash, escalation).ahead(escalation));
+                let progress = match count.since {
+                    Some(since) => self.progress(hash, (count, since), escalation),
+                    None if escalation.is_per_group => {
+                        self.progress_of_group(source, group(), escalation)
+                    }
+                    None => Progress::default(),
+                };
+                ahead.extend(progress.ahead(escalation));
             }
         }
         let next = ahead.iter().min_by_key(|it| (it.was_reached, it.wait, it.moved))?;
@@ -69,9 +79,32 @@ impl<'a> Schedule<'a> {
         own.map(|it| &*it.1).max_by_key(|it| (it.at, &it.id)).filter(|_| !step.is_first())
     }
 
-    fn progress(&self, source: &str, hash: u64, escalation: &Escalation) -> Progress {
-        let count = self.records.count(source, hash).unwrap_or_default();
-        let Some(mut start) = count.since else { return Progress::default() };
+    /// Returns the progress that a new alert will take over: that of the furthest unattended alert
+    /// of its group, which may have resolved since the last flush.
+    fn progress_of_group<'g>(
+        &self,
+        source: &'a str,
+        group: impl Iterator<Item = &'g Entry>,
+        escalation: &Escalation,
+    ) -> Progress {
+        let of_member = |Entry { alert, nflog_hash: hash, .. }: &Entry| {
+            let count = self.records.count(source, *hash)?;
+            let since =
+                count.since.or(count.ended_since.filter(|_| alert.is_resolved(self.now)))?;
+            let is_unattended = self.start(*hash, since) <= self.now.min(alert.ends_at.at);
+            let mut own = self.escalations.matching(source, &alert.labels);
+            (is_unattended && own.any(|it| core::ptr::eq(it, escalation)))
+                .then(|| self.progress(*hash, (count, since), escalation))
+        };
+        group.filter_map(of_member).max_by_key(|it| it.position).unwrap_or_default()
+    }
+
+    fn progress(
+        &self,
+        hash: u64,
+        (count, mut start): (Count, Timestamp),
+        escalation: &Escalation,
+    ) -> Progress {
         let during = |period: RangeInclusive<Timestamp>| {
             let lead = self.records.manual_escalations().lead(hash, period.clone());
             count.start_and_origin(escalation, *period.start(), lead)

@@ -236,3 +236,21 @@ fn the_start_of_another_alert_does_not_add_to_an_escalation() {
     test.assert_delivered("phone", &[(1000, "+A/a +A/b")]);
     test.assert_delivered("lead", &[(1300, "+A/a +A/b")]);
 }
+
+#[test]
+fn a_new_alert_has_reached_the_steps_of_its_group_before_its_first_flush() {
+    for (members, is_replaced) in [(1, true), (1, false), (3, true)] {
+        let mut test = firing(members, &escalating("", "", PER_GROUP));
+        test.escalate_at(20.0, 0);
+        test.post_at(30.0, "A/b", 30.0, DAY);
+        if is_replaced {
+            test.post_at(30.0, "A/a", 0.0, 30.0);
+        }
+        test.until(35.0);
+        let (status, body) = test.try_escalation(members as usize - 1, json!({"comment": "help"}));
+        let steps = body["steps"].as_array().filter(|_| status == 200).expect("it has steps");
+        assert!(steps.iter().all(|it| it["receiver"] == "lead"), "{body}");
+        test.until(2.0 * HOUR);
+        test.assert_delivered("lead", &[(35, if is_replaced { "+A/b" } else { "+A/a +A/b" })]);
+    }
+}
