@@ -6,9 +6,13 @@ use crate::{
     alert::Alert,
     cluster::Cluster,
     engine::{notification_log::NotificationLog, state::StateRef},
+    group::Group,
     health::HealthTracker,
-    id::GroupId,
-    nflog::{Key, hashes::sorted},
+    id::{AlertId, GroupId},
+    nflog::{
+        Key,
+        hashes::{has, sorted},
+    },
     on_call::{
         OnCallStore,
         escalation::{DueStep, Recipient, Schedule},
@@ -92,6 +96,20 @@ impl Context<'_> {
             && self.state.groups.get(id).map(|it| config.tree.route(it.route)).is_some_and(|own| {
                 !self.notifies(own, receiver) || !config.muted_by(own, now).is_empty()
             })
+    }
+
+    /// Returns whether one of some alerts is pending for a receiver that a group leaves to a twin.
+    #[inline]
+    pub(super) fn is_pending_at_twin(&self, id: GroupId, alerts: &[(AlertId, Timestamp)]) -> bool {
+        let (config, groups) = (self.state.config, &*self.state.groups);
+        let is_shared = |it: &&Group| !alerts.is_empty() && groups.is_key_shared(&it.key);
+        let Some(group) = groups.get(id).filter(is_shared) else { return false };
+        let mut keys =
+            self.log.used_keys(config, config.tree.route(group.route), group.key.clone());
+        keys.any(|key| {
+            alerts.iter().any(|it| has(self.log.owed(&key), self.state.alert(it.0).nflog_hash))
+                && self.is_left_to_twin(id, &key.receiver)
+        })
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.

@@ -398,6 +398,8 @@ impl Engine {
             dispatcher.notification(state, id, &flush, &mut events);
         }
         let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
+        // A handoff can make that person this group's, which then needs the resolved alerts.
+        in_progress.held |= cx.is_pending_at_twin(id, &in_progress.resolved);
         let group = cx.state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
         let (group_key, alerts, is_busy) =

@@ -370,6 +370,9 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
         .minus(&state.warming.may);
     let unattended = state.firing.valid.must.and(&facts.configured(webhook, member).must);
     let flushes = flush::times(path);
+    let sharing = facts.siblings(alert).filter(|_| duty.is_per_group).chain([alert]);
+    let mut moves = Vec::from_iter(sharing.flat_map(|it| facts.escalations(it)));
+    moves.sort_by(f64::total_cmp);
     // From the start of the last count to the end of its unattended period.
     let mut counted = Span::new(NEVER, 0.0);
     for span in unattended.minus(&resets(path)).iter() {
@@ -417,7 +420,13 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
             while page.due <= facts.schedule.end {
                 pages.push(page);
                 let (from, round) = (page.due - skew, duty.round.unwrap_or(NEVER));
-                let due = paging.next(page.due + round * 1.002 + skew);
+                // A manual escalation goes past the round that would come before its step.
+                let passed = |due: f64, at: f64| match (from..due).contains(&at) {
+                    true => at + round * 1.002 + skew,
+                    false => due,
+                };
+                let due = paging
+                    .next(moves.iter().copied().fold(page.due + round * 1.002 + skew, passed));
                 page =
                     Required { name: "schedules: pages repeat", due, from, renewed: from, ..page };
             }

@@ -96,6 +96,13 @@ pub(super) fn has_cause(
         // A peer that was never posted this firing has delivered another one.
         let is_same = |it: &&Attempt| {
             let known = facts.states[alert][it.member].firing.valid.may.overlaps(last);
+            // Without a start, a post that the peer has missed may be of a later firing.
+            let [own, peers] =
+                [member, it.member].map(|of| facts.states[alert][of].firing.last_post(last.until));
+            let known = known
+                && own.is_none_or(|own| {
+                    own.has_start || peers.is_some_and(|it| it.at > own.at - 1.0)
+                });
             facts.decided(it).from > last.from
                 && (it.member == member || known && facts.cluster.alive[it.member].overlaps(last))
         };
