@@ -59,6 +59,12 @@ pub(super) fn fields(body: &[u8]) -> Fields {
     let form = match body.split_once('=') {
         _ if body.starts_with('{') => return members(body),
         _ if body.starts_with("--") => parts(body),
+        // Variables as `env` prints them.
+        _ if body.contains('\n') && body.lines().all(is_variable) => body
+            .lines()
+            .filter_map(|it| it.split_once('='))
+            .map(|it| (it.0.into(), it.1.into()))
+            .collect(),
         Some((name, _)) if !name.contains(char::is_whitespace) => parse_query(body),
         _ => Vec::new(),
     };
@@ -67,6 +73,11 @@ pub(super) fn fields(body: &[u8]) -> Fields {
         [(name, json)] if name == "data" => members(json),
         _ => form,
     }
+}
+
+fn is_variable(line: &str) -> bool {
+    let is_name = |it: &str| it.bytes().all(|it| matches!(it, b'A'..=b'Z' | b'0'..=b'9' | b'_'));
+    line.split_once('=').is_some_and(|it| is_name(it.0))
 }
 
 /// Adds the fields of a query or a body to a report, with the meaning that they have in the

@@ -18,9 +18,13 @@ impl Config {
         let template = self.template_files.iter().find_map(|(path, has_any)| {
             (!has_any && active.template_files.get(path) == Some(&true)).then_some(&**path)
         });
-        let (file, problem) = match (extensions.or(template), active.access_rules()) {
-            (Some(file), _) => (file, "has become empty"),
-            (None, Some(rules)) if self.access_rules().is_none() => {
+        let mut removed =
+            active.template_files.keys().filter(|it| !self.template_files.contains_key(*it));
+        let needed = removed.next().filter(|_| self.broken_templates > active.broken_templates);
+        let (file, problem) = match (extensions.or(template), needed, active.access_rules()) {
+            (Some(file), ..) => (file, "has become empty"),
+            (None, Some(file), _) => (&**file, "is gone, and a receiver lacks a template"),
+            (None, None, Some(rules)) if self.access_rules().is_none() => {
                 (&*rules.file, "would turn access control off")
             }
             _ => return None,

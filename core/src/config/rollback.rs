@@ -12,7 +12,7 @@ use super::{
     walk::{MAIN, Place, Schema},
 };
 use crate::{
-    label::{Mode, parse},
+    label::{Mode, is_classic_name, parse},
     template::{Set, Symbol, symbols},
     yaml::{self, Cursor, Log, Node},
 };
@@ -131,6 +131,10 @@ impl Target {
         }
         if place.type_name == "matcher" && parse::matchers(Mode::Classic, text).is_err() {
             found.extend(self.lacks("the UTF-8 syntax of this matcher", Some(27)));
+        }
+        if matches!(place.key.name, "group_by" | "equal") && text != "..." && !is_classic_name(text)
+        {
+            found.extend(self.lacks("this UTF-8 label name", Some(27)));
         }
         if place.key.name == "weekdays" && wraps_around(text) {
             found.extend(self.lacks("a range that continues after Saturday", Some(35)));

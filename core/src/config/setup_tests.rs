@@ -252,7 +252,7 @@ receivers:
 #[test]
 fn a_rollback_to_an_older_version_finds_what_it_lacks() {
     let text = br#"
-route: {receiver: a, routes: [{matchers: ['"a.b"=c']}]}
+route: {receiver: a, group_by: [a.b, c], routes: [{matchers: ['"a.b"=c']}]}
 receivers:
 - name: a
   webhook_configs: [{url_file: /u, timeout: 1s}, {url: 'http://a/{{ .Status }}'}]
@@ -260,5 +260,5 @@ receivers:
 "#;
     let config = load_routing(text, &Settings::default()).expect("valid");
     let counts = (25..=32).map(|it| Rollback::of(&config, "m", text, &[], it).obstacles.len());
-    assert_eq!(Vec::from_iter(counts), [6, 5, 4, 3, 3, 2, 1, 0]);
+    assert_eq!(Vec::from_iter(counts), [7, 6, 4, 3, 3, 2, 1, 0]);
 }

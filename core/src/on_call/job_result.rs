@@ -6,23 +6,36 @@ use super::Heartbeat;
 use crate::label::Labels;
 
 /// The names whose numbers are exit statuses. systemd fails with 200 and above, so only 0 succeeds.
-const EXIT_NAMES: &str = "exit_code exit_status rc monitor_exit_code monitor_exit_status";
+const EXIT_NAMES: &str = "exitcode exitstatus returncode rc monitorexitcode monitorexitstatus";
 
 /// The names of systemd's own verdict, which overrules the exit status.
-const SERVICE_NAMES: &str = "service_result monitor_service_result";
+const SERVICE_NAMES: &str = "serviceresult monitorserviceresult";
 
-/// The other names of a result. Their numbers may be HTTP statuses.
-const STATUS_NAMES: &str = "status state result status_code http_code success";
+/// The names whose numbers are truth values.
+const FLAG_NAMES: &str = "success ok";
 
-const SUCCESSES: &str = "success succeeded ok up true resolved operational";
+/// The names whose numbers are HTTP statuses.
+const HTTP_NAMES: &str = "httpcode httpstatus";
 
-/// The second line has the values of systemd's `$SERVICE_RESULT`.
-const FAILURES: &str = "down fail failed failure error false critical triggered partial_outage \
+/// The names whose numbers may be either kind of status.
+const STATUS_NAMES: &str = "status statuscode state result";
+
+/// The length of the longest name, with its separators.
+const NAME_BYTES_MAX: usize = 22;
+
+const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved operational";
+
+/// The last line has the values of systemd's `$SERVICE_RESULT`.
+const FAILURES: &str = "down fail failed failure error false no critical unhealthy aborted \
+    canceled cancelled triggered partial_outage \
     protocol timeout exit-code signal core-dump watchdog start-limit-hit resources oom-kill";
 
 /// The values of systemd's `$EXIT_CODE` and `$EXIT_STATUS` for a process that a signal has ended.
 const SIGNALS: &str = "killed dumped HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
     ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
+
+/// The HTTP status that curl prints if there was no response.
+const NO_RESPONSE: &str = "000";
 
 /// A request to a heartbeat. Only the heartbeat's settings can say what it reports.
 #[derive(Clone, Debug)]
@@ -48,8 +61,8 @@ pub(crate) enum Outcome {
 pub(crate) enum Claim {
     /// A text that looks like a test or a warning of Uptime Kuma.
     Notice,
-    /// A signal or an unset variable, which a service that is stopped on purpose has too.
-    Interrupted,
+    /// A value that a success can have too, such as the signal of a service that was stopped.
+    Suspect,
     Success,
     /// An exit status other than 0.
     ExitStatus,
@@ -83,7 +96,7 @@ impl JobReport {
         let claim = match (status, status.parse::<i64>()) {
             ("start" | "log", _) => Claim::NoResult,
             // `NAME/0` is `NAME`.
-            (_, Ok(0)) => return Some(self),
+            (_, Ok(0)) if status != NO_RESPONSE => return Some(self),
             (_, Ok(_)) => Claim::Failure,
             ("success", _) => Claim::ServiceSuccess,
             _ if is_signal(status) => Claim::Failure,
@@ -126,7 +139,7 @@ impl JobReport {
         let fields = self.fields.iter().filter(|(name, value, _)| !is_label(name, value));
         match fields.map(|it| it.2).chain(self.path).max() {
             None | Some(Claim::Success | Claim::ServiceSuccess) => Outcome::Beat,
-            Some(Claim::Interrupted | Claim::ExitStatus | Claim::Failure) => Outcome::Failure,
+            Some(Claim::Suspect | Claim::ExitStatus | Claim::Failure) => Outcome::Failure,
             Some(Claim::Notice | Claim::NoResult) => Outcome::Nothing,
             // With a timeout, the sender is a watchdog whose alert always fires.
             Some(Claim::Firing) if has_timeout => Outcome::Beat,
@@ -138,31 +151,36 @@ impl JobReport {
 }
 
 fn of_field(name: &str, value: &str) -> Option<Claim> {
-    let (is_exit, is_service) = (is_among(EXIT_NAMES, name), is_among(SERVICE_NAMES, name));
-    if !is_exit && !is_service && !is_among(STATUS_NAMES, name) {
+    // `exit_code`, `exit-code` and `exitCode` are one name.
+    let name = Some(name).filter(|it| it.len() <= NAME_BYTES_MAX)?.replace(['_', '-'], "");
+    let [is_exit, is_service, is_flag, is_http, is_status] =
+        [EXIT_NAMES, SERVICE_NAMES, FLAG_NAMES, HTTP_NAMES, STATUS_NAMES]
+            .map(|it| is_among(it, &name));
+    if !(is_exit || is_service || is_flag || is_http || is_status) {
         return None;
     }
-    let Some(number) = value.parse::<f64>().ok().filter(|it| it.is_finite()) else {
+    // An HTTP status may come with its reason phrase.
+    let code = value.split_once(' ').map(|it| it.0).filter(|it| it.len() == 3).unwrap_or(value);
+    let Some(number) = code.parse::<f64>().ok().filter(|it| it.is_finite()) else {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
-            None if is_signal(value) => Some(Claim::Interrupted),
-            None if value.is_empty() && (is_exit || is_service) => Some(Claim::Interrupted),
+            None if is_signal(value) => Some(Claim::Suspect),
+            None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
         };
     };
-    let has_succeeded = if is_exit {
-        number == 0.0
-    } else if name.eq_ignore_ascii_case("success") {
-        number != 0.0
+    let (is_zero, is_2xx) = (number == 0.0, (200.0..300.0).contains(&number));
+    let (has_succeeded, otherwise) = if is_exit {
+        (is_zero, Claim::ExitStatus)
+    } else if is_flag {
+        (!is_zero, Claim::Failure)
+    } else if name.eq_ignore_ascii_case("result") {
+        // It may be a number that the job has computed.
+        (is_zero || is_2xx, Claim::Suspect)
     } else {
-        // curl prints the status 000 if there was no response.
-        number == 0.0 && value != "000" || (200.0..300.0).contains(&number)
+        (is_2xx || is_zero && !is_http && code != NO_RESPONSE, Claim::Failure)
     };
-    Some(match has_succeeded {
-        true => Claim::Success,
-        false if is_exit => Claim::ExitStatus,
-        false => Claim::Failure,
-    })
+    Some(if has_succeeded { Claim::Success } else { otherwise })
 }
 
 fn of_word(word: &str) -> Option<Claim> {
@@ -176,6 +194,7 @@ fn of_word(word: &str) -> Option<Claim> {
 }
 
 fn is_signal(word: &str) -> bool {
+    let word = word.strip_prefix("SIG").unwrap_or(word);
     word.starts_with("RTMIN") || SIGNALS.split(' ').any(|it| it == word)
 }
 

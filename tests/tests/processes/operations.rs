@@ -105,6 +105,14 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
         assert_eq!(get(&server, "/").contains("removed the access rules"), name == "third");
     }
 
+    write("t.tmpl", "{{ define \"a\" }}a{{ end }}");
+    let slack = "slack_configs: [{api_url: 'http://127.0.0.1:1/', text: '{{ template \"a\" }}'}]";
+    write("config.yml", &config("chat").replace("name: chat", &format!("name: chat, {slack}")));
+    wait("the receiver with a template", || is_active("chat"));
+    fs::remove_file(home.join("t.tmpl")).expect("it exists");
+    wait("the hold", || get(&server, "/").contains("t.tmpl is gone"));
+
+    write("config.yml", CONFIG);
     write("e.yml", "escalations: [{receiver: renamed, repeat: 1h}]\nreceivers: [{name: renamed}]");
     wait("the warning", || get(&server, "/").contains("No route uses receiver renamed"));
 }

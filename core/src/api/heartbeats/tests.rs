@@ -43,13 +43,16 @@ fn paths_and_queries() {
     let beats = "/0 /success /RESOLVED /up ?status=RESOLVED ?status=204 ?status_code=299 ?rc=0 \
         ?success=1 ?state=1 ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
         ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
-        ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24";
+        ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
+        ?status=200+OK ?status=ok&result=17";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
         ?exit_status= ?exit_status=SEGV ?exit_status=RTMIN+3 ?exit_code=exited&exit_status=1 \
         ?result=timeout&exit_status=0 ?MONITOR_SERVICE_RESULT=start-limit-hit /KILL?status=ok \
-        ?result=success&exit_code=1 /success?status=down";
+        ?result=success&exit_code=1 /success?status=down /000 ?http_code=0 ?http_code= \
+        ?status=500+Internal+Server+Error ?status=SIGKILL ?result=ABORTED ?result=1 ?success=no \
+        ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
@@ -69,6 +72,8 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (r#"{"exit_code": 1.0}"#, Failure),
         (r#"{"status": "failed", "log": "unescaped "quotes""}"#, Failure),
         ("status=down&msg=disk full", Failure),
+        ("UNIT=a b\nSERVICE_RESULT=exit-code\nEXIT_STATUS=1\n", Failure),
+        ("SERVICE_RESULT=success\nEXIT_STATUS=0\n", Beat),
         (&multipart("ok", "down"), Failure),
         (&multipart("down", "up"), Beat),
         (r#"{"heartbeat": {"status": 1}, "state": "ohio", "status": 200.0}"#, Beat),
