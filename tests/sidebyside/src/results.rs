@@ -103,7 +103,7 @@ mod tests {
                 rows.map(|it| results.median(it, Implementation::Campana)),
                 [kept, Some(1.5)]
             );
-            assert_eq!(page::render(&results).contains("other"), kept.is_none());
+            assert_eq!(page::render(&results).contains("This table has"), kept.is_none());
         }
     }
 

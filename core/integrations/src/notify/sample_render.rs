@@ -52,7 +52,7 @@ pub struct SampleRenderer<'a> {
     /// templates.
     known: BTreeMap<(String, bool), Vec<ExecError>>,
     samples: Samples,
-    /// The sample jobs so far, by the states of their alerts. Others differ only in their receivers.
+    /// The sample jobs by the states of their alerts, for reuse with the next receiver.
     jobs: BTreeMap<[bool; 2], Job>,
 }
 

@@ -96,7 +96,9 @@ impl<'a> Schedule<'a> {
             (is_unattended && own.any(|it| core::ptr::eq(it, escalation)))
                 .then(|| self.progress(*hash, (count, since), escalation))
         };
-        group.filter_map(of_member).max_by_key(|it| it.position).unwrap_or_default()
+        let furthest = group.filter_map(of_member).max_by_key(|it| it.position).unwrap_or_default();
+        // The alert's own count starts now, so all of the way is its lead.
+        Progress { lead: furthest.position, ..furthest }
     }
 
     fn progress(
