@@ -23,6 +23,9 @@ use crate::{
     timer::Timers,
 };
 
+/// How long before its expiry a record is renewed, which is also how long after it was written.
+const RENEWAL_MARGIN: Duration = Duration::from_secs(ON_CALL_RETENTION.as_secs() / 2);
+
 /// A heartbeat's timer that is this late means that the process was paused and missed beats. A
 /// long regrouping counts as a pause too, which delays the alert once, by the grace period.
 const HEARTBEAT_PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -293,7 +296,7 @@ impl HeartbeatMonitor {
     /// Writes the beats whose records were delayed, before a shutdown.
     pub(super) fn write_all(&mut self, now: Now, records: &mut OnCallStore) {
         let all = self.statuses.iter().zip(&mut self.schedules);
-        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| own.write(now, records, it));
+        all.filter(|(_, it)| it.is_unwritten).for_each(|(it, own)| _ = own.write(now, records, it));
     }
 
     /// Brings a heartbeat's record and alert up to date, and sets its timer.
@@ -311,10 +314,12 @@ impl HeartbeatMonitor {
         // A clock that was set back must not postpone the alert.
         status.last = status.last.at_most(now.wall);
         status.not_before = status.not_before.min(grace_end(&status.heartbeat, now.wall));
-        if schedule.is_unwritten && schedule.write_at <= now.instant {
-            schedule.write(now, records, status);
-        }
-        let kept_until = keep_record(records, now.wall, &schedule.key, status.last);
+        let is_due = schedule.is_unwritten && schedule.write_at <= now.instant;
+        let kept_until = if is_due && schedule.write(now, records, status) {
+            now.wall + RENEWAL_MARGIN
+        } else {
+            keep_record(records, now.wall, &schedule.key, status.last)
+        };
         let labels = &status.heartbeat.alert_labels;
         if status.is_missing && now.wall < status.timeout_at() {
             status.is_missing = false;
@@ -339,38 +344,37 @@ impl HeartbeatMonitor {
 }
 
 impl Schedule {
-    /// Writes the last beat, unless a peer's record already has it.
-    fn write(&mut self, now: Now, records: &mut OnCallStore, status: &HeartbeatStatus) {
+    /// Writes the last beat, unless a peer's record already has it. Returns whether it did.
+    fn write(&mut self, now: Now, records: &mut OnCallStore, status: &HeartbeatStatus) -> bool {
         let old = records.get(&self.key);
-        if old.and_then(Sign::of) != Some(status.last) {
-            records.put(self.key.clone(), status.last.to_record(now.wall, old), true);
-        }
+        let is_written = old.and_then(Sign::of) != Some(status.last)
+            && records.put(self.key.clone(), status.last.to_record(now.wall, old), true);
         let delay = status.heartbeat.timeout / HEARTBEAT_WRITES_PER_TIMEOUT;
         let at = now.instant + delay.min(HEARTBEAT_WRITE_DELAY_MAX);
         // Delayed writes are due at whole seconds, so that many share an fsync.
         let second = Instant::from_nanos(at.as_nanos() / 1_000_000_000 * 1_000_000_000);
         self.write_at = if second > now.instant { second } else { at };
         self.is_unwritten = false;
+        is_written
     }
 }
 
 /// Makes sure that a heartbeat has a record that does not expire, and that does not lie in the
 /// future, where every restart would count it as a new beat. Returns when to check that again.
 fn keep_record(records: &mut OnCallStore, now: Timestamp, key: &Id, last: Sign) -> Timestamp {
-    let margin = ON_CALL_RETENTION / 2;
     let (record, is_shared) = match records.get(key).map(|it| (it, Sign::of(it))) {
         None => (last.to_record(now, None), true),
         Some((old, Some(sign))) if sign.at() > now + CLOCK_SKEW_MAX => {
             (last.to_record(now, Some(old)), false)
         }
         // With its timestamp unchanged, a renewed record replaces no later beat.
-        Some((old, _)) if old.expires_at <= now + margin => {
+        Some((old, _)) if old.expires_at <= now + RENEWAL_MARGIN => {
             let mut renewed = old.clone();
             renewed.expires_at = now + ON_CALL_RETENTION;
             (renewed, true)
         }
-        Some((old, _)) => return old.expires_at - margin,
+        Some((old, _)) => return old.expires_at - RENEWAL_MARGIN,
     };
     records.put(key.clone(), record, is_shared);
-    now + margin
+    now + RENEWAL_MARGIN
 }
