@@ -321,7 +321,7 @@ impl Table {
             self.version += 1;
         }
         // It is kept for days, and mostly only listed.
-        if stored.silence.matcher_sets.iter().flatten().any(|it| it.op().is_regex()) {
+        if stored.silence.matcher_sets.iter().flatten().any(Matcher::has_large_regex) {
             for set in &mut Arc::make_mut(&mut stored.silence).matcher_sets {
                 *set = Matchers::new(set.iter().map(Matcher::dormant).collect());
             }

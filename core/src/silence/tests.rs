@@ -230,6 +230,19 @@ fn the_sweep_removes_after_the_retention_and_slots_are_reused() {
 }
 
 #[test]
+fn an_expired_silence_keeps_only_the_text_of_its_expressions() {
+    let mut s = silences();
+    let matcher_sets = vec![set("a", Op::Regex, "host-[0-9]{3}")];
+    s.set(at(100), Draft { matcher_sets, ..draft(None, "", 0, 200) }, uuid(1)).expect("made");
+    let is_compiled = |s: &Silences| {
+        s.table().iter().flat_map(|it| &it.matcher_sets).flatten().any(Matcher::has_large_regex)
+    };
+    assert!(is_compiled(&s));
+    assert_eq!((s.sweep(at(300)), is_compiled(&s)), (0, false));
+    assert_eq!(silenced(&s, "host-017", at(150)).len(), 1);
+}
+
+#[test]
 fn lists_are_ordered_by_state_and_time_and_filtered_by_structure() {
     let mut s = silences();
     let mut make = |n, value, starts, ends| {

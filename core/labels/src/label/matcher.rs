@@ -69,6 +69,12 @@ impl Matcher {
         Ok(Self { name: Arc::from(name), op, value, regex })
     }
 
+    /// Returns whether it has a compiled expression that is much larger than its text.
+    #[doc(hidden)]
+    pub fn has_large_regex(&self) -> bool {
+        self.regex.as_ref().is_some_and(Regex::is_large)
+    }
+
     /// Returns a copy that has no compiled expression until it is evaluated again.
     #[doc(hidden)]
     #[must_use]

@@ -117,6 +117,16 @@ impl Regex {
         Self(Arc::new(Inner { pattern: self.0.pattern.clone(), compiled: OnceBox::new() }))
     }
 
+    /// Returns whether a [dormant](Self::dormant) copy would free more than it allocates.
+    pub(super) fn is_large(&self) -> bool {
+        self.0.compiled.get().is_some_and(|it| match &it.matching {
+            Matching::Open { .. } => false,
+            Matching::Wildcard(program) => program.get().is_some(),
+            Matching::Words(words) => words.len() > 2,
+            Matching::Names(_) | Matching::Program(_) | Matching::Search(_) => true,
+        })
+    }
+
     fn compiled(&self) -> &Compiled {
         self.0.compiled.get_or_init(|| {
             Compiled::anchored(&self.0.pattern).expect("it was compiled before").into()
