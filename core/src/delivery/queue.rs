@@ -38,11 +38,12 @@ pub(super) fn integration_key(plan: &Plan) -> IntegrationKey {
 /// The slots and queues of all integrations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Queues {
-    pools: BTreeMap<Pool, Queue>,
+    /// The pools with waiting deliveries. Every poll visits them all, so that needs no lookup.
+    backlogged: BTreeMap<Pool, Queue>,
+    /// The other pools that have an occupied slot.
+    busy: BTreeMap<Pool, Queue>,
     /// The number of occupied slots in all pools.
     in_flight: usize,
-    /// The pools with waiting deliveries.
-    backlogged: BTreeSet<Pool>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -62,23 +63,16 @@ impl Queue {
 impl Queues {
     /// Queues a delivery for a slot, which [`assign_slots`](Self::assign_slots) grants.
     pub(super) fn enqueue(&mut self, pool: Pool, since: Instant, id: DeliveryId) {
-        if !self.pools.contains_key(&pool) {
-            self.pools.insert(pool.clone(), Queue::default());
-        }
-        let queue = self.pools.get_mut(&pool).expect("ensured above");
-        if queue.waiting.is_empty() {
-            self.backlogged.insert(pool);
-        }
+        let queue = (self.backlogged.entry(pool))
+            .or_insert_with_key(|pool| self.busy.remove(pool).unwrap_or_default());
         queue.waiting.insert((since, id));
     }
 
     /// Gives the free slots to the deliveries that have waited longest, and returns them.
     pub(super) fn assign_slots(&mut self) -> Vec<DeliveryId> {
         let mut assigned = Vec::new();
-        let pools = &mut self.pools;
         let in_flight = &mut self.in_flight;
-        self.backlogged.retain(|pool| {
-            let queue = pools.get_mut(pool).expect("a backlogged pool exists");
+        self.busy.extend(self.backlogged.extract_if(.., |_, queue| {
             while queue.has_room(*in_flight)
                 && let Some((_, id)) = queue.waiting.pop_first()
             {
@@ -86,23 +80,24 @@ impl Queues {
                 *in_flight += 1;
                 assigned.push(id);
             }
-            !queue.waiting.is_empty()
-        });
+            queue.waiting.is_empty()
+        }));
         assigned
     }
 
     /// Releases a delivery's slot, or its position in the queue.
     pub(super) fn leave(&mut self, pool: &Pool, since: Instant, id: DeliveryId) {
-        let Some(queue) = self.pools.get_mut(pool) else { return };
+        let Some(queue) = self.backlogged.get_mut(pool).or(self.busy.get_mut(pool)) else { return };
         if queue.active.remove(&id) {
             self.in_flight -= 1;
         } else {
             queue.waiting.remove(&(since, id));
         }
         if queue.waiting.is_empty() {
-            self.backlogged.remove(pool);
-            if queue.active.is_empty() {
-                self.pools.remove(pool);
+            let is_idle = queue.active.is_empty();
+            self.busy.extend(self.backlogged.remove_entry(pool));
+            if is_idle {
+                self.busy.remove(pool);
             }
         }
     }
