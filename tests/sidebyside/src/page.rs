@@ -39,8 +39,9 @@ pub(crate) fn render(results: &Results) -> String {
     }
     for scenario in &SCENARIOS {
         let origin = results.other_origins.get(scenario.name);
-        let origin =
-            origin.map_or_else(String::new, |it| format!("This table has {}\n\n", describe(it)));
+        let origin = origin.map_or_else(String::new, |it| {
+            format!("This table has {}\n{}\n", describe(it), runner_note(it))
+        });
         text += &format!(
             "\n## {}\n\n{}\n\n{origin}| Measurement | Alertmanager | campana | campana-std |\n\
              |---|--:|--:|--:|\n",
@@ -53,10 +54,14 @@ pub(crate) fn render(results: &Results) -> String {
         }
     }
     text += METHOD;
-    if !results.origin.is_runner_optimized {
-        text += "In this run they were built without optimization, which adds to elapsed times.\n";
+    text + runner_note(&results.origin)
+}
+
+const fn runner_note(origin: &Origin) -> &'static str {
+    if origin.is_runner_optimized {
+        return "";
     }
-    text
+    "The clients and receivers were built without optimization, which adds to elapsed times.\n"
 }
 
 fn describe(Origin { commit, is_static, alertmanager, machine, .. }: &Origin) -> String {
