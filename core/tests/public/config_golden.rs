@@ -11,6 +11,7 @@ use std::{env, fmt::Write as _, fs, path::Path, time::Duration};
 use campana_core::{
     config::{Config, ConfigError, LoadOptions, Origin, lint_warnings, load},
     label::Mode,
+    yaml::{self, Node, Value},
 };
 use proptest::prelude::*;
 
@@ -160,6 +161,15 @@ fn good_text() -> impl Strategy<Value = String> {
     prop::sample::select(texts)
 }
 
+/// Returns whether a document has an empty string, or a null, which is read as one.
+fn has_empty_string(node: &Node) -> bool {
+    match &node.value {
+        Value::Scalar(it) => it.text.is_empty() || node.is_null(),
+        Value::List(items) => items.iter().any(has_empty_string),
+        Value::Map(entries) => entries.iter().any(|it| has_empty_string(&it.1)),
+    }
+}
+
 /// Characters that mean something in YAML, and some that do not.
 const EDITS: &str = "[-:#\\[\\]{}&*!|>'\"%@~,? \n\ta-z0-9.<é]{0,6}";
 
@@ -186,7 +196,7 @@ proptest! {
         if let Ok(config) = read(text.as_bytes(), "f.yml", Mode::Fallback) {
             let nameless = config.receivers.iter().any(|receiver| receiver.name.is_empty());
             // As in Alertmanager, an empty string is not printed, so the default applies again.
-            let is_empty = text.contains("''") || text.contains("\"\"");
+            let is_empty = yaml::load(&text).unwrap().as_ref().is_some_and(has_empty_string);
             match read(config.original.as_bytes(), "f.yml", Mode::Fallback) {
                 Ok(_) if is_empty => {}
                 Ok(again) => prop_assert_eq!(again.original, config.original),
@@ -211,7 +221,7 @@ proptest! {
         "[a-z ]{60,200}",
         "[\\x00-\\x7f\u{2027}\u{feff}]{0,8}",
     ]) {
-        use campana_core::yaml::{Out, Value, load};
+        use campana_core::yaml::{Out, load};
         let value: &str = &value;
         prop_assume!(!value.contains(['\u{85}', '\u{2028}', '\u{2029}']));
         let out = Out::Map(vec![
