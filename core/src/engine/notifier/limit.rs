@@ -206,10 +206,14 @@ impl Notifier {
         self.throttles.remove(now.instant, open.id);
         self.limits.calls.leave(open.id);
         let scope = scope();
-        if let Some(until) = self.left_to_peers(cx, &scope, &plan.log_key, open.since) {
-            return Verdict::Wait(Wait::Limit, Some(until));
+        let left_until = self.left_to_peers(cx, &scope, &plan.log_key, open.since);
+        // The first member's calls wait in its own summary, or later ones would pass them.
+        if left_until.is_some() && !(self.lead(cx).is_zero() && cx.state.config.queues_calls(&key))
+        {
+            return Verdict::Wait(Wait::Limit, left_until);
         }
-        match self.join_summary(now.instant, scope, (open.id, urgency), (plan, reason)) {
+        let times = (now.instant, left_until.unwrap_or(now.instant));
+        match self.join_summary(times, scope, (open.id, urgency), (plan, reason)) {
             None => Verdict::Wait(Wait::Limit, None),
             Some(summary) => Verdict::Join(reason, summary),
         }

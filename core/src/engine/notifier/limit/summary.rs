@@ -64,17 +64,18 @@ impl Limits {
 }
 
 impl Notifier {
-    /// Adds a delivery to the summary of a scope. Returns the summary if its attempt begins now.
+    /// Adds a delivery to the summary of a scope; a new one gathers `from` a time on. Returns the
+    /// summary if its attempt begins now.
     pub(super) fn join_summary(
         &mut self,
-        now: Instant,
+        (now, from): (Instant, Instant),
         scope: Scope,
         (member, urgency): (DeliveryId, Urgency),
         (plan, reason): (&Plan, Reason),
     ) -> Option<DeliveryId> {
         let id = *self.limits.by_scope.entry(scope.clone()).or_insert_with(|| {
             let quiet_until = self.limits.quiet_until.get(&scope).copied().unwrap_or_default();
-            let due = if self.is_stopping { now } else { quiet_until.max(now + GATHER_TIME) };
+            let due = if self.is_stopping { now } else { quiet_until.max(from + GATHER_TIME) };
             let (deadline, log_key) = (due + plan.deadline.since(plan.due), scope.key.clone());
             let mut own =
                 Plan { flight: NO_FLUSH, since: due, due, deadline, log_key, ..plan.clone() };
