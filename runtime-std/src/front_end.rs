@@ -644,6 +644,7 @@ mod tests {
         cli::{ExternalUrl, Settings},
         event::{Format, Level},
     };
+    use campana_host::listen::LARGE_BODY_BYTES;
 
     use super::*;
     use crate::{inner::INNER_MAX, mailbox::Mailbox};
@@ -716,6 +717,25 @@ mod tests {
             assert!(response.is_empty() || response.starts_with("HTTP/1.1 "), "{response}");
         }
         assert_eq!(front_end.inner.free_len(), INNER_MAX);
+    }
+
+    #[test]
+    fn large_bodies_keep_no_small_one_out() {
+        let (front_end, address) = start(8);
+        let mut others = Share::new(front_end.budget.clone());
+        for bits in (0..30).rev() {
+            others.grow(1 << bits);
+        }
+        // The API refuses these bodies with status 400 once it has them.
+        for (length, status) in [(LARGE_BODY_BYTES, 400), (LARGE_BODY_BYTES + 1, 503)] {
+            let request = format!(
+                "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\
+                 Content-Length: {length}\r\n\r\n{}",
+                "x".repeat(length)
+            );
+            let response = send(address, request.as_bytes());
+            assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{response}");
+        }
     }
 
     #[test]

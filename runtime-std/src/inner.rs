@@ -20,13 +20,16 @@ use std::{
 };
 
 use campana_core::api::frame::{Frame, TICKET};
-use campana_host::{clock, listen::HEADER_BYTES_MAX};
+use campana_host::{
+    clock,
+    listen::{HEADER_BYTES_MAX, LARGE_BODY_BYTES},
+};
 use tiny_http::{Response, Server};
 
 use crate::{line::ClientStream, streaming::StreamingResponse};
 
-/// Maximum total bytes of client bodies that the threaded runtime buffers. Further requests get
-/// status 503, and further responses are streamed.
+/// Maximum total bytes of large bodies that the threaded runtime buffers. Further large requests
+/// get status 503, and further responses are streamed.
 const BODIES_BYTES_MAX: usize = 64 << 20;
 
 /// The number of requests served concurrently; further ones wait. This is enough to keep the cores
@@ -279,7 +282,8 @@ impl Share {
 
     /// Reserves more bytes. Returns `false` if the budget has too few left.
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {
-        let fits = |used: usize| Some(used + bytes).filter(|sum| *sum <= BODIES_BYTES_MAX);
+        let more = charge(self.bytes + bytes) - charge(self.bytes);
+        let fits = |used: usize| Some(used + more).filter(|sum| *sum <= BODIES_BYTES_MAX);
         let has = self.budget.0.fetch_update(Relaxed, Relaxed, fits).is_ok();
         self.bytes += if has { bytes } else { 0 };
         has
@@ -288,6 +292,12 @@ impl Share {
 
 impl Drop for Share {
     fn drop(&mut self) {
-        self.budget.0.fetch_sub(self.bytes, Relaxed);
+        self.budget.0.fetch_sub(charge(self.bytes), Relaxed);
     }
+}
+
+/// Returns how much of a body counts towards the budget. Its start is free, so that large requests
+/// never keep an ordinary post out. The connection limit bounds that memory.
+const fn charge(bytes: usize) -> usize {
+    bytes.saturating_sub(LARGE_BODY_BYTES)
 }
