@@ -20,8 +20,21 @@ pub mod shim;
 pub mod sink;
 pub mod trials;
 
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+
 pub use campana_sim::scenario;
 use tempfile::TempDir;
+
+/// Sets the flag that stops a test's background threads when it is dropped. Without it, a failed
+/// assertion would leave `thread::scope` waiting for them for ever.
+#[derive(Debug)]
+pub struct StopOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, SeqCst);
+    }
+}
 
 /// Creates a temporary directory, in memory if there is room. On a busy disk, a server responds to
 /// writes with 503 because it cannot confirm them in time.

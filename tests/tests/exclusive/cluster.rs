@@ -20,6 +20,7 @@ use std::{
 
 use campana_core::limits::INTEGRATION_SENDS_MAX;
 use campana_tests::{
+    StopOnDrop,
     cluster::{GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, Setup, free_address, wait_ready},
     drivers::{built_program, tool},
     http,
@@ -300,6 +301,7 @@ fn replace_one_by_one(old: &Path, new: &Path) -> usize {
     let posted = AtomicUsize::new(0);
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
+        let _stop = StopOnDrop(&is_over);
         scope.spawn(|| {
             while !is_over.load(SeqCst) {
                 let count = posted.fetch_add(POSTED, SeqCst) + POSTED;
@@ -315,7 +317,6 @@ fn replace_one_by_one(old: &Path, new: &Path) -> usize {
             let [a, b, c] = &members;
             wait_ready(&[a, b, c]);
         }
-        is_over.store(true, SeqCst);
     });
     let [a, b, c] = &members;
     let members = [a, b, c];

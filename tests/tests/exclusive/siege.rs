@@ -16,6 +16,7 @@ use std::{
 };
 
 use campana_tests::{
+    StopOnDrop,
     cluster::{Member, Setup, free_address, wait_ready},
     http,
     scenario::Behaviour,
@@ -102,8 +103,9 @@ impl Pair {
         let traffic = thread::scope(|scope| {
             let posts = scope.spawn(|| self.post_until(&over));
             let silences = scope.spawn(|| self.gossip_until(&over));
+            let stop = StopOnDrop(&over);
             load();
-            over.store(true, Relaxed);
+            drop(stop);
             let (posts, slowest_post) = posts.join().expect("no panic");
             let (silences, slowest_silence) = silences.join().expect("no panic");
             Traffic { posts, slowest_post, silences, slowest_silence }
@@ -182,6 +184,7 @@ fn memory(pid: u32, name: &str) -> f64 {
 
 fn open(to: SocketAddr, bytes: &[u8]) -> Option<TcpStream> {
     let mut stream = TcpStream::connect_timeout(&to, Duration::from_secs(10)).ok()?;
+    stream.set_write_timeout(Some(POST_MAX)).ok()?;
     // A connection that the connection limit rejected may fail here.
     let _ = stream.write_all(bytes);
     Some(stream)
@@ -250,7 +253,10 @@ fn bodies_of_a_hundred_megabytes(executable: &Path) {
                     let mut response = Vec::new();
                     let _ = stream.read_to_end(&mut response);
                     let text = String::from_utf8_lossy(&response);
-                    assert!(sent < 100 || text.contains(" 413 "), "{sent} MiB: {text}");
+                    // At the full size, the bodies together exceed the budget of `campana-std`.
+                    let is_refused = text.contains(" 413 ")
+                        || is_long() && text.ends_with("too many large requests");
+                    assert!(sent < 100 || is_refused, "{sent} MiB: {text}");
                 });
             }
         });

@@ -225,6 +225,7 @@ impl CrashTest {
             let to = program.address();
             let acknowledged = &acknowledged;
             let over = &over;
+            let _stop = campana_tests::StopOnDrop(over);
             for seed in seeds {
                 let old = &old;
                 scope.spawn(move || silence(to, seed, old, acknowledged, over));
@@ -232,7 +233,6 @@ impl CrashTest {
             scope.spawn(move || post(to, round, &known, acknowledged, over));
             thread::sleep(life);
             program.kill();
-            over.store(true, Relaxed);
         });
         self.figures.kills += 1;
         self.note(round, &acknowledged.into_inner().expect("no thread panics"), &program.log());
