@@ -150,6 +150,16 @@ impl<'a> Facts<'a> {
         times.map(|it| it.widened(skew + PROCESSING, skew + INSTANT)).collect()
     }
 
+    /// Returns the flushes, and the turns in the cluster at which their notifications take the
+    /// group's current alerts.
+    pub(crate) fn inspections(&self, webhook: usize, alert: usize, member: usize) -> Vec<Span> {
+        let turns = |flush: Span| {
+            let leads = (1..=member).map(|position| position as f64 * self.settings.peer_timeout);
+            leads.map(move |lead| flush.widened(-lead, lead + rules::LEASE_PAUSE)).chain([flush])
+        };
+        self.flushes(webhook, alert, member).into_iter().flat_map(turns).collect()
+    }
+
     /// Returns the notifications with an alert that a webhook accepted.
     pub(crate) fn deliveries(
         &self,

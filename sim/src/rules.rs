@@ -6,6 +6,9 @@
 /// How late a due notification may be, besides one peer timeout per member.
 pub const LATENESS_MAX: f64 = 10.0;
 
+/// How long a member checks that no other one is sending a notification.
+pub const LEASE_PAUSE: f64 = 1.0;
+
 /// The concurrent requests per integration.
 pub const SLOTS: usize = 64;
 

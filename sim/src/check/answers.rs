@@ -75,12 +75,18 @@ fn once(facts: &Facts<'_>, reply: &Reply, found: &mut Findings) {
         && !facts.schedule.acknowledgements.iter().any(|it| near.contains(it.span.from));
     let fires =
         |alert: &usize| facts.states[*alert].iter().all(|it| it.firing.valid.must.covers(near));
+    // After a failed receipt, an alert counts as undelivered.
+    let is_delivered = |alert: &usize| {
+        let mut numbers = facts.schedule.webhooks_of(reply.role);
+        numbers.any(|it| facts.shown(it, *alert, reply.at).is_some_and(|it| !it.is_lost))
+    };
     if medium == Medium::Sms
         && is_alone
         && facts.cluster.skew == 0.0
         && facts.is_calm(near)
         && after.until < facts.schedule.end
         && reply.alerts.iter().all(fires)
+        && reply.alerts.iter().any(is_delivered)
     {
         for webhook in facts.schedule.webhooks_of(reply.role) {
             let notices =
@@ -129,7 +135,7 @@ fn in_time(facts: &Facts<'_>, message: &Attempt, (at, form): (f64, Form), found:
     for &alert in &message.firing {
         // It may flap between the flushes of all its routes.
         let is_open = facts.states[alert].iter().enumerate().all(|(member, it)| {
-            let flushes = [0, message.webhook].map(|it| facts.flushes(it, alert, member));
+            let flushes = [0, message.webhook].map(|it| facts.inspections(it, alert, member));
             let flushes = Times::from_iter(flushes.concat());
             let mut needed = Vec::from_iter(flushes.and(&Times::from_iter([span])).iter());
             needed.extend([sent.widened(PROCESSING, 1.0), read]);

@@ -124,9 +124,17 @@ impl<'a> Path<'a> {
         let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
         // Without `send_resolved`, a peer records a resolution without a request.
         let has_ended_at = |peer: usize| {
+            let is_logged = |it: &Attempt| {
+                it.member == peer
+                    && Span::new(posted, waiting.until).contains(it.at)
+                    && !it.fires(alert)
+            };
+            let is_restored =
+                !facts.cluster.running[member].covers(Span::new(posted, waiting.from));
             peer != member
                 && !facts.schedule.webhooks[webhook].send_resolved
-                && facts.shown(webhook, alert, waiting.from).is_some()
+                && (facts.shown(webhook, alert, waiting.from).is_some()
+                    || is_restored && facts.attempts(webhook, alert).any(is_logged))
                 && facts.states[alert][peer]
                     .firing
                     .ends()
@@ -137,7 +145,9 @@ impl<'a> Path<'a> {
                 !facts.cluster.running[member].covers(Span::new(posted, waiting.until));
             let is_newer =
                 it.member != member && facts.finished(it) + 2.0 * facts.cluster.skew > posted;
-            let reposted = state.firing.next_post(facts.cluster.running[member].next(it.at));
+            // By a slow clock, a post just after the resolution looks older than that.
+            let newer_from = it.at + 2.0 * facts.cluster.skew;
+            let reposted = state.firing.next_post(facts.cluster.running[member].next(newer_from));
             // An alert that only this member had is not in the entries of its peers.
             let is_dropped = is_restored && facts.shown(webhook, alert, it.at).is_some();
             is_newer
@@ -308,7 +318,10 @@ impl<'a> Path<'a> {
             facts.cluster.ready[member].complement().iter().map(|it| (Allowance::Restart, it)),
         );
         waits.extend(state.warming.may.iter().map(|it| (Allowance::WarmUp, it)));
-        let new_groups = facts.regrouping(webhook).widened(0.0, facts.settings.group_wait);
+        // A receiver with a new name gets its own `after`, as does each fallback in its chain.
+        let chain = std::iter::successors(facts.role(webhook).replaces(), |it| it.replaces());
+        let afters = chain.count() as f64 * facts.settings.fallback_after;
+        let new_groups = facts.regrouping(webhook).widened(0.0, facts.settings.group_wait + afters);
         waits.extend(new_groups.iter().map(|it| (Allowance::Reload, it)));
         waits.sort_by(|a, b| a.1.from.total_cmp(&b.1.from));
         waits

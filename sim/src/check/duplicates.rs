@@ -40,7 +40,12 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
     if !attempt.fires(alert) {
         // It closes the group, or the alert fired and ended between two flushes.
         return attempt.firing.is_empty() && !before.firing.is_empty()
-            || state.firing.kept.may.overlaps(between);
+            || state.firing.kept.may.overlaps(between)
+            || state
+                .firing
+                .posts
+                .iter()
+                .any(|it| between.contains(it.at) && between.contains(it.times.from));
     }
     let has_refired = facts.states[alert].iter().enumerate().any(|(member, it)| {
         let fires_again = |end: Span| {
@@ -118,7 +123,7 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             let valid = &facts.states[other][peer].firing.valid.may;
             valid.iter().any(|it| between.contains(it.from))
         };
-        !facts.cluster.alive[peer].covers(Span::new(fired, attempt.at))
+        !facts.cluster.running[peer].covers(Span::new(fired, attempt.at))
             && !facts.states[alert][peer].firing.valid.must.overlaps(between)
             && facts.siblings(alert).any(starts)
     };
@@ -164,7 +169,7 @@ pub(super) fn uncertainty(
     {
         return Some(Allowance::EntryExpired);
     }
-    if stays_unconfirmed(facts, before) {
+    if stays_unconfirmed(facts, before) || has_late_receipt(facts, before, attempt) {
         return Some(Allowance::Unconfirmed);
     }
     let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
@@ -240,4 +245,17 @@ fn stays_unconfirmed(facts: &Facts<'_>, request: &Attempt) -> bool {
     };
     let mut peers = facts.schedule.outages.iter().filter(|it| it.member != request.member);
     peers.any(|it| flight.contains(it.span.until)) || request.firing.iter().any(restarts)
+}
+
+/// Returns whether failing polls may have kept the receipt of a lost message back until after a
+/// later one. It makes its alerts pending all the same (rule 1).
+fn has_late_receipt(facts: &Facts<'_>, before: &Attempt, attempt: &Attempt) -> bool {
+    let is_lost = |it: &&Attempt| it.is_lost && it.at < before.at;
+    let earlier = attempt.firing.iter().flat_map(|it| facts.deliveries(attempt.webhook, *it));
+    earlier.filter(is_lost).any(|lost| {
+        let read_by = lost.rings_until.unwrap_or(lost.at) + rules::REPLY_TIME;
+        // The wait after refused polls doubles, so it is about as long as they have lasted.
+        let mut faults = facts.schedule.poll_faults.iter();
+        faults.any(|it| it.from < read_by && before.at < it.until + it.length())
+    })
 }

@@ -197,10 +197,12 @@ fn is_flap(path: &Path<'_>, gap: Span) -> bool {
     // The groups of the rota and of the primary receiver both end all counts of the alert.
     let routed = [Role::Primary, Role::Person(0)].map(|it| facts.schedule.webhooks_of(it).next());
     let is_unseen = |(member, state): (usize, &State)| {
-        let mut flushes = routed.iter().flatten().flat_map(|it| facts.flushes(*it, alert, member));
+        let mut flushes =
+            routed.iter().flatten().flat_map(|it| facts.inspections(*it, alert, member));
         facts.cluster.ready[member].minus(&facts.cluster.reloading[member]).covers(gap)
             && !state.muted.may.or(&state.acknowledged.may).overlaps(gap)
             && [gap.from, gap.until].iter().all(|at| state.firing.valid.must.contains(*at))
+            && !facts.cluster.new_starts(member, &state.firing).any(|it| gap.contains(it.at))
             && !flushes.any(|it| it.overlaps(gap))
     };
     // Any other notification of the group finds the resolution too.
@@ -242,7 +244,8 @@ pub(super) fn may_fall_due(path: &Path<'_>, period: Span) -> bool {
     // So can a receiver whose step for an earlier firing was still pending.
     let mut attempts = path.facts.attempts(path.webhook, path.alert);
     let last = attempts.rfind(|it| it.at < period.from && it.fires(path.alert));
-    let was_pending = last.is_some_and(|it| !it.response.is_success())
+    let is_fallback = path.facts.role(path.webhook).is_fallback();
+    let was_pending = last.is_some_and(|it| is_fallback || !it.response.is_success())
         && path.state.firing.ends().next(0.0) < period.from;
     all.iter().any(|duty| {
         let due = due_by(path, duty);
@@ -334,13 +337,26 @@ fn resets(path: &Path<'_>) -> Times {
 
 /// As [`resets`], without the acknowledgements.
 pub(super) fn interruptions(path: &Path<'_>) -> Times {
-    let Path { facts, alert, state, .. } = *path;
+    let Path { facts, webhook, alert, state, .. } = *path;
     let reposted =
         |at| state.firing.next_post(at).min(state.firing.valid.must.complement().next(at));
     let ends = facts.states[alert].iter().enumerate().map(|(peer, it)| {
-        let new_starts = facts.cluster.new_starts(peer, &it.firing);
+        // A peer that has missed the posts of a whole validity period takes the firing for expired.
+        let expiries = facts
+            .cluster
+            .late_starts(peer, &it.firing)
+            .filter(|it| state.firing.kept.may.contains(it.at - (it.times.until - it.at)));
+        let new_starts = facts.cluster.new_starts(peer, &it.firing).chain(expiries);
         // A peer's end holds until the member is posted the alert again.
-        let held = |end: Span| Span { until: end.until.max(reposted(end.from)), ..end };
+        let held = |end: Span| {
+            // If only the peer has the end, its next flush makes that known.
+            let mut flushes = facts.flushes(webhook, alert, peer).into_iter();
+            let found = flushes.find(|it| it.until > end.from).map_or(end.from, |it| it.until);
+            let known = found.min(end.from + facts.tick()) + facts.cluster.gossip_time(found);
+            let is_foreign = state.firing.valid.must.covers(Span::new(end.from, known));
+            let until = end.until.max(reposted(end.from));
+            Span { until: if is_foreign { until.max(known) } else { until }, ..end }
+        };
         Times::from_iter(it.firing.ends().iter().map(held))
             .or(&new_starts.map(|it| Span::new(it.at, it.at + 0.001)).collect())
     });

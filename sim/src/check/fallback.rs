@@ -149,8 +149,16 @@ fn overdue_steps(path: &Path<'_>, (primary, duty): (Role, &Duty), found: &mut Fi
         });
         let due = Span::new(page.due, since + delay_max(facts));
         path.expect(found, "fallback: an overdue page is forwarded", due, met_at, |waiting| {
-            first([(Allowance::OffDuty, !duty.shifts.must.covers(waiting))])
-                .or_else(|| all.iter().find_map(|it| page.waiver(it, waiting)))
+            // An alert that flaps during an outage is delivered once.
+            let reached = facts.deliveries(all[0].webhook, path.alert).rfind(|it| it.at < page.due);
+            let flaps = !path.state.firing.valid.must.covers(waiting)
+                && facts.next_firing(webhook, path.alert, reached.map_or(0.0, |it| it.at))
+                    < page.due;
+            first([
+                (Allowance::OffDuty, !duty.shifts.must.covers(waiting)),
+                (Allowance::Superseded, flaps),
+            ])
+            .or_else(|| all.iter().find_map(|it| page.waiver(it, waiting)))
         });
     }
 }

@@ -79,7 +79,16 @@ fn first_flush(path: &Path<'_>, at: f64) -> Option<Span> {
         }) && own.all(|it| facts.is_confirmed(it) && facts.finished(it) < at)
     };
     let steady = facts.cluster.ready[member].minus(&facts.cluster.reloading[member]);
-    let is_new = (0..facts.schedule.webhooks.len()).all(is_closed)
+    // An alert that arrives a moment earlier can flush the group at once.
+    let is_ahead = |other: usize| {
+        let post = facts.states[other][member].firing.last_post(at).filter(|_| other != alert);
+        post.is_some_and(|it| {
+            it.at > before.until
+                && it.times.from.min(it.at) + facts.settings.group_wait <= at + facts.cluster.skew
+        })
+    };
+    let is_new = !facts.siblings(alert).any(is_ahead)
+        && (0..facts.schedule.webhooks.len()).all(is_closed)
         && state.firing.valid.must.around(at).is_some_and(|it| it.from == at)
         && steady.covers(Span::new(before.from.max(steady.next(0.0)), at));
     is_new.then(|| Span::new(at, at + facts.settings.group_wait * 1.002 + PROCESSING))

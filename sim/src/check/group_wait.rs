@@ -3,7 +3,7 @@
 use super::{Findings, memory::first_notifications};
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
-    schedule::{Role, Span, Times},
+    schedule::{Layout, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -14,7 +14,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         }
         // A group lasts until a flush has delivered its last resolution to every integration.
         let lasts_until = |end: f64| {
-            let flushed = facts.cluster.ready[path.member].next(end) + 2.0 * facts.tick();
+            let wrong =
+                facts.cluster.with_config(path.member, |it| it.layout == Layout::WrongAddress);
+            let flushed =
+                facts.cluster.ready[path.member].minus(&wrong.may).next(end) + 2.0 * facts.tick();
             let all = (0..facts.schedule.webhooks.len())
                 .filter(|it| !facts.role(*it).is_in_rota())
                 .map(|webhook| super::deadline::Path { webhook, ..path });

@@ -104,9 +104,9 @@ pub(super) fn is_healthy(facts: &Facts<'_>, first: &Attempt, last: &Attempt) -> 
             |it: &State| it.firing.last_post(last.at - facts.lateness()).map(|it| it.fires());
         facts.states[alert].iter().all(|it| since(it) == since(&facts.states[alert][0]))
     };
-    facts.is_calm(span.widened(calls::wait_max(facts, last.webhook).min(span.from - 70.0), 0.0))
-        && !facts.cluster.reloading[last.member]
-            .overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
+    facts.is_calm(
+        span.widened(calls::wait_max(facts, last.webhook).min(span.from - 70.0).max(0.0), 0.0),
+    ) && !facts.cluster.reloading[last.member].overlaps(span.widened(rules::SUMMARY_INTERVAL, 0.0))
         && (first.member == last.member
             || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
 }

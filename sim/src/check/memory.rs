@@ -7,6 +7,7 @@ use super::{
 };
 use crate::{
     facts::{Facts, NEVER},
+    rules,
     schedule::{Alert, Attempt, Role, Span, Times},
 };
 
@@ -82,7 +83,10 @@ pub(super) fn has_cause(
         let mut steps = role.replaces().into_iter().flat_map(|it| facts.schedule.webhooks_of(it));
         if role.is_fallback()
             && role.has_duties()
-            && state.notifiable.may.overlaps(decided.widened(facts.lateness(), 0.0))
+            && state
+                .notifiable
+                .may
+                .overlaps(decided.widened(facts.lateness() + rules::FALLBACK_INTERVAL, 0.0))
             && steps
                 .all(|it| facts.next_firing(it, alert, last.from) > decided.from - facts.lateness())
         {
@@ -111,6 +115,18 @@ pub(super) fn has_cause(
                 if facts.attempts(path.webhook, alert).any(|it| {
                     it.firing.is_empty() && it.at > delivery.at && last.contains(it.at)
                 }) =>
+            {
+                Some(Allowance::PeerOverride)
+            }
+            // A peer has resolved an older firing, while this member has kept a later one.
+            Some((resolution, _))
+                if state.firing.kept.may.contains(resolution.at)
+                    && !facts.states[alert][resolution.member].firing.valid.may.overlaps(
+                        Span::new(
+                            state.firing.last_post(last.until).map_or(0.0, |it| it.at),
+                            resolution.at,
+                        ),
+                    ) =>
             {
                 Some(Allowance::PeerOverride)
             }

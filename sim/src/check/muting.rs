@@ -50,7 +50,10 @@ pub(super) fn half_edit(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> O
         })
     });
     let last = facts.attempts(attempt.webhook, alert).rfind(|it| it.at < attempt.at);
-    let may_be_regular = facts.settings.group_interval < SPARSE_FLUSHES
+    let interval = facts.settings.group_interval;
+    let flushes = facts.flushes(attempt.webhook, alert, attempt.member);
+    let may_be_regular = flushes.iter().any(|it| it.widened(-interval, interval).overlaps(decided))
+        || facts.settings.group_interval < SPARSE_FLUSHES
         || schedule.link.jitter > 0.001
         || last.is_some_and(|it| !it.response.is_success());
     first([(Allowance::SilenceEdit, may_be_regular && edits.any(|it| it.overlaps(decided)))])

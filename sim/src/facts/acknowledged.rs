@@ -132,8 +132,8 @@ fn ended(facts: &Facts<'_>, firing: &[Firing], member: usize, active: &Times) ->
 
 impl Cluster<'_> {
     /// Returns the posts of an alert that a member may not know, which start after it has run for
-    /// their whole validity period. Unless a peer ran throughout, an earlier firing has expired.
-    fn late_starts<'a>(
+    /// their whole validity period. Unless all peers ran throughout, an earlier firing has expired.
+    pub(crate) fn late_starts<'a>(
         &'a self,
         member: usize,
         firing: &'a Firing,
@@ -142,16 +142,11 @@ impl Cluster<'_> {
             let Some(run) = self.running[member].around(it.at) else { return false };
             let start = if it.has_start { it.times.from.min(it.at) } else { it.at };
             let since = Span::new(run.from, it.at);
-            let has_stayed = |peer: usize| {
-                peer != member
-                    && self.running[peer].covers(since)
-                    && self.is_connected(member, peer, since)
-            };
+            let has_stayed = |peer: usize| peer == member || self.is_connected(member, peer, since);
             it.fires()
                 && !firing.kept.must.contains(it.at - 0.001)
                 && start - (it.times.until - it.at) + 2.0 * self.skew >= run.from
-                && self.schedule.members > 1
-                && !(0..self.schedule.members).any(has_stayed)
+                && !(0..self.schedule.members).all(has_stayed)
         })
     }
 

@@ -89,7 +89,8 @@ impl<'a> Cluster<'a> {
 
     /// Returns the time after which writes may be missing when a member returns from an outage.
     pub(crate) fn durable_until(&self, outage: &Outage) -> f64 {
-        let delay = 2.0 * self.schedule.disk_delay;
+        // The write in flight, the rest of a journal that a checkpoint closes, and its own write.
+        let delay = 3.0 * self.schedule.disk_delay;
         let unsynced = match outage.kind {
             OutageKind::Pause => return NEVER,
             OutageKind::NewDisk | OutageKind::Replace => return -NEVER,
