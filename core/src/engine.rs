@@ -1073,6 +1073,8 @@ impl Engine {
                 if ends_cluster_wait {
                     self.notifier.settle(now.instant);
                     self.report(now, &Observation::Noted(&Detail::Settled));
+                    // Before the waiting deliveries decide, or a new firing would be sent twice.
+                    self.check_sync(now);
                 }
                 None
             }

@@ -371,8 +371,10 @@ impl Notifier {
     /// Records that a flush has nothing to send under a key: all alerts are muted or gone.
     pub(super) fn withdraw(&mut self, cx: &mut Context<'_>, group: Option<GroupId>, key: Key) {
         let open = self.open.get(&key).copied();
-        // Two routes can have the same key, and only one of them may be muted.
-        if open.as_ref().or(self.failed.get(&key)).is_some_and(|it| it.group != group) {
+        // Two routes can have the same key, and only one of them may be muted. A reload can also
+        // give the same group another ID.
+        let owner = open.as_ref().or(self.failed.get(&key)).and_then(|it| it.group);
+        if owner != group && owner.is_some_and(|it| cx.has_group(it, &key)) {
             return;
         }
         cx.log.apply(cx.state.now.wall, &key, Cause::Decided(Arc::default()));
@@ -556,6 +558,12 @@ impl Notifier {
     pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key, log: &NotificationLog) {
         self.leases.on_peer_entry(now, key, log.get(key).and_then(nflog::Notified::notified_at));
         self.pacing.on_peer_entry(now, key);
+        // The peer lacks some alerts. By the end of its term, it might hold the next lease.
+        if !log.owed(key).is_empty()
+            && let Some(open) = self.open.get(key).filter(|it| it.wait == Some(Wait::PeerLease))
+        {
+            self.deliveries.wake(now, open.id);
+        }
     }
 
     /// Begins a shutdown. Every delivery that has failed or waits for this member's turn is sent at

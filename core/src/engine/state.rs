@@ -293,6 +293,16 @@ impl StateRef<'_> {
                 }
             }
         }
+        // A time interval leaves no mark, but mutes an alert whose only route has it.
+        for &id in &flush.outside_hours {
+            let Entry { restored, routes, .. } = self.alert(id);
+            if restored.is_unconfirmed
+                && restored.at_stop == AtStop::Undelivered
+                && routes.len() == 1
+            {
+                self.alerts.get_mut(id).expect("just seen").restored.at_stop = AtStop::MutedLater;
+            }
+        }
     }
 
     /// Returns a group's alerts, ascending; none if it is gone.

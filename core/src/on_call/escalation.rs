@@ -256,7 +256,7 @@ impl<'a> Schedule<'a> {
         let mut steps = Vec::new();
         let Some(count @ Count { since: Some(since), .. }) = count.flatten() else { return steps };
         let (own, manual) = (self.start(hash, since), self.records.manual_escalations());
-        let lead = manual.lead(hash, own..=Timestamp::MAX);
+        let lead = manual.lead(hash, count, own..=Timestamp::MAX);
         for escalation in all {
             let (since, origin) = count.start_and_origin(escalation, own, lead);
             steps.reserve_exact(escalation.steps.len() + usize::from(is_on_call));

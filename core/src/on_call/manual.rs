@@ -9,7 +9,7 @@ use core::{ops::RangeInclusive, time::Duration};
 
 use thiserror::Error;
 
-use super::{AcknowledgementDraft, AcknowledgementError};
+use super::{AcknowledgementDraft, AcknowledgementError, escalation::Count};
 use crate::{cow::Sorted, hash::Fingerprint, label::Matchers, time::Timestamp};
 
 /// The maximum number of stored manual escalations. Every member stores and gossips them; more are
@@ -180,10 +180,22 @@ impl ManualEscalations {
         all.into_iter().flatten().filter(move |it| start <= it.1.at)
     }
 
-    /// Returns the lead that an alert's count has got within a period.
+    /// Returns the lead that an alert's count has got within a period, which begins at its start.
     #[inline]
-    pub(crate) fn lead(&self, hash: u64, period: RangeInclusive<Timestamp>) -> Duration {
-        let all = self.since(hash, *period.start()).filter(|it| it.1.at <= *period.end());
-        all.map(|it| it.0.lead).max().unwrap_or_default()
+    pub(crate) fn lead(
+        &self,
+        hash: u64,
+        count: Count,
+        period: RangeInclusive<Timestamp>,
+    ) -> Duration {
+        let (start, end) = period.into_inner();
+        let leads = self.since(hash, start).filter(|it| it.1.at <= end).map(|(moved, request)| {
+            // The member that took the request may have lacked the acknowledgement which restarted
+            // the count. The requested step stays due all the same.
+            let is_restarted = count.since.is_some_and(|at| at < start);
+            let needed = (count.group_start(start) + moved.to).since(request.at);
+            if is_restarted { moved.lead.max(needed) } else { moved.lead }
+        });
+        leads.max().unwrap_or_default()
     }
 }

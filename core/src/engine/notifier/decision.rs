@@ -89,7 +89,27 @@ impl Notifier {
             return Verdict::Send(reason);
         }
         let lease = self.await_lease(cx, open.id, open.wait == Some(Wait::PeerPosition));
-        lease.map_or(Verdict::Send(reason), |(wait, until)| Verdict::Wait(wait, Some(until)))
+        match lease.map(|(wait, until)| (wait, until, self.yields_until(cx, open))) {
+            Some((Wait::PeerLease, _, Some(limit))) if limit <= now.instant => {
+                Verdict::Send(reason)
+            }
+            Some((Wait::PeerLease, until, Some(limit))) => {
+                Verdict::Wait(Wait::PeerLease, Some(until.min(limit)))
+            }
+            Some((wait, until, _)) => Verdict::Wait(wait, Some(until)),
+            None => Verdict::Send(reason),
+        }
+    }
+
+    /// Returns until when a first attempt waits for a peer that has notified its group without the
+    /// pending alerts. If the group keeps changing, that peer takes one lease after the other.
+    fn yields_until(&self, cx: &Context<'_>, open: &Open) -> Option<Instant> {
+        let (now, key) = (cx.state.now, &self.deliveries.plan(open.id)?.log_key);
+        let since =
+            cx.log.pending(key).filter(|it| !it.owed.is_empty() && open.failures == 0)?.since;
+        cx.log.get(key)?.notified_at().filter(|at| *at > since + firing::POST_SPREAD)?;
+        let since = now.instant.before(now.wall.since(since));
+        Some(self.position_due_at(cx, since)? + self.peer_timeout)
     }
 
     /// Takes the lease for a delivery, or returns its wait. One that `was_behind` has waited for

@@ -15,9 +15,9 @@ use crate::{
     time::{Now, Timestamp},
 };
 
-/// After how long an entry has reached a connected member, even if its gossip was lost: two
-/// exchanges of the whole state.
-const STATE_EXCHANGE_WAIT: Duration = Duration::from_secs(120);
+/// After how long an entry is taken to have reached a connected member. If its gossip was lost, the
+/// mistake costs a duplicate; a longer time would cost pages.
+const GOSSIP_TIME: Duration = Duration::from_secs(2);
 
 /// A log entry in a cluster.
 pub(super) struct PeerLog<'a> {
@@ -86,7 +86,7 @@ impl<'a> PeerLog<'a> {
         let fired_at = if is_restored { self.downtime.start } else { since };
         // If that flush knew the entry, it has found a later firing, whatever was posted since.
         let written_at = self.entry.timestamp;
-        let was_known = written_at + STATE_EXCHANGE_WAIT < fired_at && self.have_stayed(written_at);
+        let was_known = written_at + GOSSIP_TIME < fired_at && self.have_stayed(written_at);
         let fired_at =
             if was_known { fired_at } else { fired_at.min(firing::known_until(&copy.alert)) };
         self.has_resolved_firing(copy)
@@ -95,6 +95,16 @@ impl<'a> PeerLog<'a> {
                 .resolution(copy.hash)
                 .is_some_and(|it| it.at + firing::POST_SPREAD >= fired_at)
             || has_outlasted(self.entry, copy.hash, &copy.alert)
+            || self.resolves_after(copy, since)
+    }
+
+    /// Returns whether the receiver had an alert as firing until after it had become pending here
+    /// and had ended. The peer need not have got the same posts for that.
+    fn resolves_after(&self, copy: &NotificationAlert, pending_since: Timestamp) -> bool {
+        let began = pending_since.min(firing::start(&copy.alert));
+        self.entry.timestamp > pending_since.max(copy.alert.ends_at.at)
+            && has(&self.entry.resolved, copy.hash)
+            && self.entry.resolution(copy.hash).is_some_and(|it| it.was_delivered && it.at >= began)
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved
@@ -165,6 +175,7 @@ impl<'a> PeerLog<'a> {
     /// Returns whether an alert expired before this member stopped, and has fired at a peer since.
     pub(super) fn is_replaced(&self, copy: &NotificationAlert) -> bool {
         copy.alert.ends_at.at < self.log_known_until
+            && copy.alert.updated_at < self.downtime.end
             && self
                 .last_fired(copy)
                 .is_some_and(|at| at > self.downtime.start + firing::POST_SPREAD)

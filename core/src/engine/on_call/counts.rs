@@ -6,7 +6,7 @@ use core::time::Duration;
 use crate::{
     alert::{
         self,
-        firing::{Cause, End, POST_SPREAD, Status},
+        firing::{Cause, End, POST_SPREAD, Status, earliest_start},
     },
     config::Config,
     engine::{
@@ -49,6 +49,12 @@ pub(in crate::engine) fn resolved_at(
         entries.iter().filter(|it| !it.fires(hash)).filter_map(|it| it.resolution(hash));
     let is_later = |at: &Timestamp| alert.alert.updated_at + POST_SPREAD < *at && *at <= now;
     resolutions.map(|it| it.at).filter(is_later).max()
+}
+
+/// Returns whether some log entries show that the whole firing of a stale alert was delivered.
+pub(super) fn is_obsolete(now: Timestamp, alert: &alert::Entry, entries: &[&Notified]) -> bool {
+    let mut ends = entries.iter().filter_map(|it| it.resolution(alert.nflog_hash));
+    alert.is_stale(now) && ends.any(|it| it.was_delivered && it.at >= earliest_start(&alert.alert))
 }
 
 /// Ends the count of an alert that fires here, if its [`first_entries`] show that it has resolved.
@@ -140,7 +146,8 @@ pub(super) fn update_count(
         starts.then(|| {
             let earlier = End::before(&alert.alert, state.downtime.resumed_at());
             let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));
-            Count { not_before, ..old }.started(flush.tick)
+            // After a freeze the tick is old, and the first receiver still needs its time to react.
+            Count { not_before, ..old }.started(flush.tick.max(now - POST_SPREAD))
         })
     };
     if let Some(count) = new {
@@ -226,7 +233,7 @@ pub(super) fn share_in_group(state: &StateRef<'_>, records: &mut OnCallStore, fl
         let shared = steps.matching(source, &alert.labels).filter(|it| it.is_per_group);
         let matches = Vec::from_iter(shared.map(core::ptr::from_ref));
         if is_unattended && !matches.is_empty() {
-            let lead = records.manual_escalations().lead(hash, own..=Timestamp::MAX);
+            let lead = records.manual_escalations().lead(hash, count, own..=Timestamp::MAX);
             let fires = ended_at.is_none();
             sets.entry(matches).or_default().push(Unattended { hash, count, own, lead, fires });
         }

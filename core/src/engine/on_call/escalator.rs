@@ -13,7 +13,8 @@ use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{mem::take, time::Duration};
 
 use super::counts::{
-    end_if_resolved, first_entries, follows_acknowledged_firing, share_in_group, update_count,
+    end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
+    update_count,
 };
 use crate::{
     alert,
@@ -171,6 +172,8 @@ impl Escalator {
                 || !is_on_call
                     && state.groups.has_flushed(id)
                     && follows_acknowledged_firing(cx.records, now.wall, source, alert);
+            // The peers would adopt its count, and the next firing would escalate early.
+            let may_start = may_start && !is_obsolete(now.wall, alert, &entries);
             update_count(state, cx.records, flush, alert, is_muted, may_start);
         }
         if extensions.steps.escalations(source).iter().any(|it| it.is_per_group) {

@@ -173,6 +173,13 @@ impl State {
             // An alert that the last run had only restored keeps its state from the run before.
             let was_muted =
                 entry.restored.stale_at.is_some() && unmuted_routes(entry.alert.updated_at) == 0;
+            let was_inhibited = || {
+                let at = entry.alert.updated_at;
+                let fired = |it: &Entry| it.alert.starts_at.at <= at && !it.alert.is_resolved(at);
+                let scratch = &mut Default::default();
+                let mut sources = inhibitor.query(|id| alerts.get(id).is_some_and(fired), scratch);
+                sources.inhibited_by(labels).is_some()
+            };
             match deliveries.get(&entry.nflog_hash) {
                 _ if routes == 0 || was_muted || sources.inhibited_by(labels).is_some() => {
                     AtStop::Muted
@@ -180,6 +187,7 @@ impl State {
                 Some(&(count, at)) if count >= routes && firing::started_by(entry, at) => {
                     AtStop::Delivered
                 }
+                _ if entry.is_stale(stopped_at) && was_inhibited() => AtStop::Muted,
                 _ => AtStop::Undelivered,
             }
         };

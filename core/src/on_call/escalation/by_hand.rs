@@ -108,7 +108,7 @@ impl<'a> Schedule<'a> {
         escalation: &Escalation,
     ) -> Progress {
         let during = |period: RangeInclusive<Timestamp>| {
-            let lead = self.records.manual_escalations().lead(hash, period.clone());
+            let lead = self.records.manual_escalations().lead(hash, count, period.clone());
             count.start_and_origin(escalation, *period.start(), lead)
         };
         let mut reached = Duration::ZERO;

@@ -18,7 +18,7 @@ use crate::{
         context::Context,
         notifier::{draft::OWED_GRACE, due, peer_log::has_outlasted},
     },
-    nflog::{Key, Pending, hashes::has},
+    nflog::{Key, Notified, Pending, hashes::has},
     time::{Instant, Timestamp},
 };
 
@@ -105,6 +105,9 @@ impl<'a> Overdue<'a> {
         let renewed = match (entry.alert.is_resolved(now.wall), is_open) {
             (false, false) => Some(due),
             (false, true) => current.iter().filter_map(|it| self.due_again(cx, it, entry)).min(),
+            (true, _) if current.iter().any(|it| is_left_out(cx, (it, current), entry, since)) => {
+                Some(due)
+            }
             // The checks may keep finding a flapping alert between two firings.
             (true, false) if digest.forwarded.contains(&hash) => {
                 let last =
@@ -121,8 +124,19 @@ impl<'a> Overdue<'a> {
         due.is_some_and(|at| at <= now.instant)
     }
 
-    /// Returns whether an integration lacks the page that is due. A peer may have sent it to some.
-    pub(super) fn lacks(&self, cx: &Context<'_>, key: &Key, entry: &alert::Entry) -> bool {
+    /// Returns whether one of the `current` integrations lacks the page that is due. A peer may
+    /// have sent it to some.
+    pub(super) fn lacks(
+        &self,
+        cx: &Context<'_>,
+        (key, current): (&Key, &[Key]),
+        entry: &alert::Entry,
+    ) -> bool {
+        let (_, since) = self.pages[&entry.nflog_hash];
+        let is_left_out = |key| is_left_out(cx, (key, current), entry, since);
+        if entry.alert.is_resolved(cx.state.now.wall) && current.iter().any(is_left_out) {
+            return is_left_out(key);
+        }
         cx.log.get(key).is_none_or(|it| !it.fires(entry.nflog_hash))
             || self.due_again(cx, key, entry).is_some()
     }
@@ -156,6 +170,24 @@ fn has_got(cx: &Context<'_>, key: &Key, entry: &alert::Entry, since: Timestamp) 
         it.resolution(hash).is_some_and(|it| it.at >= began)
             || has_outlasted(it, hash, &entry.alert)
     })
+}
+
+/// Returns whether a peer has forwarded a resolved alert to others of the `current` integrations,
+/// and has delivered nothing to this one `since` the alert became pending.
+fn is_left_out(
+    cx: &Context<'_>,
+    (key, current): (&Key, &[Key]),
+    entry: &alert::Entry,
+    since: Timestamp,
+) -> bool {
+    let hash = entry.nflog_hash;
+    let has_it =
+        |key| has_got(cx, key, entry, since) || cx.log.get(key).is_some_and(|it| it.fires(hash));
+    cx.has_peers()
+        && !has_it(key)
+        && !has(cx.log.owed(key), hash)
+        && cx.log.get(key).and_then(Notified::notified_at).is_none_or(|at| at < since)
+        && current.iter().any(has_it)
 }
 
 /// Returns the receiver of a key, if its pending alerts count as failures of `failed`.

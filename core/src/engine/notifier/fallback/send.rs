@@ -190,10 +190,13 @@ impl Notifier {
         }
         if !joined.is_empty() {
             digest.quiet_until = now.instant + FALLBACK_INTERVAL;
-            for key in &current {
+            let lacking = Vec::from_iter(current.iter().map(|key| {
                 let all = joined.iter().map(|it| cx.state.alert(*it));
-                let due = all.filter(|it| overdue.lacks(cx, key, it)).map(|it| it.nflog_hash);
-                cx.log.apply(now.wall, key, Cause::Due(&sorted(due.collect()), now.wall));
+                let due = all.filter(|it| overdue.lacks(cx, (key, &current), it));
+                sorted(due.map(|it| it.nflog_hash).collect())
+            }));
+            for (key, due) in current.iter().zip(lacking) {
+                cx.log.apply(now.wall, key, Cause::Due(&due, now.wall));
             }
         }
         let not_before = digest.quiet_until.max(now.instant + CHECK_INTERVAL);
