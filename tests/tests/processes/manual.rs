@@ -104,7 +104,19 @@ fn pages() -> Vec<Page> {
         .filter(|path| path.extension().is_some_and(|ending| ending == "md"))
         .collect();
     paths.sort();
-    let references = ["delivery", "fields", "history", "on-call", "storage", "web-ui"];
+    let references = [
+        "access",
+        "delivery",
+        "fields",
+        "history",
+        "integrations",
+        "loading",
+        "older-versions",
+        "on-call",
+        "replies",
+        "storage",
+        "web-ui",
+    ];
     paths.extend(references.map(|name| root.join(format!("docs/reference/{name}.md"))));
     paths.push(root.join("README.md"));
     let pages = paths.into_iter().map(|path| Page {
