@@ -200,9 +200,13 @@ fn log(fleet: &Fleet) -> impl Iterator<Item = (f64, usize, &LogEvent)> {
 }
 
 fn flushes(fleet: &Fleet) -> Vec<Flush> {
+    let mut last = std::collections::BTreeMap::new();
     let flushes = log(fleet).filter_map(|(at, member, event)| match event {
-        LogEvent::GroupFlushing { group_key, .. } => {
-            Some(Flush { at, member, key: group_key.clone() })
+        LogEvent::GroupFlushing { group_key, alerts } => {
+            // Without its resolved alerts, a group can flush again at once. That is not its twin.
+            let before = last.insert((member, group_key), (at, alerts));
+            let is_follow_up = before.is_some_and(|it| it.0 == at && alerts < it.1);
+            (!is_follow_up).then(|| Flush { at, member, key: group_key.clone() })
         }
         _ => None,
     });

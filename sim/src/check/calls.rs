@@ -109,7 +109,9 @@ fn overlaps(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
         let is_known = last.member == call.member
             || call.at > facts.finished(last) + facts.cluster.gossip_time(last.at);
         if is_known && limit::is_healthy(facts, last, call) {
-            let holds = call.rings_until.is_some();
+            // Without a response, the member cannot know whether the phone has rung.
+            let is_unknown = (!facts.is_confirmed(last)).then_some(Allowance::Unconfirmed);
+            let holds = call.rings_until.is_some() || found.excuses(is_unknown);
             found.case("calls: they do not overlap", call.at, holds, || facts.run.describe(call));
         }
     }

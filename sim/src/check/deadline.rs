@@ -291,11 +291,17 @@ impl<'a> Path<'a> {
                 ));
             }
             if it.is_summary {
-                // The summaries of peers delay an alert for one interval in all, or for two if one
-                // has a part of its group. A reload that regroups it starts the wait again.
+                // The summaries of peers delay an alert for one interval in all, or for two if a
+                // peer sends a part of its group. A reload that regroups it starts the wait again.
                 let regrouped = facts.regrouping(webhook).last(it.at + rules::SUMMARY_INTERVAL);
                 let due = regrouped.map_or(due, |it| it.until.max(due));
-                let last = match it.group == facts.schedule.alerts[alert].group {
+                let has_part = |other: &Attempt| {
+                    other.member != member
+                        && other.response.is_success()
+                        && (due.min(it.at)..=it.at).contains(&other.at)
+                };
+                let is_of_group = it.group == facts.schedule.alerts[alert].group;
+                let last = match is_of_group || facts.attempts(webhook, alert).any(has_part) {
                     _ if it.member == member => NEVER,
                     true => due + rules::SUMMARY_INTERVAL,
                     false => due,

@@ -131,10 +131,25 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
                 "delivery: a failed notification stays pending",
                 due,
                 met_at,
-                |it| path.withdrawal(it).or_else(|| unknown_resolution(path, it)),
+                |it| {
+                    first([(Allowance::Acknowledged, was_premature(path, due))])
+                        .or_else(|| path.withdrawal(it))
+                        .or_else(|| unknown_resolution(path, it))
+                },
             );
         }
     }
+}
+
+/// Returns whether a step was due only because the member lacked a peer's acknowledgement.
+fn was_premature(path: &Path<'_>, due: Span) -> bool {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let duties = facts.duties(facts.role(webhook), member);
+    let after = duties.iter().map(|it| it.after).reduce(f64::min);
+    after.map(|it| due.widened(it, 0.0)).is_some_and(|counted| {
+        facts.anywhere(alert, |it| &it.acknowledged.must).overlaps(counted)
+            && !state.acknowledged.must.overlaps(counted)
+    })
 }
 
 /// Checks that a firing which began while no member ran is notified, whatever the webhook shows.

@@ -247,15 +247,16 @@ fn stays_unconfirmed(facts: &Facts<'_>, request: &Attempt) -> bool {
     peers.any(|it| flight.contains(it.span.until)) || request.firing.iter().any(restarts)
 }
 
-/// Returns whether failing polls may have kept the receipt of a lost message back until after a
-/// later one. It makes its alerts pending all the same (rule 1).
+/// Returns whether failing polls or an outage may have kept the receipt of a lost message back
+/// until after a later one. It makes its alerts pending all the same (rule 1).
 fn has_late_receipt(facts: &Facts<'_>, before: &Attempt, attempt: &Attempt) -> bool {
     let is_lost = |it: &&Attempt| it.is_lost && it.at < before.at;
     let earlier = attempt.firing.iter().flat_map(|it| facts.deliveries(attempt.webhook, *it));
     earlier.filter(is_lost).any(|lost| {
         let read_by = lost.rings_until.unwrap_or(lost.at) + rules::REPLY_TIME;
         // The wait after refused polls doubles, so it is about as long as they have lasted.
-        let mut faults = facts.schedule.poll_faults.iter();
+        let outages = facts.schedule.outages_of(lost.member).map(|it| &it.span);
+        let mut faults = facts.schedule.poll_faults.iter().chain(outages);
         faults.any(|it| it.from < read_by && before.at < it.until + it.length())
     })
 }

@@ -117,7 +117,11 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                 let has_recovered = primary.is_fallback()
                     && firsts.any(|first| facts.next_firing(first, alert, span.from) < it.until);
                 let mut all = primaries().chain([webhook]).map(|webhook| Path { webhook, ..*path });
+                // A receiver that gets its old name back finds the delivery in its old log entry.
+                let is_back = primaries().any(|first| facts.shown(first, alert, failed).is_some())
+                    && facts.regrouping(webhook).overlaps(Span::new(failed, it.until));
                 first([
+                    (Allowance::Reload, is_back),
                     (Allowance::Superseded, flaps),
                     (Allowance::Acknowledged, has_recovered && state.acknowledged.may.overlaps(it)),
                     (Allowance::Reload, has_recovered && facts.regrouping(webhook).overlaps(it)),

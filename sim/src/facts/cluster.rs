@@ -45,16 +45,19 @@ impl<'a> Cluster<'a> {
             _ => it.span.widened(-INSTANT, 0.0),
         };
         let start = it.start_delay.max(it.settle_timeout);
+        // As in Alertmanager, the settle timeout starts when the first join has ended.
+        let starting = |outage: &Outage| {
+            let is_cut = schedule.partitions.iter().any(|it| it.span.contains(outage.span.until));
+            let joining = if is_cut { it.tcp_timeout } else { 0.0 };
+            outage.span.widened(0.0, start.max(joining + it.settle_timeout))
+        };
         let pauses = |member| schedule.outages_of(member).filter(|it| it.kind == OutageKind::Pause);
         let mut cluster = Self {
             schedule,
             skew,
             running: members.clone().map(|it| outside(it, 0.0, &|it| it.span)).collect(),
             alive: members.clone().map(|it| outside(it, 0.0, &exited)).collect(),
-            ready: members
-                .clone()
-                .map(|it| outside(it, start, &|it| it.span.widened(0.0, start)))
-                .collect(),
+            ready: members.clone().map(|it| outside(it, start, &starting)).collect(),
             paused: members.clone().map(|it| pauses(it).map(|it| it.span).collect()).collect(),
             reloading: Vec::new(),
             regrouping: Times::default(),
