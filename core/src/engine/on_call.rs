@@ -197,7 +197,9 @@ impl OnCall {
     ) -> Vec<Selection<'c>> {
         if !cx.records.is_empty() {
             let state = &cx.state;
-            for (id, _) in resolved {
+            // A time interval keeps these in their group, but they have ended all the same.
+            let kept = flush.1.closing.iter().filter(|_| flush.1.alerts.is_empty());
+            for id in resolved.iter().map(|it| &it.0).chain(kept) {
                 evidence::on_resolved(cx.records, state.now.wall, state.alert(*id), state.downtime);
             }
         }

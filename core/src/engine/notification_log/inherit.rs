@@ -449,6 +449,8 @@ impl NotificationLog {
         }
         let mut owed: BTreeMap<Key, Vec<u64>> =
             from.values().flatten().map(|key| (key.clone(), Vec::new())).collect();
+        // A new group key must not restart the wait for `on_failure`.
+        let mut pending_since = BTreeMap::new();
         let (mut still_owed, mut orphans) = (Vec::new(), BTreeMap::<Key, Vec<AlertId>>::new());
         for (id, entry) in state.alerts.iter().take_while(|_| !from.is_empty()) {
             for old in from.get(&entry.nflog_hash).into_iter().flatten() {
@@ -489,6 +491,11 @@ impl NotificationLog {
                     continue;
                 }
                 still_owed.push(id);
+                let since = self.pending(old).map_or(state.now.wall, |it| it.since);
+                for key in keys.iter().filter(|it| is_same_integration(it, old)) {
+                    let earliest = pending_since.entry(key.clone()).or_insert(since);
+                    *earliest = since.min(*earliest);
+                }
                 keys.into_iter()
                     .for_each(|key| owed.entry(key).or_default().push(entry.nflog_hash));
             }
@@ -501,7 +508,8 @@ impl NotificationLog {
                 .copied()
                 .filter(|it| !from.get(it).is_some_and(|keys| keys.contains(&key)))
                 .collect();
-            self.apply(state.now.wall, &key, Cause::Decided(union(&own, &hashes)));
+            let since = pending_since.get(&key).copied().unwrap_or(state.now.wall);
+            self.apply(since, &key, Cause::Decided(union(&own, &hashes)));
         }
         let orphans = orphans.into_iter().map(|(key, ids)| {
             let reason = if exists(&key) {

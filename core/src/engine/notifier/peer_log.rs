@@ -80,12 +80,13 @@ impl<'a> PeerLog<'a> {
         pending: Option<&Pending>,
     ) -> bool {
         let since = pending.map_or(Timestamp::ZERO, |it| it.since);
-        // The flush at a start has seen only restored alerts, which fired at the stop.
-        let is_restored =
-            since >= self.downtime.end && since <= self.downtime.end + firing::POST_SPREAD;
+        let written_at = self.entry.timestamp;
+        // The flush at a start has seen only restored alerts, which fired at the stop, and no entry
+        // that was written since.
+        let is_restored = written_at > self.downtime.start
+            && (self.downtime.end..=self.downtime.end + firing::POST_SPREAD).contains(&since);
         let fired_at = if is_restored { self.downtime.start } else { since };
         // If that flush knew the entry, it has found a later firing, whatever was posted since.
-        let written_at = self.entry.timestamp;
         let was_known = written_at + GOSSIP_TIME < fired_at && self.have_stayed(written_at);
         let fired_at =
             if was_known { fired_at } else { fired_at.min(firing::known_until(&copy.alert)) };

@@ -22,12 +22,17 @@ use crate::{
     engine::{
         context::Context,
         dispatcher,
+        notification_log::Cause,
         pipeline::Flush,
         state::{Hold, StateRef},
     },
     id::{AlertId, GroupId},
-    nflog::{Key, Notified, hashes::has},
+    nflog::{
+        Key, Notified,
+        hashes::{has, sorted},
+    },
     on_call::{OnCallStore, escalation::is_delivered},
+    route::Route,
     time::{Deadline, Instant, Reason, Timestamp, earliest},
     timer::Timers,
 };
@@ -367,7 +372,31 @@ pub(in crate::engine) fn select(
     let mut alerts = group.members.to_vec();
     if receiver.name != route.receiver {
         alerts.retain(is_selected);
+        if receiver.resolve_muted {
+            withdraw_muted(cx, (&group_key, receiver), route, tick, &alerts);
+        }
     }
     dispatcher::mute(&mut cx.state, cx.log, (&group_key, Some(receiver)), route, tick, alerts)
         .alerts
+}
+
+/// Ends the pending pages of alerts that have resolved while they were suppressed. Only then can
+/// `resolve_muted` resolve them for the recipients that have got them.
+#[cold]
+fn withdraw_muted(
+    cx: &mut Context<'_>,
+    (group_key, receiver): (&Arc<str>, &Receiver),
+    route: &Route,
+    tick: Timestamp,
+    alerts: &[AlertId],
+) {
+    let now = cx.state.now.wall;
+    let resolved = alerts.iter().copied().filter(|id| cx.state.alert(*id).alert.is_resolved(now));
+    let resolved = resolved.collect();
+    let marks = cx.state.mute(route, tick, resolved, Vec::new()).marks;
+    let muted = marks.iter().filter(|it| it.1 == alert::Mark::Suppressed);
+    let hashes = sorted(muted.map(|it| cx.state.alert(it.0).nflog_hash).collect());
+    for key in receiver.log_keys(group_key.clone()) {
+        cx.log.apply(now, &key, Cause::Withdrawn(&hashes));
+    }
 }

@@ -95,11 +95,15 @@ impl Notifier {
                 // The peer may have tried again already.
                 let is_current =
                     cx.log.get(&key).is_some_and(|it| it.timestamp <= new.as_of + POST_SPREAD);
-                if new.has_reached_nobody() && (is_current || !is_from_peer) {
+                if is_from_peer && !is_current {
+                    continue;
+                }
+                if new.has_reached_nobody() {
                     // They are pending as before the message, so `on_failure` counts from then.
                     let since = new.pending_since.min(now);
                     cx.log.apply(now, &key, Cause::Undelivered(&hashes, since));
-                } else if !is_from_peer {
+                } else {
+                    // A peer may have noted that in the entry from before the message.
                     cx.log.apply(now, &key, Cause::Missed(&hashes, &copy.to));
                 }
             }

@@ -20,6 +20,7 @@ use crate::{
     },
     id::DeliveryId,
     label::Severity,
+    nflog::Key,
     notify::Integration,
     on_call::message::{MessageId, Receipt},
     time::Instant,
@@ -52,6 +53,8 @@ pub(in crate::engine::notifier) struct Calls {
 /// A delivery's wait for its phone.
 #[derive(Debug)]
 struct Turn {
+    /// Identifies the integration across reloads.
+    key: Key,
     integration: Arc<Integration>,
     urgency: Urgency,
     /// One that has stopped asking waits for something else, and holds up no other.
@@ -93,7 +96,7 @@ impl Calls {
         plan: &Plan,
         summary: Option<Severity>,
     ) -> bool {
-        let is_own = |it: &Turn| Arc::ptr_eq(&it.integration, &plan.integration);
+        let is_own = |it: &Turn| is_same_integration(&it.key, &plan.log_key);
         let others = self.turns.iter().filter(|it| *it.0 != id && it.1.is_waiting(now));
         let mut others = others.map(|it| it.1).filter(|it| shares(it, numbers(&plan.integration)));
         match self.turns.get(&id).map(|it| (it.state, it.urgency.severity)) {
@@ -148,8 +151,8 @@ impl Notifier {
                 State::Granted(before) if before < attempts => (0, State::Freed(now)),
                 state => (it.passed, state),
             });
-        let integration = plan.integration.clone();
-        let mut turn = Turn { integration, urgency, last_asked: now, passed, state };
+        let (key, integration) = (plan.log_key.clone(), plan.integration.clone());
+        let mut turn = Turn { key, integration, urgency, last_asked: now, passed, state };
         let mut others = calls.turns.iter().filter(|it| shares(it.1, own));
         if calls.is_ringing(cx, own)
             || others.clone().any(|it| self.deliveries.is_in_attempt(*it.0))
