@@ -13,8 +13,9 @@ use std::{
 
 use campana_core::{api::Response, metrics::Traffic};
 use campana_host::{
+    log::Log,
     response::{RESPONSE_CHUNK_BYTES, Rest},
-    unwind::catch_panic,
+    unwind::log_panic,
 };
 use hyper::{
     Method,
@@ -64,6 +65,7 @@ pub(crate) struct Tail {
     /// The number of chunks generated since the task last yielded.
     chunks: usize,
     buffer_pool: &'static BufferPool,
+    log: Log,
     /// Records the response when the tail is complete or abandoned.
     _metrics_guard: MetricsGuard,
 }
@@ -77,12 +79,14 @@ impl Tail {
         rest: Rest,
         metrics_guard: MetricsGuard,
         buffer_pool: &'static BufferPool,
+        log: Log,
     ) -> Self {
         Self {
             rest: Some(rest),
             reading: None,
             chunks: 0,
             buffer_pool,
+            log,
             _metrics_guard: metrics_guard,
         }
     }
@@ -91,9 +95,11 @@ impl Tail {
         if let Some(mut rest) = self.rest.take() {
             let is_list = matches!(rest, Rest::List(_));
             let mut chunk = PooledBuffer::new(self.buffer_pool);
+            let log = self.log;
             let write =
-                move || match catch_panic(|| rest.write(&mut chunk.bytes, RESPONSE_CHUNK_BYTES)) {
-                    Ok(Ok(has_more)) => Ok((chunk, has_more.then_some(rest))),
+                move || match log_panic(log, || rest.write(&mut chunk.bytes, RESPONSE_CHUNK_BYTES))
+                {
+                    Some(Ok(has_more)) => Ok((chunk, has_more.then_some(rest))),
                     // The client sees a truncated response.
                     _ => Err(Aborted),
                 };

@@ -95,7 +95,7 @@ fn serve(started: Started) -> Result<(), Event> {
         web,
         access: started.access.clone(),
         password_checks: Semaphore::new(1),
-        readers: Readers::new(Site::with_settings(&settings, &external_url, cores)),
+        readers: Readers::new(Site::with_settings(&settings, &external_url, cores), log),
         buffer_pool: BufferPool::default(),
     });
     let (stop, stopping) = channel::bounded::<()>(1);

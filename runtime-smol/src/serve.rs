@@ -20,7 +20,7 @@ use campana_host::{
     readers::Readers,
     refusals::Refusals,
     response::{self, Rest},
-    unwind::catch_panic,
+    unwind::log_panic,
     web::WebConfig,
 };
 use http_body_util::BodyExt as _;
@@ -104,7 +104,7 @@ pub(crate) async fn respond(
     };
     server.observe_refusal(&head, &response);
     let metrics_guard = MetricsGuard::new(&server.traffic, head.method.clone(), &response, begun);
-    let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool));
+    let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool, server.log));
     if server.mailbox.is_traced.load(Relaxed) {
         let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
@@ -155,12 +155,12 @@ async fn verify(
     let prove = async move {
         let _permit = server.password_checks.acquire().await;
         // The result is cached even if the client has disconnected.
-        sender.try_send(catch_panic(|| login.verify(web))).ok();
+        sender.try_send(log_panic(server.log, || login.verify(web))).ok();
     };
     // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
     match verdict.recv().await {
-        Ok(Ok(verdict)) => verdict,
+        Ok(Some(verdict)) => verdict,
         _ => Err(response::internal_error()),
     }
 }
@@ -198,7 +198,7 @@ async fn dispatch(
     } else {
         handle(server, head, &body, actor.as_ref())
     };
-    let Ok(Routed { action, events }) = handled else {
+    let Some(Routed { action, events }) = handled else {
         return Ok((response::internal_error(), None));
     };
     events.iter().for_each(|event| server.log.write(event));
@@ -222,9 +222,10 @@ async fn dispatch(
             None => head.with(|head| server.site.respond(head, Err(RequestError::Stopping))),
             Some(view) => {
                 let head = head.clone();
-                let work = move || catch_panic(|| run_query(server, &head, &query, &view));
+                let work =
+                    move || log_panic(server.log, || run_query(server, &head, &query, &view));
                 let result = server.compute.spawn(async move { work() }).await;
-                return Ok(result.unwrap_or_else(|_| (response::internal_error(), None)));
+                return Ok(result.unwrap_or_else(|| (response::internal_error(), None)));
             }
         },
     };
@@ -236,8 +237,8 @@ fn handle(
     head: &OwnedHead,
     body: &[u8],
     actor: Option<&Arc<Actor>>,
-) -> Result<Routed, String> {
-    catch_panic(|| head.with(|head| server.site.route(head, body, actor)))
+) -> Option<Routed> {
+    log_panic(server.log, || head.with(|head| server.site.route(head, body, actor)))
 }
 
 fn run_query(

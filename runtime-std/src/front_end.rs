@@ -31,7 +31,7 @@ use campana_host::{
     },
     log::Log,
     response::{RESPONSE_CHUNK_BYTES, Rest},
-    unwind::catch_panic,
+    unwind::log_panic,
 };
 use rustix::net::{RecvFlags, recv};
 use tiny_http::StatusCode;
@@ -380,11 +380,8 @@ impl FrontEnd {
         loop {
             out.clear();
             out.extend_from_slice(&[0; ROOM]);
-            let written = catch_panic(|| rest.write(&mut out, ROOM + chunk));
-            let has_more = written.map_err(|err| {
-                self.log.write(&Event::WorkPanicked { err: err.clone() });
-                io::Error::other(err)
-            })??;
+            let written = log_panic(self.log, || rest.write(&mut out, ROOM + chunk));
+            let has_more = written.ok_or(io::ErrorKind::Other)??;
             let mut begin = ROOM;
             if !is_old {
                 let before = format!("\r\n{:x}\r\n", out.len() - ROOM);

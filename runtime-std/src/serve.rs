@@ -15,7 +15,6 @@ use campana_core::{
         frame::{Frame, TICKET},
     },
     engine::{Input, RequestError, Served},
-    event::Event,
     metrics::Traffic,
 };
 use campana_host::{
@@ -25,7 +24,7 @@ use campana_host::{
     readers::Readers,
     refusals::Refusals,
     response::{self, Rest},
-    unwind::catch_panic,
+    unwind::log_panic,
     web::WebConfig,
 };
 use tiny_http::{HTTPVersion, Header, Request, StatusCode};
@@ -66,7 +65,7 @@ impl Server {
         let get_max = u32::try_from(site.get_max()).unwrap_or(u32::MAX);
         let traffic = Mutex::new(Traffic::new(get_max));
         Self {
-            readers: Readers::new(site.clone()),
+            readers: Readers::new(site.clone(), log),
             site,
             mailbox,
             traffic,
@@ -140,7 +139,8 @@ impl Server {
         let actor = match self.access.authenticate(web, peer, head)? {
             Authentication::Done(actor) => actor,
             Authentication::Pending(login) => {
-                login.verify(web.expect("only a web configuration has passwords"))?
+                let web = web.expect("only a web configuration has passwords");
+                log_panic(self.log, || login.verify(web)).ok_or_else(response::internal_error)??
             }
         };
         let audit = |input| self.mailbox.push(input);
@@ -204,11 +204,8 @@ impl Server {
         actor: Option<&Arc<Actor>>,
     ) -> (Response, Option<StreamingResponse>) {
         let begun = Instant::now();
-        let result = catch_panic(|| self.dispatch(head, body, actor, begun));
-        let (response, rest) = result.unwrap_or_else(|err| {
-            self.log.write(&Event::WorkPanicked { err });
-            (response::internal_error(), None)
-        });
+        let result = log_panic(self.log, || self.dispatch(head, body, actor, begun));
+        let (response, rest) = result.unwrap_or_else(|| (response::internal_error(), None));
         self.refusals.observe(head, &response, &self.traffic);
         let method = head.method;
         let streaming = rest.map(|rest| {

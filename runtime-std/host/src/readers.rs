@@ -21,9 +21,10 @@ use crate::{
     clock,
     download::Download,
     history,
+    log::Log,
     quota::Quota,
     response::{self, RESPONSE_CHUNK_BYTES, Rest},
-    unwind::catch_panic,
+    unwind::log_panic,
     worker,
 };
 
@@ -45,13 +46,14 @@ pub struct Readers {
     site: Arc<Site>,
     queue: Queue,
     unsent_bytes: Quota,
+    log: Log,
 }
 
 impl Readers {
     /// Creates the queue. Its thread starts with the first query.
-    pub fn new(site: Site) -> Self {
+    pub fn new(site: Site, log: Log) -> Self {
         let unsent_bytes = Quota::new(UNSENT_BYTES_MAX);
-        Self { site: Arc::new(site), queue: Queue::new(READERS_MAX), unsent_bytes }
+        Self { site: Arc::new(site), queue: Queue::new(READERS_MAX), unsent_bytes, log }
     }
 
     /// Blocks until a query has run or is refused. `view` is called when its turn has come; if it
@@ -64,13 +66,14 @@ impl Readers {
         view: impl FnOnce() -> Option<Snapshot> + Send + 'static,
     ) -> (Response, Option<Rest>) {
         let busy = query.history_busy(&self.site);
-        let (site, memory) = (self.site.clone(), self.unsent_bytes.clone());
+        let (site, memory, log) = (self.site.clone(), self.unsent_bytes.clone(), self.log);
         let work = move || {
             let view = view()?;
-            let response = match catch_panic(|| run(&site, query, &view, accepts_gzip, &memory)) {
-                Ok(Ok(response)) => return response,
-                Ok(Err(e)) => Response::message(500, &format!("history cannot be read: {e}")),
-                Err(_) => response::internal_error(),
+            let response = match log_panic(log, || run(&site, query, &view, accepts_gzip, &memory))
+            {
+                Some(Ok(response)) => return response,
+                Some(Err(e)) => Response::message(500, &format!("history cannot be read: {e}")),
+                None => response::internal_error(),
             };
             Some((response, None))
         };

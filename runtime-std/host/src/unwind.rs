@@ -5,11 +5,21 @@ use std::{
     panic::{self, AssertUnwindSafe},
 };
 
-use campana_core::engine::{Work, WorkResult};
+use campana_core::{
+    Event,
+    engine::{Work, WorkResult},
+};
+
+use crate::log::Log;
 
 /// Runs work to completion; a panic becomes `WorkResult::Panicked`.
 pub fn run_work(work: Work) -> WorkResult {
     catch_panic(|| work.run()).unwrap_or_else(WorkResult::Panicked)
+}
+
+/// Runs a part of a client's request. A panic is logged, and returns `None`.
+pub fn log_panic<T>(log: Log, work: impl FnOnce() -> T) -> Option<T> {
+    catch_panic(work).map_err(|err| log.write(&Event::WorkPanicked { err })).ok()
 }
 
 /// Runs a computation; the error is its panic message.
