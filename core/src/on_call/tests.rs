@@ -261,3 +261,21 @@ fn concurrent_counts_converge_without_further_broadcasts() {
         assert!(core::iter::from_fn(|| member.poll()).all(|it| !it.is_shared));
     }
 }
+
+#[test]
+fn the_later_reading_of_a_reply_wins_unless_the_earlier_one_was_ended() {
+    let first = accept(&draft(), &store(1)).expect("valid");
+    let id = Id::Acknowledgement(first.id.clone());
+    let record = |written, starts, ends| {
+        let it = Acknowledgement { starts_at: at(starts), ends_at: at(ends), ..first.clone() };
+        Record::new(at(written), at(9000), Content::Acknowledgement(Arc::new(it)))
+    };
+    for (own, ends_at) in [(record(10, 10, 110), 113), (record(12, 10, 12), 12)] {
+        let mut records = OnCallStore::default();
+        for it in [own, record(13, 13, 113)] {
+            records.merge(at(14), &id, it, &(at(0)..at(0)));
+        }
+        let merged = records.acknowledgements().get(&first.id).expect("stored");
+        assert_eq!(merged.ends_at, at(ends_at));
+    }
+}

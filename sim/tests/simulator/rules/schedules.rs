@@ -511,3 +511,13 @@ fn every_integration_of_a_successor_gets_an_undelivered_alert_that_has_resolved(
     test.until(600.0);
     assert_eq!(["bob", "watch"].map(|it| test.alerts(it)), [["+A/a", "-A/a"]; 2]);
 }
+
+#[test]
+fn a_reload_reports_consecutive_shifts_that_change_alike_as_one() {
+    let mut test = team(1, &[("[ann, bob, cem]", "[ann, ann, bob]")]);
+    test.edit(&[("[ann, bob, cem]", "[dee, dee, bob]")]);
+    let log = format!("{:?}", test.fleet.world.log(test.fleet.host(0))).replace(['\\', '"'], "");
+    let [from, until] = [2.0, 4.0].map(|days| test.fleet.stamp(test.began, 300.5 + days * DAY));
+    let line = format!("dee replaces ann from {}Z until {}Z", &from[..19], &until[..19]);
+    assert!(log.contains(&line), "no {line} in {log}");
+}

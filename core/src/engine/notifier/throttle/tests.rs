@@ -68,3 +68,15 @@ fn each_response_admits_two_more_and_an_unused_admission_is_passed_on() {
     throttles.on_response(at(1), DeliveryId(1), &target(1));
     assert_eq!(admitted(&mut throttles, 1), [2, 3]);
 }
+
+#[test]
+fn any_refusal_during_the_recovery_starts_a_new_pause() {
+    let mut throttles = Throttles::default();
+    fail(&mut throttles, 0, 0, FailureScope::RateLimit);
+    assert!((0..5).all(|group| hold(&mut throttles, 0, group, false).is_some()));
+    assert_eq!(admitted(&mut throttles, 1), [0]);
+    throttles.on_response(at(1), DeliveryId(0), &target(0));
+    fail(&mut throttles, 1, 9, FailureScope::RateLimit);
+    assert!(admitted(&mut throttles, 1).is_empty());
+    assert_eq!(admitted(&mut throttles, 3), [1]);
+}
