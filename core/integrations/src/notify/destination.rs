@@ -39,8 +39,8 @@ impl Job {
         id.finish()
     }
 
-    /// Identifies the scope to which the service applies a rate limit; docs/RECEIVERS.md has the
-    /// table. Renders templates.
+    /// Identifies the scope to which the service applies a rate limit;
+    /// docs/reference/integrations.md has the table. Renders templates.
     #[doc(hidden)]
     pub fn rate_limit_scope(&self, now: Timestamp) -> u64 {
         let mut id = Identity::new(self, now);
