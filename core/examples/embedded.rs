@@ -1,5 +1,5 @@
 //! Embeds an alert manager in a program: one thread owns the engine, and others send it inputs.
-//! Notifications are printed; to send them, also handle the outputs `Send`, `Mail` and `Read`.
+//! Notifications are printed; `docs/EMBEDDING.md` explains how to send them and to keep the state.
 
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::disallowed_types)]
 

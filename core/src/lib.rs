@@ -4,6 +4,7 @@
 //! replicates its state to peers. It uses no clock, entropy, socket, file or thread. A runtime
 //! passes it events and the current time, and executes the commands that it returns.
 //! [`Engine::turn`] is the event loop that both servers and the simulator share.
+//! `docs/EMBEDDING.md` in the repository explains how to write a runtime.
 //!
 //! # API
 //!
@@ -14,6 +15,7 @@
 //! | Run long computations on another thread | [`engine::Work`] |
 //! | Post alerts, silence and acknowledge | [`engine::Request`], [`AlertBatch`], [`label`] |
 //! | Execute outputs | [`Exchange`], [`HttpResponse`], [`SendError`], [`Append`], [`Event`] |
+//! | Send without `campana-host` | [`Egress`], [`Redirects`], [`StreamProtocol`] |
 //! | Read the state | [`engine::Snapshot`] |
 //! | Forecast notifications in virtual time | [`simulation`] |
 //!
@@ -82,8 +84,11 @@ pub use self::view::View;
 pub use self::{
     alert::{Alert, AlertBatch},
     client::{
-        Exchange, HttpResponse, Secret, SendError, SendErrorKind, grpc::Call as GrpcCall,
+        Exchange, HttpResponse, Redirects, Secret, SendError, SendErrorKind,
+        egress::Egress,
+        grpc::Call as GrpcCall,
         smtp::Session as SmtpSession,
+        stream_protocol::{IoRequest, StreamProtocol},
     },
     cluster::{Settings as GossipSettings, StreamCommand, StreamEvent},
     config::{Config, ConfigError, RequiredFiles, TemplateFile},

@@ -14,7 +14,7 @@ use std::{
 pub use self::{
     client::{Ctl, Output, ctl},
     launcher::{Launcher, start_prometheus},
-    program::{Program, built_program},
+    program::{Program, built_example, built_program},
 };
 
 /// The environment variable with a directory of programs, such as `alertmanager`, that take

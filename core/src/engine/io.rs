@@ -146,7 +146,7 @@ pub enum Output {
     /// Replace a file in the data directory atomically: write a temporary file, sync it, rename it,
     /// and sync the directory.
     Save(SaveId, &'static str, Vec<u8>),
-    /// Send an HTTP request, with the instant as its deadline.
+    /// Send an HTTP request as [`Exchange`] describes, with the instant as its deadline.
     Send(SendId, Box<Exchange>, Instant),
     /// Open, write to or close a gossip stream. Commands of one stream keep their order.
     Stream(StreamId, StreamCommand),

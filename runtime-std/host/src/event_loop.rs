@@ -1,4 +1,4 @@
-//! The event loop: one thread that owns the node, feeds it inputs and executes its outputs.
+//! The event loop: one thread that owns the engine, feeds it inputs and executes its outputs.
 //!
 //! A runtime supplies the input queue, waits between turns, and implements [`Backend`] for the
 //! operations that depend on its concurrency model.
@@ -55,7 +55,7 @@ impl<R, V> Message<R, V> {
 }
 
 /// The operations that each runtime implements in its own concurrency model. Results return to the
-/// node through the runtime's input queue.
+/// engine through the runtime's input queue.
 pub trait Backend {
     /// The channel that returns the reply to an API call.
     type ReplySender;
@@ -109,15 +109,15 @@ pub trait Backend {
     /// Executes a command on a gossip stream.
     fn command_stream(&self, id: StreamId, command: StreamCommand);
 
-    /// Sets whether served requests are reported to the node, which traces them.
+    /// Sets whether served requests are reported to the engine, which traces them.
     fn set_tracing(&self, is_on: bool);
 }
 
 /// The resources that are the same in every runtime.
 pub struct Resources {
-    /// The source of the node's time.
+    /// The source of the engine's time.
     pub clock: Clock,
-    /// The destination of the node's log events.
+    /// The destination of the engine's log events.
     pub log: Log,
     /// Writes the journal.
     pub journal: Writer,
@@ -125,20 +125,20 @@ pub struct Resources {
     pub access: Arc<AccessControl>,
 }
 
-/// A node with its operations in progress.
+/// An engine with its operations in progress.
 pub struct EventLoop<'a, B: Backend> {
     backend: &'a B,
     resources: &'a Resources,
     /// Both the input source and the output executor of a turn use this.
     pending: RefCell<Pending<B>>,
-    node: Engine,
+    engine: Engine,
     consolidator: Consolidator,
     stopped_at: Option<std::time::Instant>,
 }
 
 impl<'a, B: Backend> EventLoop<'a, B> {
-    /// Creates the event loop of a node.
-    pub fn new(node: Engine, backend: &'a B, resources: &'a Resources) -> Self {
+    /// Creates the event loop of an engine.
+    pub fn new(engine: Engine, backend: &'a B, resources: &'a Resources) -> Self {
         let pending = RefCell::new(Pending {
             last_call: 0,
             calls: BTreeMap::new(),
@@ -151,22 +151,22 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             backend,
             resources,
             pending,
-            node,
+            engine,
             consolidator: Consolidator::default(),
             stopped_at: None,
         }
     }
 
-    /// Runs one iteration: handles messages from `next_message`, executes the node's outputs and
-    /// serves the requested snapshots. Returns the node's next deadline.
+    /// Runs one iteration: handles messages from `next_message`, executes the engine's outputs and
+    /// serves the requested snapshots. Returns the engine's next deadline.
     pub fn turn(
         &mut self,
         mut next_message: impl FnMut() -> Option<Message<B::ReplySender, B::ViewSender>>,
     ) -> Option<Instant> {
-        let Self { backend, resources, pending, node, consolidator, stopped_at } = self;
+        let Self { backend, resources, pending, engine, consolidator, stopped_at } = self;
         let next_input = || pending.borrow_mut().next_input(&mut next_message);
-        resources.journal.volume().take().into_iter().for_each(|it| node.set_volume(it));
-        let replaceable_journal = node.replaceable_journal();
+        resources.journal.volume().take().into_iter().for_each(|it| engine.set_volume(it));
+        let replaceable_journal = engine.replaceable_journal();
         let mut executor = OutputExecutor {
             backend: *backend,
             resources,
@@ -175,13 +175,13 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             replaceable_journal,
         };
         let now = resources.clock.now();
-        let deadline = node.turn(now, next_input, &mut executor);
-        resources.access.update(node.access_rules());
+        let deadline = engine.turn(now, next_input, &mut executor);
+        resources.access.update(engine.access_rules());
         pending.get_mut().reloads.drain(..).for_each(|(sender, it)| B::send_reply(sender, it));
         consolidator.poll(now.instant, deadline);
         let readers = std::mem::take(&mut pending.get_mut().views);
         if !readers.is_empty() {
-            let view = node.snapshot();
+            let view = engine.snapshot();
             for reader in readers {
                 B::send_view(reader, view.clone());
             }
@@ -194,7 +194,7 @@ impl<'a, B: Backend> EventLoop<'a, B> {
         (self.pending.borrow().compute_jobs > 0).then_some(memory::PACE)
     }
 
-    /// Returns when the node finished its shutdown, or `None` while it runs.
+    /// Returns when the engine finished its shutdown, or `None` while it runs.
     pub fn stopped_at(&self) -> Option<std::time::Instant> {
         self.stopped_at
     }
@@ -213,7 +213,7 @@ struct Pending<B: Backend> {
 }
 
 impl<B: Backend> Pending<B> {
-    /// Takes messages until one is an input for the node.
+    /// Takes messages until one is an input for the engine.
     fn next_input(
         &mut self,
         mut next_message: impl FnMut() -> Option<Message<B::ReplySender, B::ViewSender>>,

@@ -3,6 +3,9 @@
 //!
 //! The I/O here is blocking, and all decisions are left to the core. Each runtime has its own
 //! concurrency model.
+//!
+//! To write one, begin with [`start::restore`] and [`event_loop::Backend`]. The example `pager` is
+//! a whole runtime, which `docs/EMBEDDING.md` in the repository explains.
 
 // The core uses this crate; depending on it here enables its CPU feature detection.
 use crc32fast as _;

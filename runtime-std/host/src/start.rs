@@ -13,7 +13,7 @@ use std::{
 use campana_core::{
     cli::{self, ExternalUrl, Parsed, Settings},
     config::Config,
-    engine::{Capability, Start},
+    engine::{Capability, Engine, Input, Start},
     event::Event,
     rng::Seed,
     time::zone::LocalZone,
@@ -23,13 +23,14 @@ use crate::{
     access::AccessControl,
     auto_reload::Watcher,
     clock::{self, Clock},
+    event_loop::Resources,
     files,
     gossip::{self, Sockets},
     listen,
     loading::{self, Texts},
     log::Log,
     process, service_manager, socket_activation,
-    storage::{self, Lock},
+    storage::{self, Lock, Writer},
     web::WebConfig,
     zone,
 };
@@ -87,18 +88,7 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
             ExitCode::SUCCESS
         }
         Ok(Parsed::Run(settings)) => {
-            let log = Log { level: *settings.log_level(), format: *settings.log_format() };
-            let zone = zone::local().unwrap_or_else(|err| {
-                log.write(&Event::TimeZoneUnknown { err });
-                LocalZone::default()
-            });
-            let settings = settings
-                .with_environment(process::environment())
-                .with_variables(process::variables)
-                .with_local_zone(zone)
-                .with(Capability::AccessControl)
-                .with(Capability::Credentials)
-                .with(Capability::OrderedWrites);
+            let (settings, log) = on_this_host(*settings);
             let result = match storage::export(&log, &settings) {
                 Ok(false) => start(clock, log, files_max, settings, has_http2)
                     .and_then(|started| crate::log::in_background(|| serve(started))),
@@ -117,6 +107,73 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
             ExitCode::FAILURE
         }
     }
+}
+
+/// An engine with the state of its last run, for a runtime without listeners or a cluster.
+#[non_exhaustive]
+pub struct Restored {
+    /// The engine, for [`EventLoop::new`](crate::event_loop::EventLoop::new).
+    pub engine: Engine,
+    /// Its clock, log and journal.
+    pub resources: Resources,
+    /// Keeps other processes out of the data directory until it is dropped.
+    pub lock: Lock,
+}
+
+/// Loads the configuration, recovers the data directory and starts the journal. `on_appended` must
+/// queue its argument for the event loop.
+///
+/// # Errors
+/// A log line with the file or flag that prevents the start.
+pub fn restore(
+    settings: Settings,
+    on_appended: impl Fn(Input) + Send + Sync + 'static,
+) -> Result<Restored, String> {
+    if !settings.cluster().peers.is_empty() {
+        return Err("--cluster.peer: this runtime cannot join a cluster; remove the flag".into());
+    }
+    if *settings.config_auto_reload() {
+        return Err("--config.auto-reload: this runtime watches no files; remove the flag".into());
+    }
+    let (settings, log) = on_this_host(settings);
+    let (settings, clock) = (Arc::new(settings), Clock::start());
+    let describe = |event: Event| {
+        let mut line = String::new();
+        event.write_line(clock::wall(), log.format, &mut line);
+        line.trim_end().to_owned()
+    };
+    let (config, _) = read_config(&log, &settings).map_err(describe)?;
+    let (saved, lock) = storage::open(&log, &settings).map_err(describe)?;
+    // Without a listener, there is no default address to link to.
+    let url = settings.web_external_url().as_ref().map(|_| external_url(&settings, &[]));
+    let url = url.transpose().map_err(describe)?.map(|it| it.text).unwrap_or_default();
+    let seed = Seed(clock::seed().map_err(|e| format!("read /dev/urandom: {e}"))?);
+    let access = Arc::new(AccessControl::new(config.access_rules().cloned(), clock, log));
+    let start = Start::new(settings.clone(), config, seed)
+        .with_address(url.into(), process::hostname().into())
+        .with_saved(saved);
+    let mut engine = Engine::new(clock.now(), start);
+    storage::restore_tokens(&mut engine, &settings);
+    let journal = Writer::start(settings.storage_path(), on_appended)
+        .map_err(|e| format!("start the journal's thread: {e}"))?;
+    Ok(Restored { engine, resources: Resources { clock, log, journal, access }, lock })
+}
+
+/// Adds the environment, the time zone and this crate's capabilities to the flags.
+fn on_this_host(settings: Settings) -> (Settings, Log) {
+    let log = Log { level: *settings.log_level(), format: *settings.log_format() };
+    let zone = zone::local().unwrap_or_else(|err| {
+        log.write(&Event::TimeZoneUnknown { err });
+        LocalZone::default()
+    });
+    let settings = settings
+        .with_environment(process::environment())
+        .with_variables(process::variables)
+        .with_local_zone(zone)
+        .with(Capability::AccessControl)
+        .with(Capability::Credentials)
+        .with(Capability::OrderedWrites);
+    (settings, log)
 }
 
 /// Reads all files and opens all sockets. The error is the event that prevents startup.

@@ -262,7 +262,7 @@ pub fn built_program(name: &str) -> PathBuf {
     let directory = DIRECTORY.get_or_init(|| {
         let directory = match env::var_os("CAMPANA_BIN") {
             Some(directory) => path::absolute(directory).expect("CAMPANA_BIN is not empty"),
-            None => build(),
+            None => build(&["--bins"]),
         };
         // The kernel would otherwise write a build's output while the tests run, and stall the
         // servers' own reads and writes.
@@ -276,8 +276,16 @@ pub fn built_program(name: &str) -> PathBuf {
     path
 }
 
-/// Builds the binaries with this test's profile, and returns their directory.
-fn build() -> PathBuf {
+/// Builds an example, and returns its path.
+///
+/// # Panics
+/// If it cannot be built.
+pub fn built_example(name: &str) -> PathBuf {
+    build(&["--example", name]).join("examples").join(name)
+}
+
+/// Builds some targets with this test's profile, and returns their directory.
+fn build(targets: &[&str]) -> PathBuf {
     let test = env::current_exe().expect("a process knows its file");
     // target/<profile>/deps/<test>, or target/<profile>/<program>
     let directory = test.parent().expect("a file has a parent directory");
@@ -289,7 +297,7 @@ fn build() -> PathBuf {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(["build", "--quiet"]);
-    command.args(["--workspace", "--bins"]);
+    command.arg("--workspace").args(targets);
     if let Some(profile) = directory.file_name().filter(|name| *name != "debug") {
         command.arg("--profile").arg(profile);
     } else {

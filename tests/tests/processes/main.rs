@@ -10,6 +10,7 @@ mod conformance;
 mod crash;
 mod ctl;
 mod dedup_check;
+mod embedding;
 mod extensions;
 mod faults;
 mod first_page;

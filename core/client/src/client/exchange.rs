@@ -8,6 +8,15 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use super::{HttpConfig, Secret, proxy::Proxies};
 
 /// One HTTP request to deliver. Everything that may hold a credential is a [`Secret`].
+///
+/// Sending its fields as they are **skips the egress rules**. Use `campana_host::client::Client`,
+/// or do as it does:
+///
+/// 1. Complete the body with [`signed`](Self::signed) and [`packed`](Self::packed).
+/// 2. Let [`Redirects`](super::Redirects) choose each request.
+/// 3. Pass each request's [`connection_plan`](Self::connection_plan) to
+///    [`Egress::check_target`](super::egress::Egress::check_target).
+/// 4. Connect only to addresses that pass [`Egress::check`](super::egress::Egress::check).
 #[derive(Clone, Debug, PartialEq)]
 pub struct Exchange {
     /// The request method.
