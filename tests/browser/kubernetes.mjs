@@ -89,6 +89,19 @@ export async function seedKubernetes(url) {
   await until(url, "kind=notification&receiver=db-backup");
 }
 
+// Lets one alert of each rule fire in real time, because history cannot be backdated. Takes six minutes.
+export async function playIncident(url) {
+  const played = RULES.slice(0, 7).map(async ([name, severity, , summary, labels], rule) => {
+    await sleep((15 + 35 * (6 - rule)) * 1000);
+    const alert = kubernetesAlert(name, severity, summary, labels(rule));
+    await postAlerts(url, [alert]);
+    if (rule % 3 === 1) return;
+    await sleep((60 + 35 * rule) * 1000);
+    await postAlerts(url, [{ ...alert, endsAt: minutesAgo(0) }]);
+  });
+  await Promise.all([...played, sleep(6 * 60000)]);
+}
+
 async function until(url, query) {
   for (let attempt = 0; attempt < 240; attempt += 1) {
     const response = await fetch(`${url}/api/v2/history?${query}`);

@@ -10,8 +10,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { CRASHED, seedKubernetes } from "./kubernetes.mjs";
+import { CRASHED, playIncident, seedKubernetes } from "./kubernetes.mjs";
 import { assert, LOOKS, launch, open, see } from "./lib.mjs";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -44,8 +45,10 @@ const SHOTS = {
   history: {
     look: "light",
     height: 760,
+    // The period is in whole minutes.
+    seed: (url) => sleep(60000 - (Date.now() % 60000)).then(() => playIncident(url)),
     prepare: async (page, url) => {
-      const [from, to] = [-90, 1].map((it) => new Date(Date.now() + it * 60000).toISOString().slice(0, 16));
+      const [from, to] = [-6, 0].map((it) => new Date(Date.now() + it * 60000).toISOString().slice(0, 16));
       await page.goto(`${url}/history?from=${from}&to=${to}`);
     },
   },
@@ -97,14 +100,18 @@ assert.ok(
 );
 
 const { browser, close } = await launch(process.env.CAMPANA_CHROMIUM ?? "/usr/bin/chromium-headless-shell");
-await withServer(binary, FILES, async (url) => {
-  await seedKubernetes(url);
+try {
   for (const name of chosen.length ? chosen : Object.keys(SHOTS)) {
-    const { look, height, prepare } = SHOTS[name];
-    const tab = await open({ browser, look: LOOKS[look] }, { height, timezoneId: "UTC" });
-    await prepare(tab.page, url);
-    await tab.page.mouse.move(0, 0);
-    await tab.page.screenshot({ path: here(`../../docs/${name}.png`), animations: "disabled" });
-    await tab.close();
+    const { look, height, prepare, seed = seedKubernetes } = SHOTS[name];
+    await withServer(binary, FILES, async (url) => {
+      await seed(url);
+      const tab = await open({ browser, look: LOOKS[look] }, { height, timezoneId: "UTC" });
+      await prepare(tab.page, url);
+      await tab.page.mouse.move(0, 0);
+      await tab.page.screenshot({ path: here(`../../docs/${name}.png`), animations: "disabled" });
+      await tab.close();
+    });
   }
-}).finally(close);
+} finally {
+  await close();
+}
