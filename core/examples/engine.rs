@@ -19,6 +19,8 @@ fn main() {
     // Both clocks are plain numbers and may start anywhere.
     let mut now = Now { instant: Instant::from_nanos(0), wall: Timestamp::EPOCH };
     let mut engine = Engine::new(now, start);
+    // The first outputs come before the first input.
+    execute(&mut engine, now);
 
     let mut batch = AlertBatch::new();
     let labels = Labels::from_pairs([("alertname", "Hello")]);
@@ -26,17 +28,21 @@ fn main() {
     engine.handle(now, Input::request(CallId(1), Request::PostAlerts(batch)));
 
     for _ in 0..3 {
-        while let Some(output) = engine.poll() {
-            match output {
-                // The engine appends to its journal. Report every write as successful.
-                Output::Append(it) => engine.handle(now, Input::Appended(it.id, Ok(()))),
-                Output::Work(id, work) => engine.handle(now, Input::Worked(id, work.run())),
-                output => println!("{:?} {output:?}", now.instant),
-            }
-        }
+        execute(&mut engine, now);
         // A real runtime would sleep until the deadline. This example advances the clocks.
         let next = engine.deadline().expect("a running engine has a deadline").at;
         now = Now { instant: next, wall: now.wall + next.since(now.instant) };
         engine.handle(now, Input::Timeout);
+    }
+}
+
+fn execute(engine: &mut Engine, now: Now) {
+    while let Some(output) = engine.poll() {
+        match output {
+            // The engine appends to its journal. Report every write as successful.
+            Output::Append(it) => engine.handle(now, Input::Appended(it.id, Ok(()))),
+            Output::Work(id, work) => engine.handle(now, Input::Worked(id, work.run())),
+            output => println!("{:?} {output:?}", now.instant),
+        }
     }
 }

@@ -85,6 +85,7 @@ pub use self::{
     alert::{Alert, AlertBatch},
     client::{
         Exchange, HttpResponse, Redirects, Secret, SendError, SendErrorKind,
+        connection_plan::ConnectionPlan,
         egress::Egress,
         grpc::Call as GrpcCall,
         smtp::Session as SmtpSession,
@@ -95,9 +96,10 @@ pub use self::{
     engine::Engine,
     event::Event,
     label::Labels,
+    on_call::AcknowledgementDraft,
     persist::{Append, Saved},
     rng::Seed,
-    silence::Silence,
+    silence::{Draft as SilenceDraft, Silence},
 };
 
 // Public for campana's programs and for released paths. Clippy sees the modules unhidden, because

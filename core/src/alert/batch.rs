@@ -103,7 +103,8 @@ impl AlertBatch {
         self.push_encoded(labels, annotations, generator_url, times, invalid);
     }
 
-    /// Adds an alert whose label sets are already built.
+    /// Adds an alert whose label sets are already built. They are not validated, and keep empty
+    /// values. `times` are its start and end, which default to now and to `resolve_timeout` later.
     pub fn push_labels(
         &mut self,
         labels: &Labels,

@@ -28,7 +28,7 @@ pub enum Parsed {
 }
 
 impl Settings {
-    /// Returns the settings for some flags, such as `--data.retention=24h`.
+    /// Returns the settings for some flags, such as `--data.retention=24h`, without a program name.
     ///
     /// # Errors
     /// A flag is invalid, or only prints a text.
@@ -36,7 +36,10 @@ impl Settings {
         let argv: Vec<String> = ["campana"].iter().chain(flags).map(|it| (*it).into()).collect();
         match Self::parse(&argv, &mut |path| Err(format!("{path}: no such file")))? {
             Parsed::Run(settings) => Ok(*settings),
-            Parsed::Print(_) => Err("the flags ask for a text and not for a run".into()),
+            Parsed::Print(_) => {
+                Err("this program prints no help or version; see `campana --help` for its flags"
+                    .into())
+            }
         }
     }
 

@@ -36,7 +36,7 @@ pub enum Message<R, V> {
     Input(Input),
     /// Input from a cluster peer, if the runtime's queue has a separate capacity for peers.
     Gossip(Input),
-    /// An API call that changes state.
+    /// A request that changes state, with its sender if access rules apply to it.
     Request(Option<Arc<Actor>>, Request, R),
     /// A request for a snapshot that includes all changes queued before it.
     View(V),
