@@ -1,6 +1,11 @@
-//! What an SMS reply acknowledges, and why it does not (docs/REPLIES.md).
+//! What a reply acknowledges, and why it does not (docs/REPLIES.md).
 
 use campana_core::event::Event;
+use campana_sim::{
+    generate::empty,
+    play::play,
+    schedule::{Alert, Answer, Form, Medium, Role, Rota, Sender, Span, Webhook},
+};
 use serde_json::Value;
 
 use super::{DAY, Test, config};
@@ -209,4 +214,28 @@ fn a_message_without_the_code_causes_warnings() {
     test.post_at(0.0, "A/b", 0.0, 30.0);
     test.until(100.0);
     assert_eq!((test.sms().len(), warnings(&test)), (2, 0));
+}
+
+#[test]
+fn a_reaction_to_an_edited_message_acknowledges_the_alerts_that_it_shows_now() {
+    let mut schedule = empty(1, 1);
+    (schedule.settings.group_interval, schedule.end) = (60.0, 400.0);
+    let answers = vec![Answer { message: 1, after: 30.0, form: Form::OnFirst }];
+    schedule.rota = Some(Rota {
+        rotations: vec![-100.0],
+        has_twin: false,
+        repeat: None,
+        is_per_group: false,
+        substitute: None,
+    });
+    let person = |number| Webhook { role: Role::Person(number), ..Webhook::default() };
+    schedule.webhooks =
+        vec![Webhook::default(), Webhook { medium: Medium::Chat, answers, ..person(0) }];
+    schedule.webhooks.extend((1..=Rota::EVERYONE).map(person));
+    for (instance, at) in [100.0, 150.0].into_iter().enumerate() {
+        schedule.alerts.push(Alert::new(0, instance, vec![Span::new(at, DAY)]));
+        Sender::prometheus(0..1).post(&mut schedule, instance..instance + 1, || 0.001);
+    }
+    let run = play(&schedule).expect("it can be played");
+    assert_eq!(Vec::from_iter(run.replies.iter().map(|it| it.alerts.len())), [2]);
 }

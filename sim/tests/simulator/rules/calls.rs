@@ -37,8 +37,8 @@ fn heard_at(members: usize, starts: &[f64], phone: Webhook) -> Vec<f64> {
     schedule.webhooks.push(Webhook { medium: Medium::Call, role: Role::Primary, ..phone });
     for (group, at) in starts.iter().enumerate() {
         schedule.alerts.push(Alert::new(group, 0, vec![Span::new(*at, HOUR)]));
+        Sender::prometheus(0..members).post(&mut schedule, group..group + 1, || 0.001);
     }
-    Sender::prometheus(0..members).post(&mut schedule, 0..starts.len(), || 0.001);
     let run = play(&schedule).expect("it can be played");
     assert_eq!(check(&run).violations.first(), None);
     assert!(run.attempts.iter().all(|it| it.rings_until.is_some()));
@@ -172,4 +172,18 @@ fn a_healthy_cluster_leaves_all_calls_to_its_first_member() {
         assert!(calls.iter().all(|it| it.from == test.fleet.host(0)), "{start}: {texts:?}");
         assert_eq!(texts.concat().matches('+').count(), 8, "{start}: {texts:?}");
     }
+}
+
+#[test]
+fn a_single_call_behind_a_slow_request_is_not_summarized() {
+    let mut schedule = empty(1, 1);
+    (schedule.settings.limit, schedule.end) = (Some((5, 900.0)), 400.0);
+    let phone = Webhook { medium: Medium::Call, response_time: 5.0, ..Webhook::default() };
+    schedule.webhooks.push(phone);
+    for (group, at) in [100.0, 102.0].into_iter().enumerate() {
+        schedule.alerts.push(Alert::new(group, 0, vec![Span::new(at, HOUR)]));
+        Sender::prometheus(0..1).post(&mut schedule, group..group + 1, || 0.001);
+    }
+    let run = play(&schedule).expect("it can be played");
+    assert_eq!(Vec::from_iter(run.attempts.iter().map(|it| it.is_summary)), [false, false]);
 }

@@ -156,3 +156,18 @@ fn an_alert_between_two_flushes_is_reported_once_as_resolved() {
         test.assert_delivered("pager", &[(1, "+A/long"), (61, "+A/long -A/short")]);
     }
 }
+
+#[test]
+fn an_alert_that_was_muted_throughout_its_new_group_is_resolved() {
+    let old = config("group_interval: 10s", "  resolve_muted: true\n");
+    let mut test = Test::new(1, &old, &[]);
+    test.post_at(0.0, "A/a", 0.0, 100.0);
+    // It keeps the old group alive.
+    test.post_at(0.0, "A/b", 0.0, DAY);
+    test.post_at(20.0, "B/b", 20.0, DAY);
+    let new = old.replace("10s", "10s, routes: [{matchers: [instance=a]}]")
+        + "inhibit_rules: [{source_matchers: [alertname=B], target_matchers: [instance=a]}]";
+    test.fleet.reload(&new).expect("it loads");
+    test.until(400.0);
+    assert_eq!(test.alerts("pager"), ["+A/a +A/b", "+B/b", "-A/a"]);
+}
