@@ -1,6 +1,6 @@
 //! A joining member has all of its peers' silences before it sends any notification.
 
-use std::{collections::BTreeSet, fs, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path, thread, time::Duration};
 
 use campana_core::{
     label::{Matcher, Matchers, Op},
@@ -9,8 +9,8 @@ use campana_core::{
     time::Timestamp,
 };
 use campana_tests::{
-    cluster::{Member, Setup, free_address, wait},
-    drivers::tool,
+    cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready},
+    drivers::{built_program, tool},
 };
 
 campana_tests::on_both! {
@@ -105,4 +105,39 @@ fn ids(member: &Member) -> BTreeSet<String> {
     let silences = member.json("/api/v2/silences");
     let silences = silences.as_array().expect("a list").iter();
     silences.map(|silence| silence["id"].as_str().expect("an id").to_owned()).collect()
+}
+
+#[test]
+#[ignore = "needs Alertmanager"]
+fn campana_shares_a_large_state_with_alertmanager() {
+    share_large_state("campana");
+}
+
+#[test]
+#[ignore = "needs Alertmanager"]
+fn campana_std_shares_a_large_state_with_alertmanager() {
+    share_large_state("campana-std");
+}
+
+/// Checks that 26 MiB of silences, more than Alertmanager 0.34 accepts at once, reach an
+/// Alertmanager that joins campana, and a campana that has only Alertmanager as its initial peer.
+fn share_large_state(name: &str) {
+    // On a busy machine, Alertmanager cannot compress this state within its TCP timeout.
+    let _alone = crate::alone();
+    let alertmanager = tool("alertmanager");
+    let ours = built_program(name);
+    let a = Member::start(&ours, "a", &[], &[]);
+    let comment: String =
+        (0..900_000usize).map(|at| char::from(b'a' + (at * at % 23) as u8)).collect();
+    let ids: Vec<String> =
+        (0..30).map(|n| a.silence_because(&format!("Quiet{n}"), &comment)).collect();
+    let has_all = |member: &Member| ids.iter().all(|id| member.state_of(id) == "active");
+    let b = Member::start(&alertmanager, "b", &[&a], &[]);
+    wait("what a knew is on b", &[&a, &b], SETTLE_TIMEOUT, || has_all(&b));
+    let c = Member::start(&ours, "c", &[&b], &[]);
+    wait_ready(&[&a, &b, &c]);
+    assert!(has_all(&c), "it is ready once it has all");
+    c.post("Quiet0", None);
+    thread::sleep(PEER_TIMEOUT * 4);
+    assert_eq!(c.notifications(), Vec::<String>::new());
 }

@@ -115,27 +115,6 @@ fn mixed_cluster(name: &str) {
     }
 }
 
-/// Checks that 26 MiB of silences, more than Alertmanager 0.34 accepts at once, reach an
-/// Alertmanager that joins campana, and a campana that has only Alertmanager as its initial peer.
-fn share_large_state(name: &str) {
-    let alertmanager = tool("alertmanager");
-    let ours = built_program(name);
-    let a = Member::start(&ours, "a", &[], &[]);
-    let comment: String =
-        (0..900_000usize).map(|at| char::from(b'a' + (at * at % 23) as u8)).collect();
-    let ids: Vec<String> =
-        (0..30).map(|n| a.silence_because(&format!("Quiet{n}"), &comment)).collect();
-    let has_all = |member: &Member| ids.iter().all(|id| member.state_of(id) == "active");
-    let b = Member::start(&alertmanager, "b", &[&a], &[]);
-    wait("what a knew is on b", &[&a, &b], SETTLE_TIMEOUT, || has_all(&b));
-    let c = Member::start(&ours, "c", &[&b], &[]);
-    wait_ready(&[&a, &b, &c]);
-    assert!(has_all(&c), "it is ready once it has all");
-    c.post("Quiet0", None);
-    thread::sleep(PEER_TIMEOUT * 4);
-    assert_eq!(c.notifications(), Vec::<String>::new());
-}
-
 /// Asserts that `other` has every cluster metric family that `model` has.
 #[track_caller]
 fn compare_metrics(model: &Member, other: &Member) {
@@ -262,18 +241,6 @@ fn alertmanager_does_not_repeat_a_notification_for_a_resolution_that_is_posted_a
         thread::sleep(PEER_TIMEOUT + PEER_TIMEOUT / 3);
     }
     assert_eq!(b.notifications(), Vec::<String>::new());
-}
-
-#[test]
-#[ignore = "needs Alertmanager"]
-fn campana_shares_a_large_state_with_alertmanager() {
-    share_large_state("campana");
-}
-
-#[test]
-#[ignore = "needs Alertmanager"]
-fn campana_std_shares_a_large_state_with_alertmanager() {
-    share_large_state("campana-std");
 }
 
 #[test]
