@@ -2,15 +2,11 @@
 
 mod workload;
 
-use std::{alloc::System, time::Duration};
+use std::time::Duration;
 
 use campana_core::persist::CHECKPOINT_FILE;
-use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
 use self::workload::Workload;
-
-#[global_allocator]
-static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 /// The maximum difference between the two days, in percent.
 const CHANGE_MAX: f64 = 10.0;
@@ -69,7 +65,6 @@ fn measure(days: u64, retention: Duration) -> Result<[u64; 6], String> {
 
 /// Returns the bytes that dropping a value frees.
 fn heap_of<T>(value: T) -> u64 {
-    let region = Region::new(ALLOCATOR);
-    drop(value);
-    region.change().bytes_deallocated as u64
+    // This allocator counts by thread. Shared counters would slow down the parallel sweeps.
+    allocation_counter::measure(|| drop(value)).bytes_current.unsigned_abs()
 }
