@@ -75,13 +75,29 @@ fn once(facts: &Facts<'_>, reply: &Reply, found: &mut Findings) {
         && !facts.schedule.acknowledgements.iter().any(|it| near.contains(it.span.from));
     let fires =
         |alert: &usize| facts.states[*alert].iter().all(|it| it.firing.valid.must.covers(near));
-    // After a failed receipt, an alert counts as undelivered.
+    // After a failed receipt or a mute, an alert counts as undelivered.
     let is_delivered = |alert: &usize| {
         let mut numbers = facts.schedule.webhooks_of(reply.role);
-        numbers.any(|it| facts.shown(it, *alert, reply.at).is_some_and(|it| !it.is_lost))
+        numbers.any(|it| {
+            facts.shown(it, *alert, reply.at).is_some_and(|it| {
+                !it.is_lost
+                    && !facts
+                        .anywhere(*alert, |it| &it.muted.may)
+                        .overlaps(Span::new(it.at, reply.at))
+            })
+        })
     };
+    // The next member sends its own notice after one peer timeout.
+    let requests = facts
+        .schedule
+        .webhooks_of(reply.role)
+        .map(|it| facts.schedule.webhooks[it].response_time + 2.0 * facts.schedule.latency);
+    let is_quick = facts.schedule.members == 1
+        || requests.sum::<f64>() + facts.cluster.gossip_time(reply.at)
+            < facts.settings.peer_timeout;
     if medium == Medium::Sms
         && is_alone
+        && is_quick
         && facts.cluster.skew == 0.0
         && facts.is_calm(near)
         && after.until < facts.schedule.end

@@ -109,9 +109,11 @@ fn overlaps(facts: &Facts<'_>, webhook: usize, found: &mut Findings) {
         let is_known = last.member == call.member
             || call.at > facts.finished(last) + facts.cluster.gossip_time(last.at);
         if is_known && limit::is_healthy(facts, last, call) {
-            // Without a response, the member cannot know whether the phone has rung.
-            let is_unknown = (!facts.is_confirmed(last)).then_some(Allowance::Unconfirmed);
-            let holds = call.rings_until.is_some() || found.excuses(is_unknown);
+            // After a timeout, the member cannot know whether the phone has rung.
+            let has_timed_out = !facts.is_confirmed(last)
+                && facts.finished(last) - facts.decided(last).from >= rules::FLUSH_TIMEOUT_MIN;
+            let holds = call.rings_until.is_some()
+                || found.excuses(has_timed_out.then_some(Allowance::Unconfirmed));
             found.case("calls: they do not overlap", call.at, holds, || facts.run.describe(call));
         }
     }

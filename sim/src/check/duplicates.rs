@@ -4,7 +4,7 @@ use super::{Allowance, Findings, deadline::Path, escalation, findings::first};
 use crate::{
     facts::{Facts, PROCESSING},
     rules,
-    schedule::{Attempt, Layout, Span},
+    schedule::{Attempt, Layout, Response, Span},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -61,9 +61,12 @@ fn is_news(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> bool {
     // The earlier sender may have known only a previous firing.
     let known =
         facts.states[alert][before.member].firing.last_post(between.from + skew + PROCESSING);
-    let is_newer = state
-        .firing
-        .started_at(decided.until)
+    let restarts =
+        facts.cluster.new_starts(path.member, &state.firing).filter(|it| it.at < decided.until);
+    let is_newer = restarts
+        .map(|it| it.times.from)
+        .chain(state.firing.started_at(decided.until))
+        .reduce(f64::max)
         .zip(known)
         .is_some_and(|(started, known)| started + skew > known.at);
     has_refired
@@ -88,12 +91,16 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             facts.states[alert][it.member].firing.last_post(it.at).map_or(it.at, |it| it.at);
         !facts.cluster.running[it.member].covers(Span::new(posted, it.at))
     };
-    // A notification without the alert closes the group, or overrides a restored alert (rule 6).
+    let carried_until = before.at + 2.0 * (facts.settings.repeat_interval + facts.flush_timeout());
+    // A notification without the alert closes the group, overrides a restored alert, or drops one
+    // that it has carried for long enough (rule 6).
     let closes = |it: &Attempt| {
         facts.schedule.members > 1
             && !it.fires(alert)
             && between.contains(facts.finished(it))
-            && (is_restored(it) || it.firing.is_empty())
+            && (is_restored(it)
+                || it.firing.is_empty()
+                || it.member != attempt.member && it.at > carried_until)
     };
     // Without `send_resolved`, a member closes a group without a request.
     let closes_silently = |peer: usize| {
@@ -143,9 +150,21 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
                 && (facts.attempts(webhook, alert).any(closes)
                     || peers.any(|it| closes_silently(it) || drops(it))),
         ),
+        (Allowance::Unreachable, refires_in_partition(path, between)),
         (Allowance::SeparateCounts, escalation::may_have_restarted(path, between)),
     ])
     .or_else(|| uncertainty(facts, before, attempt))
+}
+
+/// Returns whether a member sees an alert fire again during a partition, and so no longer trusts
+/// its last notification (rule 6).
+fn refires_in_partition(path: &Path<'_>, period: Span) -> bool {
+    let Path { facts, alert, .. } = *path;
+    let mut later = facts.states[alert].iter().flat_map(|it| it.firing.kept.may.iter().skip(1));
+    later.any(|it| {
+        period.contains(it.from)
+            && facts.schedule.partitions.iter().any(|cut| cut.span.contains(it.from))
+    })
 }
 
 /// Returns why the sender of an attempt may not know the state in which an earlier notification
@@ -169,12 +188,20 @@ pub(super) fn uncertainty(
     {
         return Some(Allowance::EntryExpired);
     }
-    if stays_unconfirmed(facts, before) || has_late_receipt(facts, before, attempt) {
+    if has_late_receipt(facts, before, attempt) {
         return Some(Allowance::Unconfirmed);
     }
     let earlier = facts.attempts(attempt.webhook, attempt.alerts().next()?);
     // A retry waits only so long for the leases of members whose attempts fail too.
-    let failure = earlier.clone().rfind(|it| it.at < before.at && !facts.is_confirmed(it));
+    // A rate limit holds the other groups as well.
+    let failure = facts.run.attempts.iter().rfind(|it| {
+        it.at < before.at
+            && it.webhook == before.webhook
+            && !facts.is_confirmed(it)
+            && (it.group == before.group
+                || facts.role(it.webhook).is_fallback()
+                || matches!(it.response, Response::Status { code: 429, .. }))
+    });
     let is_retry = failure.is_some_and(|it| {
         before.at
             < facts.finished(it) + rules::RETRY_INTERVAL_MAX.max(facts.tick()) + facts.lateness()
@@ -202,6 +229,7 @@ pub(super) fn uncertainty(
         // Between connected members, the send lease covers a request in flight.
         let other = if is_concurrent && is_known { before.member } else { attempt.member };
         let is_leased = it.at >= facts.schedule.link.lossy_until
+            && cluster.probes_succeed()
             && cluster.is_connected(
                 it.member,
                 other,
@@ -235,28 +263,22 @@ pub(super) fn uncertainty(
     })
 }
 
-/// Returns whether a restart may have revised the log entry while a request was in flight. The
-/// alerts that were unconfirmed then stay so (rule 6).
-fn stays_unconfirmed(facts: &Facts<'_>, request: &Attempt) -> bool {
-    let flight = Span::new(facts.decided(request).from, facts.finished(request));
-    let restarts = |alert: &usize| {
-        let firing = &facts.states[*alert][request.member].firing;
-        facts.cluster.new_starts(request.member, firing).any(|it| flight.contains(it.at))
-    };
-    let mut peers = facts.schedule.outages.iter().filter(|it| it.member != request.member);
-    peers.any(|it| flight.contains(it.span.until)) || request.firing.iter().any(restarts)
-}
-
 /// Returns whether failing polls or an outage may have kept the receipt of a lost message back
 /// until after a later one. It makes its alerts pending all the same (rule 1).
 fn has_late_receipt(facts: &Facts<'_>, before: &Attempt, attempt: &Attempt) -> bool {
     let is_lost = |it: &&Attempt| it.is_lost && it.at < before.at;
     let earlier = attempt.firing.iter().flat_map(|it| facts.deliveries(attempt.webhook, *it));
-    earlier.filter(is_lost).any(|lost| {
-        let read_by = lost.rings_until.unwrap_or(lost.at) + rules::REPLY_TIME;
-        // The wait after refused polls doubles, so it is about as long as they have lasted.
-        let outages = facts.schedule.outages_of(lost.member).map(|it| &it.span);
-        let mut faults = facts.schedule.poll_faults.iter().chain(outages);
-        faults.any(|it| it.from < read_by && before.at < it.until + it.length())
-    })
+    // The follow-up to one number can overtake the receipt of the only copy that was accepted.
+    let others = facts
+        .other_numbers(attempt.webhook)
+        .flat_map(|other| attempt.firing.iter().flat_map(move |it| facts.deliveries(other, *it)));
+    let is_overtaken = others.filter(is_lost).any(|lost| before.at < lost.at + rules::REPLY_TIME);
+    is_overtaken && super::limit::is_follow_up(facts, before)
+        || earlier.filter(is_lost).any(|lost| {
+            let read_by = lost.rings_until.unwrap_or(lost.at) + rules::REPLY_TIME;
+            // The wait after refused polls doubles, so it is about as long as they have lasted.
+            let outages = facts.schedule.outages_of(lost.member).map(|it| &it.span);
+            let mut faults = facts.schedule.poll_faults.iter().chain(outages);
+            faults.any(|it| it.from < read_by && before.at < it.until + it.length())
+        })
 }

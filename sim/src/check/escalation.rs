@@ -49,15 +49,27 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         let holds = holds
             || found.excuses(first([
                 (Allowance::Unconfirmed, is_listed),
-                (Allowance::Pending, is_inherited(&path, decided) || is_left_by_peer(&path, it)),
+                (
+                    Allowance::Pending,
+                    is_inherited(&path, decided)
+                        || is_left_by_peer(&path, it)
+                        || lost_by_peers(&path, it).next().is_some(),
+                ),
             ]))
             || found.excuses(unknown_resolution(&path, decided));
         found.require(facts, name, (it, path.alert), holds);
     }
     for path in paths(facts, Role::is_step) {
-        for page in duties(&path).iter().flat_map(|duty| required(&path, duty)) {
-            let due = Span::new(page.due, page.due);
-            path.expect(found, page.name, due, page.met_at(&path), |it| page.waiver(&path, it));
+        for duty in duties(&path) {
+            for page in required(&path, &duty) {
+                let due = Span::new(page.due, page.due);
+                // A second page ends with its shift, even if the person has another duty.
+                let has_it = facts.shown(path.webhook, path.alert, page.due).is_some();
+                path.expect(found, page.name, due, page.met_at(&path), |it| {
+                    page.waiver(&path, it)
+                        .or(first([(Allowance::OffDuty, has_it && !duty.shifts.must.covers(it))]))
+                });
+            }
         }
     }
 }
@@ -77,6 +89,21 @@ fn is_left_by_peer(path: &Path<'_>, attempt: &Attempt) -> bool {
         && facts.attempts(webhook, alert).any(is_pending)
 }
 
+/// Returns the peers whose last message before an attempt was lost, at a receiver that its fallback
+/// replaces. The receipt makes the page pending on every member.
+pub(super) fn lost_by_peers(path: &Path<'_>, attempt: &Attempt) -> impl Iterator<Item = usize> {
+    let Path { facts, webhook, alert, member, state } = *path;
+    let replaced = facts.replaced(facts.role(webhook), member).into_iter();
+    let all = replaced.flat_map(move |it| facts.schedule.webhooks_of(it.0));
+    let last = all.filter_map(move |it| facts.shown(it, alert, attempt.at));
+    last.filter(move |it| {
+        it.is_lost
+            && it.member != member
+            && !state.acknowledged.must.overlaps(Span::new(it.at, attempt.at))
+    })
+    .map(|it| it.member)
+}
+
 /// Returns whether a person takes over a page that a predecessor has not got.
 fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
     let Path { facts, webhook, member, state, alert } = *path;
@@ -85,9 +112,13 @@ fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
         due.last(decided.until).is_some_and(|last| {
             let since =
                 state.firing.started_at(last.until).map_or(last.from, |it| it.max(last.from));
-            // A delivery counts if the member knows of it.
+            // A delivery counts if the member knows of it, and its clock puts it after the start.
             let delivered = facts.deliveries(other, alert).find(|it| {
-                it.at >= since && it.fires(alert) && facts.known(it, member).contains(decided.from)
+                it.at
+                    + facts.schedule.clock_offset(it.member, it.at).clamp(-facts.cluster.skew, 0.0)
+                    >= since
+                    && it.fires(alert)
+                    && facts.known(it, member).contains(decided.from)
             });
             let delivered = delivered.map_or(NEVER, |it| it.at);
             let during = Span::new(last.from, decided.until.min(delivered));
@@ -112,7 +143,8 @@ fn duties(path: &Path<'_>) -> Vec<Duty> {
 fn stops(path: &Path<'_>) -> Times {
     let Path { facts, alert, member, state, .. } = *path;
     let flushing = facts.cluster.ready[member].minus(&facts.cluster.reloading[member]);
-    let muted = state.muted.must.and(&state.firing.valid.must);
+    let routed = facts.configured(path.webhook, member).may;
+    let muted = state.muted.must.and(&state.firing.valid.must).and(&routed);
     // A post with an earlier start revokes an end.
     let is_final = |gap: &Span| {
         let mut posts = facts.states[alert].iter().flat_map(|it| &it.firing.posts);
@@ -275,8 +307,11 @@ fn due_by(path: &Path<'_>, duty: &Duty) -> Times {
         Span::new(stop.from, until.min(facts.cluster.lost_at(member, stop.from)))
     };
     let acknowledged = state.acknowledged.must.iter().map(|it| {
-        let is_interrupted =
-            facts.states[alert].iter().any(|of| of.firing.ends().overlaps(it.widened(0.0, after)));
+        let is_interrupted = facts.states[alert].iter().enumerate().any(|(peer, of)| {
+            let period = it.widened(0.0, after);
+            of.firing.ends().overlaps(period)
+                || facts.cluster.new_starts(peer, &of.firing).any(|post| period.contains(post.at))
+        });
         Span::new(
             it.from,
             if is_interrupted {
@@ -325,7 +360,10 @@ pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
             (facts.anywhere(alert, |it| &it.notifiable.must).contains(it.until - 1.0)
                 || (0..facts.schedule.members).any(has_missed))
                 && state.muted.may.overlaps(it);
-        let own = if has_earlier { due.until } else { it.until + after };
+        // The step of an earlier count stays pending for as long as it fails.
+        let last = facts.attempts(webhook, alert).rfind(|old| old.at < it.until + after);
+        let was_pending = last.is_some_and(|old| old.fires(alert) && !old.response.is_success());
+        let own = if has_earlier || was_pending { due.until } else { it.until + after };
         due.overlaps(period) && facts.shown(webhook, alert, period.until.min(own)).is_some()
     })
 }
@@ -353,7 +391,9 @@ pub(super) fn interruptions(path: &Path<'_>) -> Times {
             let mut flushes = facts.flushes(webhook, alert, peer).into_iter();
             let found = flushes.find(|it| it.until > end.from).map_or(end.from, |it| it.until);
             let known = found.min(end.from + facts.tick()) + facts.cluster.gossip_time(found);
-            let is_foreign = state.firing.valid.must.covers(Span::new(end.from, known));
+            let is_foreign = state.firing.valid.must.covers(Span::new(end.from, known))
+                || state.firing.next_post(end.until + 1.0) < found
+                    && it.firing.next_post(end.until + 1.0) > found;
             let until = end.until.max(reposted(end.from));
             Span { until: if is_foreign { until.max(known) } else { until }, ..end }
         };
@@ -413,6 +453,11 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
         let waiting = Span::new(restarted - skew, started + duty.after + skew);
         let is_passed = duty.after > 0.0 && may_be_passed(path, duty, waiting);
         let restarted = if is_call_for_help || is_passed { 0.0 } else { restarted };
+        // A late page for the last firing counts if this one had begun, and was not posted yet.
+        let unposted = state.firing.started_at(span.from).filter(|at| {
+            duty.after == 0.0 && !state.firing.valid.may.overlaps(Span::new(*at, restarted))
+        });
+        let restarted = unposted.map_or(restarted, |at| at.min(restarted));
         let requests = [
             requested_at(path, duty, span),
             follows_request_at(path, duty, span),
@@ -471,6 +516,14 @@ impl Required {
                     && !state.firing.valid.must.covers(waiting),
             ),
             (Allowance::StateLost, facts.cluster.lost_at(member, self.started) < waiting.until),
+            // A call for help pages no number of a person who has got the alert on another.
+            (
+                Allowance::Acknowledged,
+                state.acknowledged.may.overlaps(Span::new(self.from - PROCESSING, self.from))
+                    && facts
+                        .other_numbers(webhook)
+                        .any(|it| self.met_at(&Path { webhook: it, ..*path }) < self.from),
+            ),
         ])
         .or_else(|| path.withdrawal(waiting))
         .or_else(|| unknown_resolution(path, waiting))

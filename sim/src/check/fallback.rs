@@ -23,7 +23,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         // Once one alert is overdue, others join without waiting as long.
         let is_overdue = |alert: usize| {
             let path = Path::new(facts, it.webhook, alert, it.member);
-            replaced.iter().any(|(primary, _)| was_overdue(&path, *primary, it.at))
+            escalation::lost_by_peers(&path, it).chain([it.member]).any(|member| {
+                let path = Path::new(facts, it.webhook, alert, member);
+                replaced.iter().any(|(primary, _)| was_overdue(&path, *primary, it.at))
+            })
         };
         let holds = (0..facts.states.len()).any(is_overdue)
             || facts
@@ -51,11 +54,11 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
             let attempts = facts.attempts(webhook, alert).map(|it| facts.decided(it).from);
             let changes = state.notifiable.may.minus(&facts.cluster.reloading[member]);
             let unattended = state.acknowledged.must.iter().map(|it| it.until);
-            // A round can wait for a busy phone without any attempt.
+            // A round can wait for a busy phone or a summary without any attempt.
             let by = at - after - PROCESSING;
             let since =
                 Span::new(facts.shown(webhook, alert, by).map_or(by, |it| it.at), at - after);
-            let round = (facts.is_phone(webhook)
+            let round = (facts.schedule.limit(primary).is_some()
                 && escalation::may_fall_due(&Path { webhook, ..*path }, since))
             .then_some(by);
             let starts =

@@ -125,7 +125,18 @@ fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     } else {
         return;
     };
-    let holds = holds || found.excuses(uncertainty(facts, last, attempt));
+    // Without `send_resolved`, a peer that is cut off closes the group without a request.
+    let closes_unseen = |peer: usize| {
+        let before = since.widened(facts.tick() + facts.lateness(), 0.0);
+        !facts.schedule.webhooks[webhook].send_resolved
+            && !facts.cluster.is_connected(last.member, peer, since)
+            && facts.siblings(alert).any(|it| facts.states[it][peer].firing.ends().overlaps(before))
+    };
+    let is_unseen = is_open && (0..facts.schedule.members).any(closes_unseen);
+    let holds = holds
+        || found.excuses(
+            uncertainty(facts, last, attempt).or(first([(Allowance::Unreachable, is_unseen)])),
+        );
     found.require(facts, name, (attempt, alert), holds);
 }
 

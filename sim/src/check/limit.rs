@@ -65,7 +65,8 @@ pub(super) fn is_follow_up(facts: &Facts<'_>, attempt: &Attempt) -> bool {
     let alert = attempt.alerts().next().expect("a notification has alerts");
     let mut others = facts.other_numbers(attempt.webhook).flat_map(|it| facts.attempts(it, alert));
     let is_shared = |it: &Attempt| {
-        it.member == attempt.member && facts.decided(it).overlaps(facts.decided(attempt))
+        (it.member, &it.firing) == (attempt.member, &attempt.firing)
+            && facts.decided(it).overlaps(facts.decided(attempt))
     };
     facts.other_numbers(attempt.webhook).next().is_some() && !others.any(is_shared)
 }

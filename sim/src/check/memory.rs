@@ -105,7 +105,8 @@ pub(super) fn has_cause(
                 [member, it.member].map(|of| facts.states[alert][of].firing.last_post(last.until));
             let known = known
                 && own.is_none_or(|own| {
-                    own.has_start || peers.is_some_and(|it| it.at > own.at - 1.0)
+                    let start = if own.has_start { own.times.from } else { own.at };
+                    peers.is_some_and(|it| it.at > start - 1.0)
                 });
             facts.decided(it).from > last.from
                 && (it.member == member || known && facts.cluster.alive[it.member].overlaps(last))
@@ -129,6 +130,37 @@ pub(super) fn has_cause(
                     ) =>
             {
                 Some(Allowance::PeerOverride)
+            }
+            // The same, because that peer has lost the later firing.
+            Some((resolution, _))
+                if resolution.member != member
+                    && state.firing.kept.may.contains(resolution.at)
+                    && facts.cluster.lost_at(resolution.member, last.from) < resolution.at =>
+            {
+                Some(Allowance::StateLost)
+            }
+            // A fallback also gets a later firing that was posted only as resolved (rule 7).
+            Some((resolution, _))
+                if role.is_fallback()
+                    && state
+                        .firing
+                        .last_post(decided.until)
+                        .is_some_and(|it| it.times.from > resolution.at) =>
+            {
+                Some(Allowance::Pending)
+            }
+            // A firing that begins while a limit holds the last resolution is pending again.
+            Some((resolution, delivery))
+                if resolution.is_summary
+                    && resolution.member != member
+                    && state
+                        .firing
+                        .valid
+                        .may
+                        .iter()
+                        .any(|it| Span::new(delivery.at, resolution.at).contains(it.from)) =>
+            {
+                Some(Allowance::Pending)
             }
             // By a clock that is ahead, the member's last post is newer than the peer's resolution.
             Some((resolution, delivery))

@@ -19,7 +19,14 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             let is_muted =
                 state.muted.must.covers(decided) && !found.excuses(half_edit(facts, it, alert));
             found.require(facts, "muting: a muted alert is not sent", (it, alert), !is_muted);
-            if it.fires(alert) && facts.previous(it, alert).is_none() {
+            // A follow-up to one number also lists the acknowledged alerts of the others.
+            let is_listed = || {
+                state.acknowledged.may.overlaps(decided)
+                    && facts
+                        .other_numbers(it.webhook)
+                        .any(|other| facts.shown(other, alert, decided.from).is_some())
+            };
+            if it.fires(alert) && facts.previous(it, alert).is_none() && !is_listed() {
                 let is_held = state.warming.must.covers(decided);
                 found.require(
                     facts,

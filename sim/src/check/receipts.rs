@@ -36,7 +36,12 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                     && (role.is_routed()
                         || facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span)))
             });
-            if is_wanted {
+            // A receiver that gets its old name back finds an earlier delivery in its old entry.
+            let is_back = facts.regrouping(it.webhook).overlaps(span)
+                && facts
+                    .shown(it.webhook, alert, facts.regrouping(it.webhook).next(0.0))
+                    .is_some_and(|old| !old.is_lost && old.at < it.at);
+            if is_wanted && !is_back {
                 let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until;
                 found.require(facts, "receipts: a lost page is sent again", (it, alert), holds);
             }

@@ -82,7 +82,7 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
         let tick =
             tick + if was_muted && facts.role(webhook).is_fallback() { facts.tick() } else { 0.0 };
         if met_at > gap.from && from + tick < gap.until && has_alert(path, last, from) {
-            let due = Span::new(from, from + tick);
+            let due = Span::new(from, awaits_sibling_until(path, from + tick));
             path.expect(found, "resolution: an end is delivered", due, met_at, |it| {
                 let holds_group = |other: usize| {
                     other != alert
@@ -92,13 +92,40 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
                             .attempts(webhook, other)
                             .any(|sent| sent.at < it.until && sent.fires(other))
                 };
+                // A restored alert is left to a peer that has sent it since, and stays (rule 6).
+                let posted = state.firing.last_post(it.until).map_or(0.0, |post| post.at);
+                let is_left = !facts.cluster.running[member].covers(Span::new(posted, last.at))
+                    && facts.cluster.running[last.member].covers(Span::new(posted, it.until));
                 first([
                     (Allowance::Superseded, it.until > gap.until),
+                    (Allowance::PeerOverride, is_left),
                     (Allowance::GroupFiring, facts.siblings(alert).any(holds_group)),
                 ])
                 .or_else(|| waiver(path, last, it))
             });
         }
+    }
+}
+
+/// Returns until when a resolution that is due `at` a time can wait for another alert of its group,
+/// which the warm-up holds (rule 9).
+fn awaits_sibling_until(path: &Path<'_>, at: f64) -> f64 {
+    let Path { facts, alert, member, .. } = *path;
+    let Some(outage) = facts.schedule.outages_of(member).rfind(|it| it.span.until <= at) else {
+        return at;
+    };
+    let is_held = |other: usize| {
+        let state = &facts.states[other][member];
+        other != alert
+            && state.firing.kept.may.contains(at)
+            && (state.warming.may.contains(at)
+                || !state.notifiable.must.contains(at)
+                    && state.firing.next_post(outage.span.until) > at)
+    };
+    if facts.siblings(alert).any(is_held) {
+        at.max(outage.span.until + facts.settings.warm_up)
+    } else {
+        at
     }
 }
 

@@ -73,6 +73,13 @@ fn may_be_lacking(path: &Path<'_>, attempt: &Attempt) -> bool {
             heard.map(|it| Span::new(it.from, it.from + 0.1)).collect(),
             cluster.reloading[peer].clone(),
             state.warming.may.clone(),
+            // A peer that lacks the alert closes its group at the end of the warm-up (rule 9).
+            facts
+                .schedule
+                .outages_of(peer)
+                .map(|it| it.span.widened(0.0, facts.settings.warm_up))
+                .filter(|it| !state.firing.valid.must.contains(it.until))
+                .collect(),
         ]);
     }
     events.push(facts.states[alert][member].firing.valid.must.complement());

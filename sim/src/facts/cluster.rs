@@ -170,6 +170,12 @@ impl<'a> Cluster<'a> {
         retries.max(SUSPICION * it.probe_interval) + it.tcp_timeout
     }
 
+    /// Returns whether a round trip fits into a probe. Otherwise members take each other for dead.
+    pub(crate) fn probes_succeed(&self) -> bool {
+        let Schedule { link, settings, .. } = self.schedule;
+        2.0 * (link.delay + link.jitter) < settings.probe_interval
+    }
+
     /// Returns whether two members certainly exchange gossip throughout a period.
     pub(crate) fn is_connected(&self, member: usize, peer: usize, span: Span) -> bool {
         self.connected[member][peer].covers(span)

@@ -147,6 +147,9 @@ pub(super) fn notifiable(
             let process = Times::between(until, later.map_or(f64::INFINITY, |it| it.span.until));
             must_hold = must_hold.or(&held(-margin).and(&process));
         }
+        if cluster.reloading[member].overlaps(it.span) {
+            must_hold = must_hold.minus(&Times::between(from - PROCESSING, from));
+        }
         if may_hold.overlaps(stop) {
             may_hold = may_hold.or(&held(margin));
         }

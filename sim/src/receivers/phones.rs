@@ -171,8 +171,10 @@ impl Phones {
             fate.pages = !fate.is_lost && text.contains("firing/");
             let earlier =
                 self.fates.values().filter(|it| it.webhook == webhook && it.pages).count();
-            // An SMS about acknowledged alerts has no code to send.
-            let can_answer = fate.pages && (it.medium != Medium::Sms || !fate.code.is_empty());
+            // An SMS about acknowledged alerts has no code, and only an emergency has a button.
+            let can_answer = fate.pages
+                && (it.medium != Medium::Sms || !fate.code.is_empty())
+                && (it.medium != Medium::Push || receipt.is_some());
             let own = it.answers.iter().filter(|it| can_answer && it.message == earlier);
             fate.answers = own.map(|it| (at + it.after, it.form)).collect();
             fate.answers.sort_by(|a, b| a.0.total_cmp(&b.0));
