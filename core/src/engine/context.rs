@@ -98,18 +98,28 @@ impl Context<'_> {
             })
     }
 
-    /// Returns whether one of some alerts is pending for a receiver that a group leaves to a twin.
+    /// Returns the resolved alerts that are pending, or whose resolution has failed, for a receiver
+    /// that a group leaves to a twin.
     #[inline]
-    pub(super) fn is_pending_at_twin(&self, id: GroupId, alerts: &[(AlertId, Timestamp)]) -> bool {
+    pub(super) fn pending_at_twin(
+        &self,
+        id: GroupId,
+        alerts: &[(AlertId, Timestamp)],
+    ) -> Vec<AlertId> {
         let (config, groups) = (self.state.config, &*self.state.groups);
         let is_shared = |it: &&Group| !alerts.is_empty() && groups.is_key_shared(&it.key);
-        let Some(group) = groups.get(id).filter(is_shared) else { return false };
-        let mut keys =
-            self.log.used_keys(config, config.tree.route(group.route), group.key.clone());
-        keys.any(|key| {
-            alerts.iter().any(|it| has(self.log.owed(&key), self.state.alert(it.0).nflog_hash))
-                && self.is_left_to_twin(id, &key.receiver)
-        })
+        let Some(group) = groups.get(id).filter(is_shared) else { return Vec::new() };
+        let keys = self.log.used_keys(config, config.tree.route(group.route), group.key.clone());
+        let keys = Vec::from_iter(keys.filter(|key| self.is_left_to_twin(id, &key.receiver)));
+        let lacks = |key: &Key, hash| {
+            has(self.log.owed(key), hash)
+                || self.log.may_be_firing(key, hash)
+                    && config.sends_resolved(key)
+                    && self.health.failure(&key.receiver).is_some()
+        };
+        let ids = alerts.iter().map(|it| it.0);
+        ids.filter(|it| keys.iter().any(|key| lacks(key, self.state.alert(*it).nflog_hash)))
+            .collect()
     }
 
     /// Brings the log entries of a group up to date with the alerts that fire again.

@@ -259,7 +259,7 @@ impl Engine {
         }
         if !config.limits.is_empty() {
             let is_held = |key: &_, _| self.notifier.is_summarized(key);
-            let alerts = alerts.map(|(alert, _)| (alert, Timestamp::MAX));
+            let alerts = alerts.map(|(alert, start)| (alert, start.unwrap_or(Timestamp::MAX)));
             records.extend(self.nflog.mark_earlier_firings(now, config, alerts, is_held));
         }
         records.iter().for_each(|(key, it)| self.storage.note_record(now.instant, key, it));
@@ -398,13 +398,15 @@ impl Engine {
             dispatcher.notification(state, id, &flush, &mut events);
         }
         let steps = on_call.on_flush(&mut cx, &config, (id, &flush), &in_progress.resolved);
-        // A handoff can make that person this group's, which then needs the resolved alerts.
-        in_progress.held |= cx.is_pending_at_twin(id, &in_progress.resolved);
+        // A handoff can move that person between the twins, so both need these resolved alerts.
+        let shared = cx.pending_at_twin(id, &in_progress.resolved);
+        in_progress.held |= !shared.is_empty();
         let group = cx.state.groups.get(id).expect("it was due");
         // A flush that is still in progress stays in charge of removing resolved alerts.
         let (group_key, alerts, is_busy) =
             (group.key.clone(), group.members.len(), group.flight.is_some());
         if !in_progress.resolved.is_empty() {
+            shared.into_iter().for_each(|it| self.place(now, it));
             self.report(now, &Observation::Resolved(&in_progress.resolved));
             self.note_running(now);
         }
@@ -465,7 +467,9 @@ impl Engine {
     fn withdraw(&mut self, now: Now, id: GroupId, receiver: Option<&Receiver>) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         let (Some(receiver), Some(group)) = (receiver, cx.state.groups.get(id)) else { return };
-        let has_pending = notifier.has_pending() || cx.log.all_pending().next().is_some();
+        let has_pending = notifier.has_pending() || cx.log.all_pending().next().is_some()
+// Its deferred recipients have no delivery between two retries.
+|| !group.muted_by.is_empty();
         if has_pending && !cx.is_left_to_twin(id, &receiver.name) {
             let group_key = group.key.clone();
             for integration in &receiver.integrations {
@@ -572,6 +576,9 @@ impl Engine {
         let Some(record) = self.records.get(&changed.id) else { return };
         let (key, entry) = (changed.id.encode(), record.encode());
         self.on_call.on_changed(now, self.state.config(), &self.records, changed, &record.content);
+        if self.replication.has_peers() {
+            self.on_call.on_changed_in_cluster(now, changed, &record.content);
+        }
         self.storage.note_record(now.instant, &key, &entry);
         if matches!(
             changed.id,
@@ -642,6 +649,12 @@ impl Engine {
                 let id = self.state.alerts().find(copy.fingerprint, copy.alert.labels.as_bytes());
                 id.into_iter().for_each(|id| self.place(now, id));
             }
+        }
+        if matches!(finished.end, End::Delivered(_))
+            && !plan.hashes.resolved.is_empty()
+            && !self.records.is_empty()
+        {
+            evidence::on_delivered(&mut self.parts(now).cx, plan);
         }
         self.report(now, &Observation::Finished(finished));
         self.retry_refused(now, finished);
@@ -717,7 +730,9 @@ impl Engine {
             let Parts { mut cx, dispatcher, .. } = self.parts(now);
             let Some((id, key)) = dispatcher.retries.pop_due(&cx.state) else { break };
             // A later group with the same key keeps its `group_wait`.
-            let is_due = cx.state.groups.has_flushed(id) || !cx.log.owed(&key).is_empty();
+            let is_due = cx.state.groups.has_flushed(id)
+                || !cx.log.owed(&key).is_empty()
+                || !cx.log.deferred(&key).is_empty();
             let is_current =
                 is_due && cx.has_group(id, &key) && !cx.is_left_to_twin(id, &key.receiver);
             let to = config.receiver(&key.receiver).zip(config.integration(&key));

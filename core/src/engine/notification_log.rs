@@ -51,6 +51,10 @@ pub const UNCONFIRMED_DEPARTED_MAX: usize = 256;
 /// entry with more unconfirmed alerts.
 const ENTRY_STEP: Duration = notified::SAME_WITHIN.saturating_mul(10);
 
+/// For how long a revised entry lasts at least. Peers refuse one that has expired, and would
+/// continue from the old version.
+const REVISION_LIFE_MIN: Duration = Duration::from_secs(120);
+
 /// The log entries, the pending notifications, and the changes to journal and gossip.
 #[derive(Clone, Debug)]
 pub(super) struct NotificationLog {
@@ -215,6 +219,8 @@ impl NotificationLog {
                 let first = Notified::interrupted(plan.as_of, expires_at, &sent, has_peers);
                 self.put(now, key, first, Change::Shared);
             }
+            Some(entry)
+                if !is_overtaken(entry) && sent.iter().all(|it| entry.is_unconfirmed(*it)) => {}
             Some(entry) if Some(entry.timestamp) == plan.basis.entry => {
                 // A peer that still has the alerts firing need not repeat them for this.
                 let change =
@@ -289,6 +295,9 @@ impl NotificationLog {
         if let Some(revision) = unseen.as_mut().filter(|_| is_revised) {
             // It was renewed or marked, so only its unconfirmed alerts can be news.
             (revision.firing, revision.resolved) = Default::default();
+            // Those that were pending have just been delivered.
+            let is_sent = |hash: u64| has(self.owed(key), hash) && has(&plan.hashes.firing, hash);
+            revision.notes_mut().unconfirmed.retain(|it| !is_sent(*it));
         }
         self.apply(now, key, Cause::Delivered(&plan.hashes.firing));
         self.changes.push_back((key.clone(), Change::Shared));
@@ -365,6 +374,8 @@ impl NotificationLog {
             {
                 self.renew(now, key, ours.clone(), theirs.expires_at);
             }
+            // The peer has not overlooked this one, but has removed it.
+            Some(ours) if ours.expires_at <= theirs.timestamp && ours.open().next().is_none() => {}
             Some(ours)
                 if ours.timestamp <= theirs.timestamp && reconcile::ignores(&theirs, ours) =>
             {

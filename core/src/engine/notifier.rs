@@ -378,6 +378,12 @@ impl Notifier {
             return;
         }
         cx.log.apply(cx.state.now.wall, &key, Cause::Decided(Arc::default()));
+        if let Some(group) = group.filter(|_| !cx.log.deferred(&key).is_empty()) {
+            let members = cx.state.members(group).iter().map(|id| cx.state.alert(*id));
+            let ended = members.filter(|it| recipients::has_witnessed(cx, &key, it));
+            let ended = sorted(ended.map(|it| it.nflog_hash).collect());
+            cx.log.apply(cx.state.now.wall, &key, Cause::Withdrawn(&ended));
+        }
         if let Some(open) = self.open.get_mut(&key) {
             open.is_withdrawn = true;
             self.deliveries.decide_now(open.id);
@@ -556,6 +562,10 @@ impl Notifier {
 
     /// Records that a peer wrote the log entry of a key.
     pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key, log: &NotificationLog) {
+        // A request in flight still needs its lease.
+        if self.open.get(key).is_none_or(|it| !self.deliveries.is_in_attempt(it.id)) {
+            self.leases.forget(key);
+        }
         self.leases.on_peer_entry(now, key, log.get(key).and_then(nflog::Notified::notified_at));
         self.pacing.on_peer_entry(now, key);
         // The peer lacks some alerts. By the end of its term, it might hold the next lease.
@@ -617,6 +627,13 @@ impl Notifier {
                     self.deliveries.restart(now, id, None);
                 }
             } else if new != Some(&old) {
+                if let Some(plan) =
+                    self.deliveries.plan(id).filter(|_| self.deliveries.is_in_attempt(id))
+                {
+                    // The request is cut off, and may undo what a peer has sent since it began.
+                    let owed = cx.log.owed(&key).into();
+                    cx.log.apply(cx.state.now.wall, &key, Cause::Attempted(owed, id, plan));
+                }
                 self.leases.forget(&key);
                 self.audiences.remove(&id);
                 self.throttles.remove(now, id);
@@ -723,6 +740,7 @@ impl Notifier {
                 open.failed_at.or((finished.attempts > 0 && cause != client::Cause::RateLimited)
                     .then_some(now.instant));
             self.failed.insert(plan.log_key.clone(), Open { failed_at, ..open });
+            self.fallbacks.hasten(plan.deadline.max(now.instant), &plan.log_key);
             if open.group.is_some_and(|it| !cx.state.groups.has_flushed(it)) {
                 self.reports.push_back(Report::RetryStep(plan.log_key.clone(), plan.deadline));
             }

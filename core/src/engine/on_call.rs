@@ -20,10 +20,14 @@ pub(super) use self::{
 };
 use super::{context::Context, pipeline::Flush, state::StateRef};
 use crate::{
-    alert::{AlertBatch, firing::Evidence},
+    alert::{
+        AlertBatch,
+        firing::{Cause, End, Evidence, POST_SPREAD, Status},
+    },
     config::Config,
     history::detail::Detail,
     id::{AlertId, GroupId},
+    nflog::notified::next,
     on_call::{
         Acknowledgement, HeartbeatStatus, OnCallStore,
         escalation::Count,
@@ -113,6 +117,21 @@ impl OnCall {
                     });
                 }
             }
+            // The peer has missed the first end. The start of a firing between the two would revoke
+            // the second, and bring the acknowledgement back.
+            (Id::AcknowledgedFiring(hash, of), Content::AcknowledgedFiring(theirs)) => {
+                if let Some(own) = records.acknowledgements().end_by_id(of, *hash)
+                    && (own.status, theirs.status) == (Status::Unsent, Status::Unsent)
+                    && own.cause == Cause::Resolved
+                    && own.seen_at + POST_SPREAD < theirs.at
+                    && own.rank() < theirs.rank()
+                {
+                    let end =
+                        Content::AcknowledgedFiring(End { seen_at: next(theirs.seen_at), ..own });
+                    records.write(now.wall, id.clone(), record.expires_at, end);
+                    return false;
+                }
+            }
             _ => {}
         }
         records.merge(now.wall, id, record, &downtime)
@@ -163,6 +182,18 @@ impl OnCall {
                 self.escalator.recheck_alerts(now.instant, &[*hash]);
             }
             _ => {}
+        }
+    }
+
+    /// Checks an alert whose count has ended. If a peer has found that, it may fire again by now.
+    pub(super) fn on_changed_in_cluster(&mut self, now: Now, changed: &Changed, new: &Content) {
+        if let (Id::Count(hash, _), Some(Content::Count(old)), Content::Count(new)) =
+            (&changed.id, &changed.old, new)
+            && old.since.is_some()
+            && new.since.is_none()
+            && old.end != new.end
+        {
+            self.escalator.recheck_soon(now.instant, *hash);
         }
     }
 

@@ -29,6 +29,11 @@ pub(super) const ANCESTORS_MAX: usize = 4;
 /// unconfirmed, not a new one.
 pub(crate) const SAME_WITHIN: Duration = Duration::from_micros(1);
 
+/// The maximum age and number of resolutions that are carried over from earlier notifications. A
+/// peer that misses them may send a duplicate.
+pub(crate) const RESOLUTIONS_AGE_MAX: Duration = Duration::from_secs(30 * 60);
+pub(crate) const RESOLUTIONS_MAX: usize = 64;
+
 /// A decoded [`Entry`](super::Entry).
 #[derive(Clone, Debug)]
 pub(crate) struct Notified {

@@ -10,6 +10,8 @@ use crate::time::Timestamp;
 pub(crate) struct Pending {
     /// When it became due.
     pub(crate) since: Timestamp,
+    /// The time of the log entry that this process had then. It is not stored.
+    pub(crate) basis: Timestamp,
     /// The alerts that were owed then. The time starts again when a peer has delivered them.
     pub(crate) oldest: Arc<[u64]>,
     /// The alerts that are owed as firing.
@@ -24,7 +26,7 @@ impl Pending {
     /// Creates a notification that has had no attempt.
     pub(crate) fn new(since: Timestamp, owed: Arc<[u64]>) -> Self {
         let (sent, follow_up) = Default::default();
-        Self { since, oldest: owed.clone(), owed, sent, follow_up }
+        Self { since, basis: Timestamp::ZERO, oldest: owed.clone(), owed, sent, follow_up }
     }
 
     /// Returns the rest after some alerts were delivered. It counts from `now` if those were all

@@ -6,7 +6,9 @@ use core::time::Duration;
 use super::{
     Notified,
     hashes::{has, sorted},
-    notified::{ANCESTORS_MAX, CLOCK_SKEW_MAX, is_same, lineage, next},
+    notified::{
+        ANCESTORS_MAX, CLOCK_SKEW_MAX, RESOLUTIONS_AGE_MAX, RESOLUTIONS_MAX, is_same, lineage, next,
+    },
 };
 
 /// An alert's state according to an entry.
@@ -30,7 +32,21 @@ pub(crate) fn ignores(later: &Notified, earlier: &Notified) -> bool {
     let is_known = is_same_entry || times.iter().skip(1).any(|at| is_same(*at, earlier.timestamp));
     // A full lineage says nothing about entries older than its last timestamp.
     let is_covered = times.len() <= ANCESTORS_MAX || times.last() < Some(&earlier.timestamp);
-    !is_known && is_covered
+    !is_known && (is_covered || lacks_recent_alert(later, earlier))
+}
+
+/// Returns whether `later` has no trace of a firing that a successor of `earlier` would still have,
+/// as open or as resolved.
+fn lacks_recent_alert(later: &Notified, earlier: &Notified) -> bool {
+    later.notes().resolutions.len() < RESOLUTIONS_MAX
+        && earlier.firing.iter().any(|&hash| {
+            // The time of an expiry is that of the last post, which can be older than the entry.
+            earlier.last_fired(hash) > Some(later.timestamp - RESOLUTIONS_AGE_MAX / 2)
+                && alert_state(later, hash) == AlertState::Absent
+                && later
+                    .resolution(hash)
+                    .is_none_or(|it| !it.was_delivered && it.at < earlier.timestamp)
+        })
 }
 
 /// Merges two concurrent entries, neither written with knowledge of the other; returns `None` if

@@ -205,6 +205,16 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
     }
 
+    /// Makes the ends of an alert's acknowledgements irrevocable, as a sent resolution does.
+    pub(crate) fn finalize_ends(&mut self, now: Timestamp, hash: u64) {
+        self.update_acknowledgements(
+            now,
+            hash,
+            Evidence::ResolutionSent(Timestamp::MAX),
+            &(now..now),
+        );
+    }
+
     /// Writes a manual escalation. Without it, its steps would fall due again at their old times,
     /// so it outlives the `last_step` and the log entries that were written before that.
     pub(crate) fn write_manual_escalation(

@@ -16,7 +16,6 @@
 mod tests;
 
 use alloc::{sync::Arc, vec::Vec};
-use core::time::Duration;
 
 use super::{Change, NotificationLog};
 use crate::{
@@ -30,10 +29,6 @@ use crate::{
     },
     time::Timestamp,
 };
-
-/// For how long an entry lasts after its deferred recipients have changed. Peers refuse one that
-/// has expired, and would send the follow-up again.
-const DEFERRED_SHARED_FOR: Duration = Duration::from_secs(120);
 
 /// The pending notifications of this member.
 #[derive(Clone, Debug, Default)]
@@ -196,8 +191,12 @@ impl NotificationLog {
         }
         let new = match old {
             Some(old) if !old.owed.is_empty() => Pending { owed, sent, ..old.clone() },
-            Some(old) => Pending { sent, follow_up: old.follow_up, ..Pending::new(since, owed) },
-            None => Pending { sent, ..Pending::new(since, owed) },
+            _ => Pending {
+                sent,
+                follow_up: old.map(|it| it.follow_up).unwrap_or_default(),
+                basis: self.get(key).map_or(Timestamp::ZERO, |it| it.timestamp),
+                ..Pending::new(since, owed)
+            },
         };
         self.ledger.put(key, new);
         self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
@@ -208,7 +207,7 @@ impl NotificationLog {
         if let Some(mut entry) = self.get(key).filter(|it| it.notes().deferred != deferred).cloned()
         {
             entry.notes_mut().deferred = deferred;
-            let expires_at = entry.expires_at.max(now + DEFERRED_SHARED_FOR);
+            let expires_at = entry.expires_at.max(now + super::REVISION_LIFE_MIN);
             self.renew(now, key, entry, expires_at);
         }
     }
@@ -217,7 +216,7 @@ impl NotificationLog {
 /// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
 fn changed_by(plan: &Plan, entry: Option<&Notified>, earlier: &[u64]) -> Arc<[u64]> {
     let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
-    let new = plan.hashes.firing.iter().filter(|it| !entry.is_open(**it));
+    let new = plan.hashes.firing.iter().filter(|it| !entry.fires(**it));
     let resolves = |hash: &&u64| plan.integration.send_resolved && entry.fires(**hash);
     let changed: Vec<u64> =
         new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();

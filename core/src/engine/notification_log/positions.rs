@@ -6,10 +6,10 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Cause, Change, NotificationLog};
+use super::{Cause, Change, NotificationLog, REVISION_LIFE_MIN};
 use crate::{
     config::Config,
-    nflog::{Key, Notified, notified::next},
+    nflog::{Key, Notified, Pending, hashes::union, notified::next},
     notify::Integration,
     time::Timestamp,
 };
@@ -84,16 +84,16 @@ impl NotificationLog {
         }
         let moves: Vec<_> = self
             .all_pending()
-            .filter_map(|(key, it)| Some((key.clone(), changes.destination(key)?, it.owed.clone())))
+            .filter_map(|(key, it)| Some((key.clone(), changes.destination(key)?, it.clone())))
             .collect();
         moves.iter().for_each(|(from, ..)| self.apply(now, from, Cause::Decided(Arc::default())));
         if is_first {
             self.move_entries(now, &changes);
         }
-        for (_, to, owed) in moves {
-            // The entry may still be another integration's.
-            self.mark_unconfirmed(now, &to, &owed);
-            self.apply(now, &to, Cause::Due(&owed, now));
+        for (_, to, Pending { owed, sent, since, .. }) in moves {
+            // The entry may still be another integration's, and a request was cut off.
+            self.mark_unconfirmed(now, &to, &union(&owed, &sent));
+            self.apply(now, &to, Cause::Due(&owed, since));
         }
     }
 
@@ -114,7 +114,7 @@ impl NotificationLog {
                 entry.timestamp = entry.timestamp.max(next(replaced.timestamp));
             }
             entry.notes_mut().lineage.clear();
-            entry.expires_at = entry.expires_at.max(now);
+            entry.expires_at = entry.expires_at.max(now + REVISION_LIFE_MIN);
             self.put(now, &key, entry, Change::Shared);
         }
     }

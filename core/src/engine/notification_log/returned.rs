@@ -31,12 +31,21 @@ impl NotificationLog {
         let keys = Vec::from_iter(own.map(|it| it.0.clone()));
         let alerts = state.alerts.iter().take_while(|_| !keys.is_empty());
         let alerts = BTreeMap::from_iter(alerts.map(|(_, it)| (it.nflog_hash, &it.alert)));
+        // An alert that has expired can return with its old start.
+        let mut resolved_at = BTreeMap::new();
+        for (_, entry) in self.entries.all().take_while(|_| !keys.is_empty()) {
+            for &hash in &*entry.resolved {
+                let at = resolved_at.entry(hash).or_insert(entry.timestamp);
+                *at = entry.timestamp.max(*at);
+            }
+        }
         for key in keys {
             let Some(entry) = self.get(&key) else { continue };
             let has_ended = |hash: &u64| {
-                alerts.get(hash).is_none_or(|it| {
-                    it.is_resolved(now) || firing::started_after(it, entry.timestamp)
-                })
+                resolved_at.get(hash) > Some(&entry.timestamp)
+                    || alerts.get(hash).is_none_or(|it| {
+                        it.is_resolved(now) || firing::started_after(it, entry.timestamp)
+                    })
             };
             let ended = Vec::from_iter(entry.firing.iter().copied().filter(has_ended));
             self.mark_unconfirmed(now, &key, &ended);

@@ -5,20 +5,15 @@ use core::{cmp::Reverse, time::Duration};
 
 use super::{Absent, Departed, ENTRY_STEP, UNCONFIRMED_DEPARTED_MAX};
 use crate::{
-    alert::{self, Mark, firing},
+    alert::{self, AtStop, Mark, firing},
     delivery::{DeliveryPurpose, Plan},
     nflog::{
         Notified,
         hashes::{has, with},
-        notified::{Notes, Resolution},
+        notified::{Notes, RESOLUTIONS_AGE_MAX, RESOLUTIONS_MAX, Resolution},
     },
     time::Timestamp,
 };
-
-/// The maximum age and number of resolutions that are carried over from earlier notifications. A
-/// peer that misses them may send a duplicate.
-const RESOLUTIONS_AGE_MAX: Duration = Duration::from_secs(30 * 60);
-const RESOLUTIONS_MAX: usize = 64;
 
 /// The inputs of the entry for a delivered notification.
 pub(super) struct Successor<'a> {
@@ -52,10 +47,10 @@ impl Successor<'_> {
         if !has_resolutions && left_out.is_empty() {
             return (sent.firing.clone(), notes);
         }
-        let mut marks = BTreeMap::new();
+        let mut others = BTreeMap::new();
         for entry in members {
             if !has(&sent.firing, entry.nflog_hash) {
-                marks.insert(entry.nflog_hash, entry.mark);
+                others.insert(entry.nflog_hash, entry);
             } else if has_peers {
                 let time = self.last_fired(entry);
                 notes.kept.extend((time < at).then_some((entry.nflog_hash, time)));
@@ -67,8 +62,8 @@ impl Successor<'_> {
         for hash in left_out {
             let fired_at = old.filter(|it| it.fires(hash)).and_then(|it| it.last_fired(hash));
             let departed = self.departed.and_then(|it| it.get(&hash));
-            match (marks.get(&hash), fired_at) {
-                (Some(Mark::Suppressed), _) => notes.unconfirmed.push(hash),
+            match (others.get(&hash).map(|it| self.is_muted(it)), fired_at) {
+                (Some(true), _) => notes.unconfirmed.push(hash),
                 (Some(_), None) => {
                     notes.unconfirmed.push(hash);
                     notes.kept.extend(old.and_then(|it| it.kept(hash)).map(|at| (hash, at)));
@@ -90,9 +85,10 @@ impl Successor<'_> {
                         was_delivered: true,
                     }));
                 }
-                (mark, Some(fired_at)) => {
+                (member, Some(fired_at)) => {
                     notes.kept.push((hash, fired_at));
-                    let is_forgotten = mark.is_none() && at.since(fired_at) > self.carry_limit();
+                    let sent_at = old.map_or(fired_at, |it| it.sent_at(hash).max(fired_at));
+                    let is_forgotten = member.is_none() && at.since(sent_at) > self.carry_limit();
                     // A notification without firing alerts closes the whole group.
                     let stays = !sent.firing.is_empty() && !is_forgotten;
                     if stays { &mut carried } else { &mut notes.unconfirmed }.push(hash);
@@ -102,11 +98,36 @@ impl Successor<'_> {
         carried.sort_unstable();
         notes.unconfirmed.sort_unstable();
         notes.kept.sort_unstable();
-        if let Some(old) = old.filter(|_| has_resolutions) {
-            notes.resolutions = self.resolutions(old, ended);
+        if has_resolutions && (old.is_some() || !sent.resolved.is_empty()) {
+            notes.resolutions = self.resolutions(old.unwrap_or(&Notified::empty(at, at)), ended);
+            for it in notes.resolutions.iter_mut().filter(|it| has(&sent.resolved, it.hash)) {
+                let alert = others
+                    .get(&it.hash)
+                    .filter(|it| !it.restored.is_unconfirmed)
+                    .map(|it| &it.alert);
+                // By a clock that is behind the sender's, an alert's only post precedes its start.
+                if let Some(alert) = alert.filter(|alert| {
+                    alert.updated_at == it.at && alert.starts_at.at < alert.ends_at.at
+                }) {
+                    it.at = it.at.max(alert.starts_at.at);
+                }
+            }
         }
         notes.carried.extend(carried.iter().filter_map(|it| Some((*it, old?.sent_at(*it)))));
         (with(&sent.firing, &carried), notes)
+    }
+
+    /// Returns whether an alert was left out for a mute. One from before its end or a downtime does
+    /// not count if a peer has sent the alert since.
+    fn is_muted(&self, entry: &alert::Entry) -> bool {
+        let known_until = match entry.restored.at_stop {
+            AtStop::Muted => entry.alert.updated_at,
+            _ => entry.alert.ends_at.at,
+        };
+        let fired_at =
+            self.old.filter(|_| self.has_peers).and_then(|it| it.last_fired(entry.nflog_hash));
+        entry.mark == Mark::Suppressed
+            && fired_at.is_none_or(|at| at.since(known_until) <= firing::POST_SPREAD)
     }
 
     /// Returns after how long an alert has expired, or a peer that has it has repeated it.
@@ -152,7 +173,10 @@ impl Successor<'_> {
             all.truncate(RESOLUTIONS_MAX);
         }
         let alerts = self.plan.notification.alerts.iter();
-        all.extend(alerts.filter(|it| it.resolved && old.is_open(it.hash)).map(|it| Resolution {
+        // An undelivered firing must not replace the evidence about a delivered one.
+        let is_news =
+            |hash| old.is_open(hash) || old.resolution(hash).is_none_or(|it| !it.was_delivered);
+        all.extend(alerts.filter(|it| it.resolved && is_news(it.hash)).map(|it| Resolution {
             hash: it.hash,
             at: firing::known_until(&it.alert),
             was_delivered: old.fires(it.hash),

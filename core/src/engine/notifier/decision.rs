@@ -104,11 +104,16 @@ impl Notifier {
     /// Returns until when a first attempt waits for a peer that has notified its group without the
     /// pending alerts. If the group keeps changing, that peer takes one lease after the other.
     fn yields_until(&self, cx: &Context<'_>, open: &Open) -> Option<Instant> {
-        let (now, key) = (cx.state.now, &self.deliveries.plan(open.id)?.log_key);
+        let plan = self.deliveries.plan(open.id)?;
+        let (now, key) = (cx.state.now, &plan.log_key);
         let since =
             cx.log.pending(key).filter(|it| !it.owed.is_empty() && open.failures == 0)?.since;
         cx.log.get(key)?.notified_at().filter(|at| *at > since + firing::POST_SPREAD)?;
-        let since = now.instant.before(now.wall.since(since));
+        // The warm-up has probably held them at that peer too.
+        let held = plan.notification.alerts.iter().filter_map(|it| cx.state.held_until(&it.alert));
+        let since = held
+            .filter(|at| *at <= now.instant)
+            .fold(now.instant.before(now.wall.since(since)), Ord::max);
         Some(self.position_due_at(cx, since)? + self.peer_timeout)
     }
 
@@ -444,7 +449,13 @@ impl Notifier {
         let had_failed = open.failed_at.is_some();
         let was_settled = cx.log.owed(&plan.log_key).is_empty();
         let mut flush = Open { group, ..open };
-        let resolving = self.deliveries.plan(open.id).map(|it| it.hashes.resolved.clone());
+        // A digest would keep the alerts pending, although a delivery that waits is revised.
+        let may_resolve = group.is_some() || self.deliveries.is_in_attempt(open.id);
+        let resolving = self
+            .deliveries
+            .plan(open.id)
+            .filter(|_| may_resolve)
+            .map(|it| it.hashes.resolved.clone());
         let draft = self.apply_rules(cx, &mut flush, &mut plan, &resolving.unwrap_or_default());
         if has_news(cx, &plan, &draft.owed) {
             cx.state.groups.hold(plan.flight);

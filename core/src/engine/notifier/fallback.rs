@@ -151,6 +151,16 @@ impl Fallbacks {
         }
     }
 
+    /// Flushes the digest of a key at once, if it is one and lacks some alerts.
+    pub(super) fn include(&mut self, now: Instant, key: &Key, hashes: &[u64]) {
+        if self
+            .find(&key.group_key)
+            .is_some_and(|(_, it)| !hashes.iter().all(|hash| it.hashes.contains(hash)))
+        {
+            self.hasten(now, key);
+        }
+    }
+
     pub(super) fn has_timer(&self, key: &Key) -> bool {
         self.by_group_key.get(&key.group_key).is_some_and(|at| self.timers.get(*at).is_some())
     }

@@ -224,14 +224,16 @@ impl Notifier {
         let mut all: Vec<_> =
             cx.records.messages().iter().map(|(id, it)| (id, it.clone())).collect();
         all.sort_by_key(|(_, it)| Reverse(it.as_of));
-        let (mut open, mut sizes) = (Vec::new(), BTreeMap::<Key, (usize, usize, Timestamp)>::new());
+        let (mut open, mut sizes) = (Vec::new(), BTreeMap::<_, (usize, usize, Timestamp)>::new());
         for (id, mut message) in all {
             if message.awaits_receipt() && now.since(message.as_of) > RECEIPT_WAIT {
                 self.set_receipt(cx, id, None, &Receipt::Unknown);
                 message = cx.records.messages().get(id).cloned().unwrap_or(message);
             }
+            // The retries to a dead number must not displace a message that can be answered.
+            let is_lost = message.failed().count() == message.copies.len();
             let (count, alerts, newest) =
-                sizes.entry(message.key.clone()).or_insert((0, 0, message.as_of));
+                sizes.entry((message.key.clone(), is_lost)).or_insert((0, 0, message.as_of));
             // A later summary is about other alerts.
             let fits = *message.key.group_key == *SUMMARY_KEY
                 || *count < FOLLOWED_PER_GROUP_MAX && *alerts < FOLLOWED_ALERTS_PER_GROUP_MAX;

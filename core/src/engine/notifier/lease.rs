@@ -311,7 +311,7 @@ impl Leases {
         })
     }
 
-    /// Removes this node's leases for a key whose integration has changed.
+    /// Removes this node's leases for a key.
     pub(super) fn forget(&mut self, key: &Key) {
         self.own.remove(key);
     }
@@ -323,7 +323,6 @@ impl Leases {
         key: &Key,
         notified_at: Option<Timestamp>,
     ) {
-        self.own.remove(key);
         // An entry that was only renewed ends no lease.
         let is_over = |all: &Vec<Received>| all.iter().any(|it| it.replaces < notified_at);
         if self.received.get(key).is_some_and(is_over) {

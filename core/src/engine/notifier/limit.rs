@@ -72,6 +72,12 @@ impl Limits {
         !self.summaries.is_empty() && self.summaries.contains_key(&id)
     }
 
+    /// Returns whether a key is that of a summary which is open, or has just ended.
+    pub(super) fn has_summary(&self, key: &Key) -> bool {
+        *key.group_key == *SUMMARY_KEY
+            && self.by_scope.keys().chain(self.quiet_until.keys()).any(|it| it.key == *key)
+    }
+
     /// Removes the counts and pauses that no longer have an effect.
     pub(super) fn sweep(&mut self, cx: &Context<'_>, deliveries: &Deliveries) {
         let now = cx.state.now.instant;

@@ -87,14 +87,16 @@ impl<'a> PeerLog<'a> {
             && (self.downtime.end..=self.downtime.end + firing::POST_SPREAD).contains(&since);
         let fired_at = if is_restored { self.downtime.start } else { since };
         // If that flush knew the entry, it has found a later firing, whatever was posted since.
-        let was_known = written_at + GOSSIP_TIME < fired_at && self.have_stayed(written_at);
+        let was_known = pending.is_some_and(|it| written_at < it.basis + SAME_WITHIN)
+            || written_at + GOSSIP_TIME < fired_at && self.have_stayed(written_at);
         let fired_at =
             if was_known { fired_at } else { fired_at.min(firing::known_until(&copy.alert)) };
-        self.has_resolved_firing(copy)
+        // A firing that began and ended during the downtime was never pending here.
+        (self.has_resolved_firing(copy) || is_restored && copy.alert.ends_at.at < self.downtime.end)
             && self
                 .entry
                 .resolution(copy.hash)
-                .is_some_and(|it| it.at + firing::POST_SPREAD >= fired_at)
+                .is_some_and(|it| it.was_delivered && it.at + firing::POST_SPREAD >= fired_at)
             || has_outlasted(self.entry, copy.hash, &copy.alert)
             || self.resolves_after(copy, since)
     }

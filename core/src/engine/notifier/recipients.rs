@@ -14,7 +14,7 @@ use crate::{
     delivery::Plan,
     engine::{context::Context, notification_log::Cause},
     nflog::{
-        Notified, Reason, Value,
+        Key, Notified, Reason, Value,
         hashes::{has, sorted},
         notified::Deferred,
     },
@@ -38,20 +38,26 @@ pub(super) fn are_behind(plan: &Plan, entry: &Notified) -> bool {
         .any(|it| plan.notification.alerts.iter().any(|copy| it.lacks(copy.hash)))
 }
 
+/// Returns whether this member's mute of a resolved alert can end its shared pages. A mute from
+/// before this run, or of an earlier firing, may be older than a peer's page.
+pub(super) fn has_witnessed(cx: &Context<'_>, key: &Key, entry: &Entry) -> bool {
+    let fired_at = cx.log.get(key).and_then(|it| it.last_fired(entry.nflog_hash));
+    let is_current = cx.state.downtime.resumed_at() <= firing::start(&entry.alert)
+        && fired_at <= Some(entry.alert.ends_at.at + firing::POST_SPREAD);
+    entry.alert.is_resolved(cx.state.now.wall) && (is_current || !cx.has_peers())
+}
+
 /// Applies the rules for pages to the deferred recipients.
 #[cold]
 pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft: &mut Draft) {
     let key = &plan.log_key;
-    // A mute from before this run may be older than a peer's page.
-    let is_muted = |it: &&Entry| {
-        it.mark == Mark::Suppressed
-            && (!cx.has_peers() || cx.state.downtime.resumed_at() <= firing::start(&it.alert))
-    };
+    let is_muted = |it: &&Entry| it.mark == Mark::Suppressed && has_witnessed(cx, key, it);
     let resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
     let stored = resolved.filter_map(|it| cx.state.find(it)).map(|id| cx.state.alert(id));
     let muted = sorted(stored.filter(is_muted).map(|it| it.nflog_hash).collect());
     let has_ended = |hash: u64| {
-        on_call.is_off_duty
+        // An alert that this member lacks can be the person's by a twin route.
+        on_call.is_off_duty && (has(&plan.hashes.resolved, hash) || has(&plan.hashes.firing, hash))
             || matches!(on_call.duty(hash), Duty::Withdrawn | Duty::Elsewhere)
             || has(&muted, hash)
     };

@@ -60,7 +60,9 @@ impl Notifier {
     pub(in crate::engine) fn sweep(&mut self, cx: &Context<'_>) {
         self.limits.sweep(cx, &self.deliveries);
         self.failed.retain(|key, _| cx.state.config.receiver(&key.receiver).is_some());
-        let is_pending = |key: &Key| self.open.contains(key) || self.failed.contains_key(key);
+        let is_pending = |key: &Key| {
+            self.open.contains(key) || self.failed.contains_key(key) || self.limits.has_summary(key)
+        };
         self.leases.sweep(cx.state.now.instant, is_pending);
     }
 }

@@ -94,6 +94,19 @@ pub(super) fn follows_acknowledged_firing(
     })
 }
 
+/// Returns whether a peer has stopped a count with the end of an earlier firing, after a flush had
+/// found the current one. Steps and handoffs must not wait for another flush then.
+pub(super) fn was_stopped_late(
+    records: &OnCallStore,
+    flushed_at: Timestamp,
+    source: &str,
+    alert: &alert::Entry,
+) -> bool {
+    let count = records.count(source, alert.nflog_hash).unwrap_or_default();
+    let end = count.end.filter(|it| it.status == Status::Unsent && count.ended_since.is_some());
+    end.is_some_and(|it| (it.at..flushed_at - POST_SPREAD).contains(&alert.alert.starts_at.at))
+}
+
 /// Starts, stops or renews the count of a firing alert.
 pub(super) fn update_count(
     state: &StateRef<'_>,
@@ -136,7 +149,9 @@ pub(super) fn update_count(
     } else {
         // A peer has seen this firing end. If it saw an expiry, it may have missed a post.
         let is_over = old.end.is_some_and(|it| {
-            let is_certain = it.cause != Cause::Expired || alert.restored.is_unconfirmed;
+            let is_certain = it.cause != Cause::Expired
+                || alert.restored.is_unconfirmed
+                || alert.alert.ends_at.at <= it.at;
             it.holds() && is_certain && alert.alert.updated_at < it.at
         });
         // A person's first notification needs the count, and is due even for a stale alert.

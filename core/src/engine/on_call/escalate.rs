@@ -113,7 +113,10 @@ pub(in crate::engine) fn create(
     let active = hashes.iter().flat_map(|it| cx.records.acknowledgements().all_active(*it, now));
     let ids = sorted(active.map(|it| it.id.clone()).collect());
     let end = |id: &Arc<str>| acknowledge::expire(now, id, Some(&hashes), cx.records).ok()?;
-    Ok(Created { ended: ids.iter().filter_map(end).collect(), record, steps })
+    let ended = ids.iter().filter_map(end).collect();
+    // A post with an earlier start must not bring back one that a resolution had ended.
+    hashes.iter().for_each(|it| cx.records.finalize_ends(now, *it));
+    Ok(Created { record, steps, ended })
 }
 
 /// Starts the counts of the alerts of a new manual escalation that wait for their first flush.

@@ -14,7 +14,7 @@ use core::{mem::take, time::Duration};
 
 use super::counts::{
     end_if_resolved, first_entries, follows_acknowledged_firing, is_obsolete, share_in_group,
-    update_count,
+    update_count, was_stopped_late,
 };
 use crate::{
     alert,
@@ -162,6 +162,10 @@ impl Escalator {
         };
         let extensions = config.extensions();
         let is_on_call = extensions.schedules.target(source).is_some();
+        let flushed =
+            state.groups.get(id).filter(|_| cx.has_peers() && state.groups.has_flushed(id));
+        let flushed_at = flushed
+            .map(|it| now.wall + it.next_flush.since(now.instant) - flush.route.group_interval);
         for &member in state.members(id) {
             let alert = state.alert(member);
             if alert.alert.is_resolved(now.wall)
@@ -176,7 +180,8 @@ impl Escalator {
             let may_start = occasion == Occasion::Flush
                 || !is_on_call
                     && state.groups.has_flushed(id)
-                    && follows_acknowledged_firing(cx.records, now.wall, source, alert);
+                    && follows_acknowledged_firing(cx.records, now.wall, source, alert)
+                || flushed_at.is_some_and(|at| was_stopped_late(cx.records, at, source, alert));
             // The peers would adopt its count, and the next firing would escalate early.
             let may_start = may_start && !is_obsolete(now.wall, alert, &entries);
             update_count(state, cx.records, flush, alert, is_muted, may_start);

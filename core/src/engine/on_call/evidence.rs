@@ -9,6 +9,7 @@ use crate::{
         firing::{Cause, End, Evidence, POST_SPREAD, Transition, Update},
     },
     config::Config,
+    delivery::Plan,
     engine::{context::Context, state::Downtime},
     id::AlertId,
     nflog::{Key, Notified},
@@ -109,6 +110,18 @@ pub(super) fn on_resolved(
     let misses = if entry.restored.is_unconfirmed { downtime.period() } else { NOTHING };
     records.update_acknowledgements(now, entry.nflog_hash, evidence, &misses);
     update_pages(records, now, entry.nflog_hash, evidence, &misses);
+}
+
+/// Handles a delivered notification. A retry or a member's turn can find a resolution that no flush
+/// does, and the receiver takes the next firing for a new one.
+pub(in crate::engine) fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
+    let (now, resumed_at) = (cx.state.now.wall, cx.state.downtime.resumed_at());
+    let sent = plan.integration.sent_alerts(&plan.notification);
+    for copy in sent.filter(|it| it.resolved && it.alert.updated_at >= resumed_at) {
+        if let Some(end) = End::of(&copy.alert, plan.as_of) {
+            cx.records.update_counts(now, copy.hash, Evidence::Ended(end), &NOTHING);
+        }
+    }
 }
 
 /// Handles the resolutions in a peer's log entry. The peer may be one that records no ends.

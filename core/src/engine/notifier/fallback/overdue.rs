@@ -52,13 +52,14 @@ impl<'a> Overdue<'a> {
         // After a start, the receiver itself is tried first.
         let first_due = first_turn + digest.after.min(STARTUP_GRACE);
         for (key, first) in cx.log.all_pending() {
-            let Some(receiver) = watched(cx, failed, digest, (key, first)) else { continue };
+            let Some((receiver, owed)) = watched(cx, failed, digest, (key, first)) else {
+                continue;
+            };
             let all = receiver.log_keys(key.group_key.clone()).map(|key| cx.log.pending(&key));
             let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
             let since = all.iter().map(|it| it.since).max().unwrap_or(first.since);
             let page = ((now.instant + (since + wait).since(now.wall)).max(first_due), since);
-            for &hash in first.owed.iter().filter(|hash| all.iter().all(|it| has(&it.owed, **hash)))
-            {
+            for &hash in owed.iter().filter(|hash| all.iter().all(|it| has(&it.owed, **hash))) {
                 pages.entry(hash).and_modify(|old| *old = page.min(*old)).or_insert(page);
             }
         }
@@ -190,15 +191,15 @@ fn is_left_out(
         && current.iter().any(has_it)
 }
 
-/// Returns the receiver of a key, if its pending alerts count as failures of `failed`.
-fn watched<'a>(
+/// Returns the receiver of a key, and its pending alerts that count as failures of `failed`.
+fn watched<'a, 'p>(
     cx: &Context<'a>,
     failed: &'a Receiver,
     digest: &Digest,
-    (key, pending): (&Key, &Pending),
-) -> Option<&'a Receiver> {
+    (key, pending): (&Key, &'p Pending),
+) -> Option<(&'a Receiver, &'p [u64])> {
     if digest.watched.is_empty() {
-        return (key.receiver == failed.name).then_some(failed);
+        return (key.receiver == failed.name).then_some((failed, &pending.owed));
     }
     digest.watched.get(&key.receiver)?;
     // The person may be on call for other teams, or at another level.
@@ -206,6 +207,7 @@ fn watched<'a>(
     let is_selected = |at| roster.selected(&failed.name, at).any(|it| *it == key.receiver);
     let is_own = is_digest(&key.group_key)
         || config.tree.routes_of(&key.group_key).any(|it| config.can_notify(it, &failed.name));
-    let is_on_duty = || is_selected(cx.state.now.wall) || is_selected(pending.since);
-    config.receiver(&key.receiver).filter(|_| is_own && is_on_duty())
+    let pages = [(cx.state.now.wall, &*pending.owed), (pending.since, &*pending.oldest)];
+    let (_, owed) = pages.into_iter().find(|it| is_own && is_selected(it.0))?;
+    Some((config.receiver(&key.receiver)?, owed))
 }

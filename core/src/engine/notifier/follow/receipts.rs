@@ -98,6 +98,8 @@ impl Notifier {
                 if is_from_peer && !is_current {
                     continue;
                 }
+                // A peer's digest can have alerts that are not in this member's yet.
+                self.fallbacks.include(cx.state.now.instant, &key, &hashes);
                 if new.has_reached_nobody() {
                     // They are pending as before the message, so `on_failure` counts from then.
                     let since = new.pending_since.min(now);

@@ -79,7 +79,10 @@ impl Notifier {
             it.abilities().inbox && cx.state.config.takes_replies(&plan.log_key.receiver)
         })?;
         plan.notification.alerts.iter().find(|it| !it.resolved && !is_acknowledged(cx, it.hash))?;
+        // Two members can send different alerts at the same instant.
+        let alerts = plan.notification.alerts.iter().filter(|it| !it.resolved);
         let seed = xxh64(format!("{} {:?}", plan.log_key, plan.notification.tick).as_bytes());
+        let seed = alerts.fold(seed, |seed, it| seed ^ it.hash);
         let mut codes = (0..2 * CODE_TRIES_MAX).map(|index| {
             let first = if index < CODE_TRIES_MAX { 1000 } else { 100_000 };
             (first + xxh64_seeded(&index.to_le_bytes(), seed) % (9 * first)) as u32

@@ -8,7 +8,7 @@ use alloc::{collections::BTreeMap, string::String, sync::Arc};
 use core::{cmp::Reverse, time::Duration};
 
 use crate::{
-    delivery::{Deliveries, Plan},
+    delivery::{Deliveries, Plan, state::FLUSH_TIME_MIN},
     engine::{
         context::Context,
         notification_log::is_same_integration,
@@ -74,11 +74,14 @@ enum State {
     Freed(Instant),
     /// It was let through after this many attempts, and holds up others only during another.
     Granted(u32),
+    /// It has joined the summary, which takes its place in the line.
+    Joined,
 }
 
 impl Turn {
     fn is_waiting(&self, now: Instant) -> bool {
-        !matches!(self.state, State::Granted(_)) && now < self.last_asked + 2 * RECHECK
+        !matches!(self.state, State::Granted(_) | State::Joined)
+            && now < self.last_asked + 2 * RECHECK
     }
 
     fn pass(&mut self) {
@@ -109,7 +112,7 @@ impl Calls {
     }
 
     pub(super) fn leave(&mut self, id: DeliveryId) {
-        self.turns.remove(&id);
+        self.turns.entry(id).and_modify(|it| it.state = State::Joined);
     }
 
     /// Removes the deliveries and the calls that have ended.
@@ -143,14 +146,23 @@ impl Notifier {
     ) -> Option<Instant> {
         let (now, plan) = (cx.state.now.instant, self.deliveries.plan(id)?);
         let own = Some(numbers(&plan.integration)).filter(|it| !it.is_empty())?;
+        let attempts = self.deliveries.attempts(id);
+        // The deadline could cut a retry off while the phone rings, so the next flush makes it.
+        if attempts > 0 && now + FLUSH_TIME_MIN > plan.deadline && !self.is_stopping {
+            return Some(plan.deadline);
+        }
         let (lead, calls) = (self.lead(cx), &mut self.limits.calls);
         calls.sweep(now, &self.deliveries);
-        let attempts = self.deliveries.attempts(id);
-        let (passed, state) =
-            calls.turns.remove(&id).map_or((0, State::New), |it| match it.state {
-                State::Granted(before) if before < attempts => (0, State::Freed(now)),
-                state => (it.passed, state),
-            });
+        let has_joined = |_: &_, it: &mut Turn| {
+            it.state == State::Joined && is_same_integration(&it.key, &plan.log_key)
+        };
+        let inherited = calls.turns.extract_if(.., has_joined).map(|it| it.1.passed).max();
+        let new = || (passed_before_start(cx, &plan.log_key), State::New);
+        let (passed, state) = calls.turns.remove(&id).map_or_else(new, |it| match it.state {
+            State::Granted(before) if before < attempts => (0, State::Freed(now)),
+            state => (it.passed, state),
+        });
+        let passed = passed.max(inherited.unwrap_or(0));
         let (key, integration) = (plan.log_key.clone(), plan.integration.clone());
         let mut turn = Turn { key, integration, urgency, last_asked: now, passed, state };
         let mut others = calls.turns.iter().filter(|it| shares(it.1, own));
@@ -178,7 +190,7 @@ impl Notifier {
         let is_next = others.all(|it| !it.1.is_waiting(now) || rank(id, &turn) < rank(*it.0, it.1));
         let may_call = match turn.state {
             State::Gathering(at) | State::Freed(at) => at <= now && is_next || self.is_stopping,
-            State::New | State::Busy => false,
+            State::New | State::Busy | State::Joined => false,
             // It has only waited for its lease.
             State::Granted(_) => true,
         };
@@ -190,6 +202,13 @@ impl Notifier {
         calls.turns.insert(id, turn);
         (!may_call).then_some(now + RECHECK)
     }
+}
+
+/// Estimates how many calls had gone before an integration's restored pages, by their age.
+fn passed_before_start(cx: &Context<'_>, key: &Key) -> u8 {
+    let own = cx.log.all_pending().filter(|it| is_same_integration(it.0, key));
+    let age = own.map(|it| cx.state.downtime.started_at().since(it.1.since)).max();
+    (age.unwrap_or_default().as_secs() / EVIDENCE_LIFE.as_secs()).min(PASSED_MAX.into()) as u8
 }
 
 fn numbers(integration: &Integration) -> &[String] {
