@@ -377,7 +377,9 @@ impl NotificationLog {
             // The peer has not overlooked this one, but has removed it.
             Some(ours) if ours.expires_at <= theirs.timestamp && ours.open().next().is_none() => {}
             Some(ours)
-                if ours.timestamp <= theirs.timestamp && reconcile::ignores(&theirs, ours) =>
+                if ours.timestamp <= theirs.timestamp
+                    && (reconcile::ignores(&theirs, ours)
+                        || reconcile::lacks_recent_alert(&theirs, ours)) =>
             {
                 overlooked = Some(ours.clone());
             }

@@ -32,13 +32,14 @@ pub(crate) fn ignores(later: &Notified, earlier: &Notified) -> bool {
     let is_known = is_same_entry || times.iter().skip(1).any(|at| is_same(*at, earlier.timestamp));
     // A full lineage says nothing about entries older than its last timestamp.
     let is_covered = times.len() <= ANCESTORS_MAX || times.last() < Some(&earlier.timestamp);
-    !is_known && (is_covered || lacks_recent_alert(later, earlier))
+    !is_known && is_covered
 }
 
 /// Returns whether `later` has no trace of a firing that a successor of `earlier` would still have,
-/// as open or as resolved.
-fn lacks_recent_alert(later: &Notified, earlier: &Notified) -> bool {
-    later.notes().resolutions.len() < RESOLUTIONS_MAX
+/// as open or as resolved. That shows what [`ignores`] cannot for an entry beyond the lineage.
+pub(crate) fn lacks_recent_alert(later: &Notified, earlier: &Notified) -> bool {
+    later.lineage().is_some_and(|times| times.iter().all(|at| !is_same(*at, earlier.timestamp)))
+        && later.notes().resolutions.len() < RESOLUTIONS_MAX
         && earlier.firing.iter().any(|&hash| {
             // The time of an expiry is that of the last post, which can be older than the entry.
             earlier.last_fired(hash) > Some(later.timestamp - RESOLUTIONS_AGE_MAX / 2)

@@ -31,7 +31,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             stored = posts
                 .map(|it| Span::new(it.times.from.min(it.at), it.at + 0.001))
                 .chain(it.kept.may.iter())
-                // An old log entry that a reload brings back returns its resolved alerts to a group.
+                // A log entry that a reload brings back returns its resolved alerts to a group.
                 .chain(facts.cluster.regrouping.iter().filter(|at| {
                     it.kept.may.next(0.0) < at.from && facts.cluster.regrouping.next(0.0) < at.from
                 }))

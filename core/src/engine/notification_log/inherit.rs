@@ -223,18 +223,7 @@ impl NotificationLog {
         config: &Config,
         entry: &alert::Entry,
     ) -> bool {
-        let hash = entry.nflog_hash;
-        // Without `send_resolved`, the entry keeps an alert whose end has been handled.
-        let is_handled = |key: &Key| {
-            let departure = self.departed.get(key).and_then(|it| it.get(&hash));
-            departure.zip(self.get(key)).is_some_and(|(it, entry)| {
-                !config.sends_resolved(key)
-                    && entry.notes().deferred.is_empty()
-                    && it.seen_at >= entry.timestamp
-            })
-        };
-        self.alert_keys(config, entry)
-            .any(|key| self.may_be_firing(&key, hash) && !is_handled(&key))
+        self.alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
     /// Copies the entries of a group, with those of its escalation steps, to its new key.
