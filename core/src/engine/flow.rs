@@ -467,9 +467,10 @@ impl Engine {
     fn withdraw(&mut self, now: Now, id: GroupId, receiver: Option<&Receiver>) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         let (Some(receiver), Some(group)) = (receiver, cx.state.groups.get(id)) else { return };
-        let has_pending = notifier.has_pending() || cx.log.all_pending().next().is_some()
-// Its deferred recipients have no delivery between two retries.
-|| !group.muted_by.is_empty();
+        // A time interval can have ended the delivery of a deferred recipient.
+        let has_pending = notifier.has_pending()
+            || cx.log.all_pending().next().is_some()
+            || !group.muted_by.is_empty();
         if has_pending && !cx.is_left_to_twin(id, &receiver.name) {
             let group_key = group.key.clone();
             for integration in &receiver.integrations {

@@ -219,6 +219,7 @@ impl NotificationLog {
                 let first = Notified::interrupted(plan.as_of, expires_at, &sent, has_peers);
                 self.put(now, key, first, Change::Shared);
             }
+            // A receiver that keeps hanging must not revise the entry at every flush.
             Some(entry)
                 if !is_overtaken(entry) && sent.iter().all(|it| entry.is_unconfirmed(*it)) => {}
             Some(entry) if Some(entry.timestamp) == plan.basis.entry => {

@@ -740,6 +740,7 @@ impl Notifier {
                 open.failed_at.or((finished.attempts > 0 && cause != client::Cause::RateLimited)
                     .then_some(now.instant));
             self.failed.insert(plan.log_key.clone(), Open { failed_at, ..open });
+            // A digest has no tick at which its retries would continue.
             self.fallbacks.hasten(plan.deadline.max(now.instant), &plan.log_key);
             if open.group.is_some_and(|it| !cx.state.groups.has_flushed(it)) {
                 self.reports.push_back(Report::RetryStep(plan.log_key.clone(), plan.deadline));

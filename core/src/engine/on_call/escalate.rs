@@ -114,7 +114,7 @@ pub(in crate::engine) fn create(
     let ids = sorted(active.map(|it| it.id.clone()).collect());
     let end = |id: &Arc<str>| acknowledge::expire(now, id, Some(&hashes), cx.records).ok()?;
     let ended = ids.iter().filter_map(end).collect();
-    // A post with an earlier start must not bring back one that a resolution had ended.
+    // A post with an earlier start must not bring back an acknowledgement, or an older count.
     hashes.iter().for_each(|it| cx.records.finalize_ends(now, *it));
     Ok(Created { record, steps, ended })
 }

@@ -44,6 +44,23 @@ fn the_next_step_is_sent_at_once_and_later_ones_keep_their_spacing() {
 }
 
 #[test]
+fn a_post_with_the_old_start_restores_neither_the_acknowledgement_nor_the_count() {
+    let mut test = standard(1);
+    test.until(4.0);
+    test.acknowledge(0, "8h");
+    test.until(6.0);
+    test.post(0, "A/a", 0.0, 6.0);
+    test.until(40.0);
+    test.post(0, "A/a", 40.0, DAY);
+    test.escalate_at(45.0, 0);
+    test.until(50.0);
+    test.post(0, "A/a", 0.0, DAY);
+    test.until(HOUR);
+    test.assert_delivered("phone", &[(45, "+A/a")]);
+    test.assert_delivered("lead", &[(245, "+A/a")]);
+}
+
+#[test]
 fn each_request_goes_one_step_further_until_none_is_left() {
     let mut test = standard(1);
     test.escalate_at(20.0, 0);
