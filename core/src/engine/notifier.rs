@@ -378,8 +378,10 @@ impl Notifier {
             return;
         }
         cx.log.apply(cx.state.now.wall, &key, Cause::Decided(Arc::default()));
-        if let Some(group) = group.filter(|_| !cx.log.deferred(&key).is_empty()) {
-            let members = cx.state.members(group).iter().map(|id| cx.state.alert(*id));
+        let members = group.map_or(&[][..], |it| cx.state.members(it));
+        let members = members.iter().map(|id| cx.state.alert(*id));
+        let has_resolved = members.clone().any(|it| it.alert.is_resolved(cx.state.now.wall));
+        if has_resolved && !cx.log.deferred(&key).is_empty() {
             let ended = members.filter(|it| recipients::has_witnessed(cx, &key, it));
             let ended = sorted(ended.map(|it| it.nflog_hash).collect());
             cx.log.apply(cx.state.now.wall, &key, Cause::Withdrawn(&ended));
