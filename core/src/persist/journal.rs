@@ -487,6 +487,8 @@ impl Journal {
         let generation = self.begin_checkpoint();
         if is_last && !self.has_deltas {
             self.format = Format::Plain;
+            // The checkpoint has the delayed records, or newer ones that they would replace.
+            self.due = None;
         }
         if self.is_healthy() {
             self.encode_annotations(alerts);

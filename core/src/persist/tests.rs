@@ -190,6 +190,17 @@ fn a_large_backlog_is_written_early() {
 }
 
 #[test]
+fn no_delayed_record_follows_the_last_checkpoint() {
+    let (now, alerts) = (Instant::from_nanos(0), Store::new(0));
+    for is_last in [false, true] {
+        let mut journal = Journal::new(Some(Sync::Mixed), &Saved::default());
+        journal.note(now, &entry(0), Urgency::Later);
+        journal.begin_checkpoint_of(&alerts, is_last);
+        assert_eq!(journal.next_append(now + JOURNAL_SYNC_INTERVAL, &alerts).is_none(), is_last);
+    }
+}
+
+#[test]
 fn a_checkpoint_from_before_the_journal_is_read() {
     let old: SavedV1 = (saved().alerts, vec![], vec![]);
     let body = postcard::to_allocvec(&old).expect("encodes");
