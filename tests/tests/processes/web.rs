@@ -322,7 +322,12 @@ mod tls {
         let response = curl(&post);
         assert!(response.ends_with("413\n") || response.ends_with(" 000\n"), "{response}");
         let many = vec![to.clone(); 40];
-        let many: Vec<&str> = ["-Z"].into_iter().chain(many.iter().map(String::as_str)).collect();
+        // With HTTP/1.1 each needs a handshake, and on a busy machine 40 of those time out together.
+        let at_once = if version == "2" { "40" } else { "4" };
+        let many: Vec<&str> = ["-Z", "--parallel-max", at_once]
+            .into_iter()
+            .chain(many.iter().map(String::as_str))
+            .collect();
         let response = curl(&many);
         assert_eq!(response.matches("\"alertname\":\"Two\"").count(), 40, "{response}");
         assert_eq!(response.matches(" 200\n").count(), 40, "{response}");

@@ -28,6 +28,9 @@ const FILES: &str = "120";
 /// More than twice as many connections as the server has slots.
 const CROWD: usize = 200;
 
+/// The clients that arrive while the oldest connections have requests in flight.
+const LATECOMERS: usize = 4;
+
 /// The maximum wait of a new client on a loaded machine.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -86,20 +89,10 @@ pub(super) fn the_longest_idle_connection_is_evicted(name: &'static str) {
             ALERT.len()
         );
         let (half, rest) = ALERT.split_at(10);
-        let mut in_flight = None;
         let mut first = open(&program, client);
         ask(&mut *first);
         let mut crowd = Vec::new();
         for n in 0..CROWD {
-            // These are older than all connections that are idle at the end, but recent enough not
-            // to hit the request timeouts.
-            if n == CROWD / 2 {
-                let mut busy = open(&program, client);
-                busy.write_all(&[post.as_bytes(), half].concat()).expect("it is open");
-                let mut slow = open(&program, client);
-                slow.write_all(&GET[..10]).expect("it is open");
-                in_flight = Some((busy, slow));
-            }
             let began = Instant::now();
             let mut line = open(&program, client);
             // The other connections never send anything.
@@ -109,7 +102,18 @@ pub(super) fn the_longest_idle_connection_is_evicted(name: &'static str) {
             }
             crowd.push(line);
         }
-        let (mut busy, mut slow) = in_flight.expect("half of the crowd came after them");
+        let (mut busy, mut slow) = (open(&program, client), open(&program, client));
+        busy.write_all(&[post.as_bytes(), half].concat()).expect("it is open");
+        slow.write_all(&GET[..10]).expect("it is open");
+        // A request on each other connection makes these two the oldest. As many handshakes could
+        // outlast their timeouts on a busy machine.
+        crowd.retain_mut(|it| it.write_all(GET).is_ok());
+        crowd.retain_mut(|it| it.read(&mut [0]).is_ok_and(|n| n > 0));
+        for _ in 0..LATECOMERS {
+            let mut line = open(&program, client);
+            ask(&mut *line);
+            crowd.push(line);
+        }
         finish(&mut *slow, &GET[10..], "HTTP/1.1 200", "\r\n\r\nOK");
         finish(&mut *busy, rest, "HTTP/1.1 200", "\r\n\r\n");
         // A TLS connection may end without close_notify.
@@ -154,19 +158,13 @@ fn idle_http2_connections_are_evicted() {
     let program = test.start_with_few_files(&[&test.web_flag()]);
     let settings = Builder::new(Tasks);
     let to = program.address();
+    let get = || request("GET", "/-/healthy").1;
     smol::block_on(async {
-        let mut busy = connect(&test, to, &settings).await;
-        let (body, post) = request("POST", "/api/v2/alerts");
-        let (half, rest) = ALERT.split_at(10);
-        body.try_send(half).expect("there is room");
-        let response = busy.send_request(post);
         let mut crowd = Vec::new();
         for n in 0..CROWD {
             let began = Instant::now();
             let mut sender = connect(&test, to, &settings).await;
-            let (body, get) = request("GET", "/-/healthy");
-            drop(body);
-            let response = sender.send_request(get).await;
+            let response = sender.send_request(get()).await;
             let body = response.expect("a response").into_body().collect().await;
             assert_eq!(&body.expect("whole").to_bytes()[..], b"OK");
             assert!(began.elapsed() < WAIT_MAX, "{n} waited for {:?}", began.elapsed());
@@ -174,6 +172,18 @@ fn idle_http2_connections_are_evicted() {
         }
         let gone = crowd.iter().filter(|sender| sender.is_closed()).count();
         assert!(crowd[0].is_closed() && gone > CROWD / 2 && gone < CROWD - 50, "{gone}");
+        let mut busy = connect(&test, to, &settings).await;
+        let (body, post) = request("POST", "/api/v2/alerts");
+        let (half, rest) = ALERT.split_at(10);
+        body.try_send(half).expect("there is room");
+        let response = busy.send_request(post);
+        // As above, this makes it the oldest connection. Those that were evicted fail.
+        for response in Vec::from_iter(crowd.iter_mut().map(|it| it.send_request(get()))) {
+            response.await.ok();
+        }
+        for _ in 0..LATECOMERS {
+            crowd.push(connect(&test, to, &settings).await);
+        }
         body.try_send(rest).expect("there is room");
         drop(body);
         assert_eq!(response.await.expect("a response").status(), 200);
