@@ -127,13 +127,16 @@ impl<'a> Path<'a> {
             let is_logged = |it: &Attempt| {
                 it.member == peer
                     && Span::new(posted, waiting.until).contains(it.at)
-                    && !it.fires(alert)
+                    && (!it.fires(alert) || matches!(it.response, Response::Hang))
             };
             let is_restored =
                 !facts.cluster.running[member].covers(Span::new(posted, waiting.from));
+            let mut others =
+                facts.schedule.webhooks_of(role).flat_map(|it| facts.deliveries(it, alert));
             peer != member
                 && !facts.schedule.webhooks[webhook].send_resolved
                 && (facts.shown(webhook, alert, waiting.from).is_some()
+                    || others.any(|it| is_logged(it) && it.firing.is_empty())
                     || is_restored && facts.attempts(webhook, alert).any(is_logged))
                 && facts.states[alert][peer]
                     .firing

@@ -130,8 +130,18 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
             let valid = &facts.states[other][peer].firing.valid.may;
             valid.iter().any(|it| between.contains(it.from))
         };
-        !facts.cluster.running[peer].covers(Span::new(fired, attempt.at))
-            && !facts.states[alert][peer].firing.valid.must.overlaps(between)
+        // That includes the alert itself, if the member has run for its validity period without it.
+        let (own, running) = (&facts.states[alert][peer].firing, &facts.cluster.running[peer]);
+        let arrives_late = own.posts.iter().any(|it| {
+            let validity = Span::new(it.at - (it.times.until - it.at), it.at - PROCESSING);
+            between.contains(it.at)
+                && it.fires()
+                && !it.has_start
+                && running.covers(validity)
+                && !own.valid.must.overlaps(validity)
+        });
+        !running.covers(Span::new(fired, attempt.at))
+            && (arrives_late || !own.valid.must.overlaps(between))
             && facts.siblings(alert).any(starts)
     };
     // A route that gets an earlier key back finds its old log entry.
@@ -176,7 +186,9 @@ pub(super) fn uncertainty(
 ) -> Option<Allowance> {
     let (cluster, decided) = (&facts.cluster, facts.decided(attempt));
     let between = Span::new(facts.decided(before).from, decided.until);
-    if facts.regrouping(attempt.webhook).overlaps(between.widened(facts.lateness(), 0.0)) {
+    if before.is_regrouped != attempt.is_regrouped
+        || facts.regrouping(attempt.webhook).overlaps(between.widened(facts.lateness(), 0.0))
+    {
         return Some(Allowance::Reload);
     }
     // An expired entry is not passed on to a returning member or to a new group key.
@@ -228,7 +240,7 @@ pub(super) fn uncertainty(
             .contains(decided.from.max(if it.member == attempt.member { finished } else { 0.0 }));
         // Between connected members, the send lease covers a request in flight.
         let other = if is_concurrent && is_known { before.member } else { attempt.member };
-        let is_leased = it.at >= facts.schedule.link.lossy_until
+        let is_leased = it.at >= cluster.losses_settled_at()
             && cluster.probes_succeed()
             && cluster.is_connected(
                 it.member,

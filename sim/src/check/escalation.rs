@@ -120,7 +120,11 @@ fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
                     && it.fires(alert)
                     && facts.known(it, member).contains(decided.from)
             });
-            let delivered = delivered.map_or(NEVER, |it| it.at);
+            // The failed receipt of a later message makes it pending again.
+            let has_failed = facts
+                .shown(other, alert, decided.from)
+                .is_some_and(|it| it.is_lost || facts.is_phone(other) && it.rings_until.is_none());
+            let delivered = delivered.filter(|_| !has_failed).map_or(NEVER, |it| it.at);
             let during = Span::new(last.from, decided.until.min(delivered));
             let duties = facts.duties(facts.role(other), member);
             delivered > last.until.min(decided.from)
@@ -343,7 +347,8 @@ pub(super) fn may_have_restarted(path: &Path<'_>, period: Span) -> bool {
     }
     let counting =
         state.notifiable.must.and(&facts.cluster.ready[member]).minus(&state.warming.may);
-    let stops = counting.minus(&resets(path)).complement();
+    let stops =
+        counting.and(&facts.configured(webhook, member).must).minus(&resets(path)).complement();
     let afters = duties(path).into_iter().map(|it| it.after);
     afters.flat_map(|after| stops.iter().map(move |it| (after, it))).any(|(after, it)| {
         let due = it.widened(

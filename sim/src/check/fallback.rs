@@ -64,8 +64,18 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
             let starts =
                 changes.iter().map(|it| it.from).chain(attempts).chain(unattended).chain(round);
             let until = |from: f64| {
-                let later = facts.deliveries(webhook, alert).filter(|it| it.at >= from);
+                // A resolution to a second number can have been decided before the new firing.
+                let at = |it: &Attempt| {
+                    if it.fires(alert) { it.at } else { facts.decided(it).from + PROCESSING }
+                };
+                let later = facts.deliveries(webhook, alert).filter(|it| at(it) >= from);
+                // A peer whose flush has missed a short alert only reports its resolution.
                 later
+                    .filter(|it| {
+                        it.member == member
+                            || it.fires(alert)
+                            || facts.shown(webhook, alert, it.at).is_some()
+                    })
                     .map(|it| facts.known(it, member).next(0.0))
                     .find(|it| *it < NEVER)
                     .unwrap_or(NEVER)
@@ -93,7 +103,9 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
             let lacks = |at: f64| facts.shown(primary, alert, at).is_none();
             // A first notification says that the alert is pending, whatever the webhook shows.
             let tried = facts.attempts(primary, alert).find(is_own).filter(|it| {
-                !it.response.is_success() && (lacks(it.at) || it.reason == FIRST && !it.is_summary)
+                !it.response.is_success()
+                    && !it.is_good_news()
+                    && (lacks(it.at) || it.reason == FIRST && !it.is_summary)
             });
             // It can also wait behind a rate limit, or go to a wrong address.
             tried.map_or(NEVER, |it| it.at).min(if lacks(flushed) { flushed } else { NEVER })
@@ -118,7 +130,10 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                 // so does a reload that removes the digest.
                 let mut firsts = facts.schedule.webhooks_of(Role::Primary);
                 let has_recovered = primary.is_fallback()
-                    && firsts.any(|first| facts.next_firing(first, alert, span.from) < it.until);
+                    && firsts.any(|first| {
+                        facts.shown(first, alert, it.until).is_some()
+                            || facts.next_firing(first, alert, span.from) < it.until
+                    });
                 let mut all = primaries().chain([webhook]).map(|webhook| Path { webhook, ..*path });
                 // A receiver that gets its old name back finds the delivery in its old log entry.
                 let is_back = primaries().any(|first| facts.shown(first, alert, failed).is_some())

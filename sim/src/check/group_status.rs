@@ -60,11 +60,12 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
         let firing = path.state.firing.valid.must.minus(&path.state.muted.may).around(decided.from);
         let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
             let flush = decided.widened(facts.flush_timeout() + facts.lateness() + summary, 0.0);
-            let excuse = first([(Allowance::Reload, facts.cluster.regrouping.overlaps(flush))])
-                .or_else(|| {
-                    path.withdrawal(decided)
-                        .filter(|it| ![Allowance::Acknowledged, Allowance::OffDuty].contains(it))
-                });
+            let is_reloaded = facts.cluster.regrouping.overlaps(flush)
+                || !facts.configured(webhook, member).must.covers(decided);
+            let excuse = first([(Allowance::Reload, is_reloaded)]).or_else(|| {
+                path.withdrawal(decided)
+                    .filter(|it| ![Allowance::Acknowledged, Allowance::OffDuty].contains(it))
+            });
             // A step's receiver has only the alerts that have reached the step, and a phone is not
             // due to get an acknowledged one.
             let is_suspended =
@@ -102,7 +103,9 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
 fn reason(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
     let Path { facts, webhook, alert, .. } = *path;
     let mut earlier = facts.attempts(webhook, alert).filter(|it| it.at < attempt.at);
-    let Some(last) = earlier.rfind(|it| it.response.is_success()) else { return };
+    let Some(last) = earlier.rfind(|it| it.response.is_success() && !it.is_regrouped) else {
+        return;
+    };
     let since = Span::new(facts.decided(last).from, attempt.at);
     let continues = |alert: &usize| {
         facts.states[*alert].iter().enumerate().all(|(member, it)| {

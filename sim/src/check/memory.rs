@@ -74,6 +74,7 @@ pub(super) fn has_cause(
         if since
             .and(&state.muted.must)
             .iter()
+            .filter(|it| facts.cluster.lost_at(member, it.from) > decided.from)
             .any(|it| it.length() > facts.tick() + facts.lateness())
         {
             return None;

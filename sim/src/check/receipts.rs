@@ -67,7 +67,10 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
         let retries = own.clone().filter(|it| it.at > lost.at && span.contains(it.at));
         // Steps and rounds go to all numbers, and are not counted.
         let count = retries.filter(|it| is_follow_up(facts, it)).count();
-        // A retry must not cause the flush for the next one. The timer of a step may add one.
+        // A retry must not cause the flush for the next one. The timer of a step may add one, and
+        // so may each further round.
+        let round = facts.schedule.rota.as_ref().and_then(|it| it.repeat);
+        let timers = 1 + round.map_or(0, |it| (span.length() / it) as usize);
         let mut flushes = facts.flushes(lost.webhook, alert, lost.member);
         flushes.retain(|flush| {
             flush.overlaps(span)
@@ -77,7 +80,7 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
             facts,
             "receipts: one retry per flush",
             (lost, alert),
-            count <= flushes.len() + 1,
+            count <= flushes.len() + timers,
         );
     }
 }

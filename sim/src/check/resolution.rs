@@ -116,8 +116,11 @@ fn awaits_sibling_until(path: &Path<'_>, at: f64) -> f64 {
     };
     let is_held = |other: usize| {
         let state = &facts.states[other][member];
+        let last = facts.attempts(path.webhook, other).rfind(|it| it.at < at && it.fires(other));
+        let is_pending =
+            state.warming.may.contains(at) && last.is_some_and(|it| !facts.is_confirmed(it));
         other != alert
-            && state.firing.kept.may.contains(at)
+            && (state.firing.kept.may.contains(at) || is_pending)
             && (state.warming.may.contains(at)
                 || !state.notifiable.must.contains(at)
                     && state.firing.next_post(outage.span.until) > at)

@@ -170,6 +170,16 @@ impl<'a> Cluster<'a> {
         retries.max(SUSPICION * it.probe_interval) + it.tcp_timeout
     }
 
+    /// Returns when the suspicions from lost packets have ended.
+    pub(crate) fn losses_settled_at(&self) -> f64 {
+        let Schedule { link, settings, .. } = self.schedule;
+        if link.lossy_until > 0.0 {
+            link.lossy_until + SUSPICION * settings.probe_interval
+        } else {
+            0.0
+        }
+    }
+
     /// Returns whether a round trip fits into a probe. Otherwise members take each other for dead.
     pub(crate) fn probes_succeed(&self) -> bool {
         let Schedule { link, settings, .. } = self.schedule;
