@@ -119,6 +119,8 @@ pub(crate) enum Evidence {
     FiresSince(Timestamp),
     /// A receiver has got a notification from this time, in which the alert is resolved.
     ResolutionSent(Timestamp),
+    /// Somebody has escalated the current firing by hand, so no earlier one may come back.
+    Escalated,
 }
 
 impl Update {
@@ -236,7 +238,10 @@ impl Evidence {
             (Self::ResolutionSent(at), Some(end)) => {
                 (began < end.at && end.at <= at).then_some(End { status: Status::Sent, ..end })
             }
-            (Self::FiresSince(_) | Self::ResolutionSent(_), None) => None,
+            (Self::Escalated, Some(end)) => {
+                end.holds().then_some(End { status: Status::Sent, ..end })
+            }
+            (Self::FiresSince(_) | Self::ResolutionSent(_) | Self::Escalated, None) => None,
         }
     }
 }

@@ -390,6 +390,8 @@ impl Notifier {
             open.is_withdrawn = true;
             self.deliveries.decide_now(open.id);
         } else if self.failed.remove(&key).is_some() {
+            // Its failures must not decide who sends the next notification.
+            self.leases.forget(&key);
             self.reports.push_back(Report::Settled(key));
         }
     }
@@ -795,7 +797,7 @@ impl Notifier {
             // An alert that only a peer has stays while the entry knows of it.
             let entry = cx.log.get(key).filter(|_| has_peers);
             let is_carried =
-                |hash| entry.is_some_and(|it| it.fires(hash) || it.resolution(hash).is_some());
+                |hash| entry.is_some_and(|it| it.is_open(hash) || it.resolution(hash).is_some());
             deferred.retain_mut(|it| it.retain(|hash| has(&members, hash) || is_carried(hash)));
         }
         if let Some(Audience::Only(..)) = audience {

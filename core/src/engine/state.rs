@@ -293,12 +293,14 @@ impl StateRef<'_> {
                 }
             }
         }
-        // A time interval leaves no mark, but mutes an alert whose only route has it.
+        // A time interval leaves no mark, but mutes an alert if all its routes are muted.
         for &id in &flush.outside_hours {
             let Entry { restored, routes, .. } = self.alert(id);
             if restored.is_unconfirmed
                 && restored.at_stop == AtStop::Undelivered
-                && routes.len() == 1
+                && routes.iter().all(|it| {
+                    !self.config.muted_by(self.config.tree.route(*it), flush.tick).is_empty()
+                })
             {
                 self.alerts.get_mut(id).expect("just seen").restored.at_stop = AtStop::MutedLater;
             }

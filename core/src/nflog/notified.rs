@@ -169,6 +169,11 @@ impl Notified {
         self.is_open(hash) || self.notes().deferred.iter().any(|it| it.lacks(hash))
     }
 
+    /// Returns whether a deferred recipient still has to get an alert as firing.
+    pub(crate) fn defers(&self, hash: u64) -> bool {
+        self.notes().deferred.iter().any(|it| has(&it.pending, hash))
+    }
+
     /// Returns the alerts that the receiver may consider firing.
     pub(crate) fn open(&self) -> impl Iterator<Item = u64> {
         self.firing.iter().chain(&self.notes().unconfirmed).copied()

@@ -205,26 +205,6 @@ impl OnCallStore {
         self.write(now, id, expires_at, Content::AcknowledgedFiring(end));
     }
 
-    /// Makes the ends of an alert's acknowledgements and counts final, as a sent resolution does.
-    pub(crate) fn finalize_ends(&mut self, now: Timestamp, hash: u64) {
-        self.update_acknowledgements(
-            now,
-            hash,
-            Evidence::ResolutionSent(Timestamp::MAX),
-            &(now..now),
-        );
-        let ended = self.counts(hash).filter_map(|(receiver, count, _)| {
-            let end = count.end.filter(|it| it.status == Status::Unsent)?;
-            Some((
-                receiver.clone(),
-                Count { end: Some(End { status: Status::Sent, ..end }), ..count },
-            ))
-        });
-        for (receiver, count) in Vec::from_iter(ended) {
-            self.write_count(now, &receiver, hash, count);
-        }
-    }
-
     /// Writes a manual escalation. Without it, its steps would fall due again at their old times,
     /// so it outlives the `last_step` and the log entries that were written before that.
     pub(crate) fn write_manual_escalation(

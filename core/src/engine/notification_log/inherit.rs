@@ -238,9 +238,18 @@ impl NotificationLog {
         let receivers = steps.chain([receiver]).map(|it| config.receiver(it));
         for key in receivers.flat_map(|it| keys_of(it, from.clone())) {
             if let Some(entry) = self.get(&key).cloned() {
-                self.put(now, &Key { group_key: to.clone(), ..key }, entry, Change::Shared);
+                self.put_copy(now, &Key { group_key: to.clone(), ..key }, entry);
             }
         }
+    }
+
+    /// Writes the entry of a group's former key. An expired one must replace an older one too, which
+    /// would take a new firing for delivered.
+    fn put_copy(&mut self, now: Timestamp, to: &Key, mut entry: Notified) {
+        if entry.expires_at < now && self.get(to).is_some() {
+            entry.expires_at = now + super::REVISION_LIFE_MIN;
+        }
+        self.put(now, to, entry, Change::Shared);
     }
 
     /// Marks the alerts of new groups as unconfirmed if their last notified state under the `old`
@@ -354,7 +363,7 @@ impl NotificationLog {
             sources.iter().for_each(|(source, hashes)| copy(group_key, source, &|| hashes.clone()));
         }
         for (to, entry) in copies {
-            self.put(state.now.wall, &to, entry, Change::Shared);
+            self.put_copy(state.now.wall, &to, entry);
         }
     }
 

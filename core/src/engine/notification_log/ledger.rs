@@ -148,7 +148,7 @@ impl NotificationLog {
 
     /// Returns whether an alert is pending under a key, for any of its recipients.
     pub(in crate::engine) fn is_pending(&self, key: &Key, hash: u64) -> bool {
-        has(self.owed(key), hash) || self.deferred(key).iter().any(|it| has(&it.pending, hash))
+        has(self.owed(key), hash) || self.get(key).is_some_and(|it| it.defers(hash))
     }
 
     /// Returns the recipients under a key that lack a notification which the others have got.

@@ -9,7 +9,11 @@ use alloc::{
 use super::{Cause, Change, NotificationLog, REVISION_LIFE_MIN};
 use crate::{
     config::Config,
-    nflog::{Key, Notified, Pending, hashes::union, notified::next},
+    nflog::{
+        Key, Notified, Pending,
+        hashes::{sorted, union},
+        notified::{SAME_WITHIN, next},
+    },
     notify::Integration,
     time::Timestamp,
 };
@@ -111,11 +115,24 @@ impl NotificationLog {
         for (key, mut entry) in entries {
             // It must replace the entry of that position, and peers must not combine the two.
             if let Some(replaced) = self.get(&key) {
-                entry.timestamp = entry.timestamp.max(next(replaced.timestamp));
+                postdate(&mut entry, next(replaced.timestamp));
             }
             entry.notes_mut().lineage.clear();
             entry.expires_at = entry.expires_at.max(now + REVISION_LIFE_MIN);
             self.put(now, &key, entry, Change::Shared);
         }
     }
+}
+
+/// Moves the time of an entry up to `at`. Its alerts keep theirs: a later one would overrule their
+/// resolutions, and count as the delivery of their steps.
+fn postdate(entry: &mut Notified, at: Timestamp) {
+    if at.since(entry.timestamp) >= SAME_WITHIN {
+        let kept =
+            sorted(entry.open().filter_map(|it| Some((it, entry.last_fired(it)?))).collect());
+        let carried = entry.firing.iter().map(|it| (*it, entry.sent_at(*it))).collect();
+        let notes = entry.notes_mut();
+        (notes.kept, notes.carried) = (kept, carried);
+    }
+    entry.timestamp = entry.timestamp.max(at);
 }

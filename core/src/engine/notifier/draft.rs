@@ -194,9 +194,13 @@ impl Rules<'_> {
         // It was undelivered at the stop, but the receiver has had it since.
         let was_delivered = || {
             self.entry.and_then(|it| it.kept(hash)) >= Some(firing::earliest_start(&copy.alert))
-                || peers.is_some_and(|it| it.has_resolved_firing(copy))
+                || peers.is_some_and(|it| {
+                    it.has_resolved_firing(copy) || it.has_resolved_since_start(hash)
+                })
         };
-        match hold == Some(Hold::Stale) || !is_owed && is_stale && was_delivered() {
+        let is_deferred = self.entry.is_some_and(|it| it.is_open(hash) && it.defers(hash));
+        match !is_owed && !is_deferred && (hold == Some(Hold::Stale) || is_stale && was_delivered())
+        {
             true if state.now.instant < state.downtime.awaits_posts_until() => Evidence::Awaited,
             true => Evidence::Stale,
             false => current,

@@ -199,6 +199,9 @@ impl Notifier {
         let is_settled = cx.log.owed(&key).is_empty()
             && cx.log.deferred(&key).is_empty()
             && self.failed.remove(&key).is_some();
+        if is_settled && !self.open.contains(&key) {
+            self.leases.forget(&key);
+        }
         self.reports.extend(is_settled.then_some(Report::Settled(key)));
     }
 }
@@ -284,6 +287,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
         });
         let overdue = due.as_ref().filter(|(at, _)| !is_delivered(entry, hash, *at));
         let is_postponed = !is_owed
+            && !entry.is_some_and(|it| it.is_unconfirmed(hash) && it.defers(hash) && cx.is_synced)
             && overdue.is_some_and(|(_, step)| match step.is_first() {
                 // A first notification waits only if the peers may have ended its count.
                 true if !cx.is_synced && step.since < cx.state.downtime.resumed_at() => true,

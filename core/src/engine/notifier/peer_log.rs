@@ -72,6 +72,14 @@ impl<'a> PeerLog<'a> {
             .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
     }
 
+    /// Returns whether the receiver had an alert as firing until after this member had started. If
+    /// a stale alert were sent then, the peer would resolve it again at each flush.
+    pub(super) fn has_resolved_since_start(&self, hash: u64) -> bool {
+        self.entry.timestamp > self.downtime.end
+            && has(&self.entry.resolved, hash)
+            && self.entry.resolution(hash).is_some_and(|it| it.was_delivered)
+    }
+
     /// As [`has_resolved_firing`](Self::has_resolved_firing), for a resolved alert that is pending.
     /// If this member missed a resolution, the start is that of an earlier firing.
     pub(super) fn has_resolved_pending(

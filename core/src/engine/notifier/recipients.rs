@@ -5,6 +5,7 @@
 //! which has resolved is left out of other notifications until it has got that alert as firing.
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
+use core::time::Duration;
 
 use campana_integrations::nflog::{DEFERRED, SKIPPED};
 
@@ -16,7 +17,7 @@ use crate::{
     nflog::{
         Key, Notified, Reason, Value,
         hashes::{has, sorted},
-        notified::Deferred,
+        notified::{CLOCK_SKEW_MAX, Deferred},
     },
     notify::NotificationAlert,
 };
@@ -55,11 +56,14 @@ pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft:
     let resolved = plan.notification.alerts.iter().filter(|it| it.resolved);
     let stored = resolved.filter_map(|it| cx.state.find(it)).map(|id| cx.state.alert(id));
     let muted = sorted(stored.filter(is_muted).map(|it| it.nflog_hash).collect());
+    // By the faster clock of a peer, the shift may have begun.
+    let lead = cx.log.get(key).map(|it| it.timestamp.since(cx.state.now.wall));
+    let is_early = lead.is_some_and(|it| (Duration::from_millis(1)..CLOCK_SKEW_MAX).contains(&it));
     let has_ended = |hash: u64| {
         // An alert that this member lacks can be the person's by a twin route.
-        on_call.is_off_duty && (has(&plan.hashes.resolved, hash) || has(&plan.hashes.firing, hash))
-            || matches!(on_call.duty(hash), Duty::Withdrawn | Duty::Elsewhere)
-            || has(&muted, hash)
+        let is_known = has(&plan.hashes.resolved, hash) || has(&plan.hashes.firing, hash);
+        let is_elsewhere = on_call.is_off_duty && is_known || on_call.duty(hash) == Duty::Elsewhere;
+        is_elsewhere && !is_early || on_call.duty(hash) == Duty::Withdrawn || has(&muted, hash)
     };
     let mut deferred = cx.log.deferred(key).to_vec();
     deferred.iter_mut().for_each(|it| it.pending.retain(|hash| !has_ended(*hash)));
@@ -75,10 +79,10 @@ pub(super) fn held<'a>(
     plan: &'a Plan,
     entry: &'a Notified,
 ) -> impl Iterator<Item = &'a NotificationAlert> {
-    plan.notification.alerts.iter().filter(|copy| {
-        cx.state.awaits_source(&copy.alert)
-            && entry.notes().deferred.iter().any(|it| has(&it.pending, copy.hash))
-    })
+    plan.notification
+        .alerts
+        .iter()
+        .filter(|copy| cx.state.awaits_source(&copy.alert) && entry.defers(copy.hash))
 }
 
 /// Returns the attempts that are due, the one for everybody first if the plan `has_news`. The

@@ -95,7 +95,7 @@ pub(super) fn follows_acknowledged_firing(
 }
 
 /// Returns whether a peer has stopped a count with the end of an earlier firing, after a flush had
-/// found the current one. Steps and handoffs must not wait for another flush then.
+/// found the current one. The new count runs from that flush.
 pub(super) fn was_stopped_late(
     records: &OnCallStore,
     flushed_at: Timestamp,
@@ -107,14 +107,14 @@ pub(super) fn was_stopped_late(
     end.is_some_and(|it| (it.at..flushed_at - POST_SPREAD).contains(&alert.alert.starts_at.at))
 }
 
-/// Starts, stops or renews the count of a firing alert.
+/// Starts, stops or renews the count of a firing alert. A new count needs a `start`.
 pub(super) fn update_count(
     state: &StateRef<'_>,
     records: &mut OnCallStore,
     flush: &Flush<'_>,
     alert: &alert::Entry,
     is_muted: bool,
-    may_start: bool,
+    start: Option<Timestamp>,
 ) {
     let (now, source) = (state.now.wall, &flush.route.receiver);
     let find = |records: &OnCallStore| {
@@ -157,12 +157,10 @@ pub(super) fn update_count(
         // A person's first notification needs the count, and is due even for a stale alert.
         let is_current =
             !alert.is_stale(now) || state.config.extensions().schedules.target(source).is_some();
-        let starts = may_start && hold.is_none() && is_current && !is_over;
-        starts.then(|| {
+        start.filter(|_| hold.is_none() && is_current && !is_over).map(|start| {
             let earlier = End::before(&alert.alert, state.downtime.resumed_at());
             let not_before = old.not_before.max(earlier.map_or(Timestamp::EPOCH, |it| it.at));
-            // After a freeze the tick is old, and the first receiver still needs its time to react.
-            Count { not_before, ..old }.started(flush.tick.max(now - POST_SPREAD))
+            Count { not_before, ..old }.started(start)
         })
     };
     if let Some(count) = new {

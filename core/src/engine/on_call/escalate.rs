@@ -3,9 +3,9 @@
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::iter;
 
-use super::acknowledge;
+use super::{acknowledge, evidence};
 use crate::{
-    alert::firing::POST_SPREAD,
+    alert::firing::{Evidence, POST_SPREAD},
     engine::{context::Context, dispatcher, state::Hold},
     id::{AlertId, GroupId},
     nflog::hashes::sorted,
@@ -115,7 +115,7 @@ pub(in crate::engine) fn create(
     let end = |id: &Arc<str>| acknowledge::expire(now, id, Some(&hashes), cx.records).ok()?;
     let ended = ids.iter().filter_map(end).collect();
     // A post with an earlier start must not bring back an acknowledgement, or an older count.
-    hashes.iter().for_each(|it| cx.records.finalize_ends(now, *it));
+    hashes.iter().for_each(|it| evidence::apply(cx.records, now, *it, Evidence::Escalated));
     Ok(Created { record, steps, ended })
 }
 

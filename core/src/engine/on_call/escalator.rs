@@ -17,7 +17,7 @@ use super::counts::{
     update_count, was_stopped_late,
 };
 use crate::{
-    alert,
+    alert::{self, firing::POST_SPREAD},
     config::{Config, Receiver},
     engine::{
         context::Context,
@@ -180,11 +180,17 @@ impl Escalator {
             let may_start = occasion == Occasion::Flush
                 || !is_on_call
                     && state.groups.has_flushed(id)
-                    && follows_acknowledged_firing(cx.records, now.wall, source, alert)
-                || flushed_at.is_some_and(|at| was_stopped_late(cx.records, at, source, alert));
+                    && follows_acknowledged_firing(cx.records, now.wall, source, alert);
+            // After a freeze the tick is old, and the first receiver still needs its time to react.
+            let start = may_start.then(|| flush.tick.max(now.wall - POST_SPREAD)).or_else(|| {
+                let last =
+                    flushed_at.filter(|at| was_stopped_late(cx.records, *at, source, alert))?;
+                let found_by = alert.alert.starts_at.at + flush.route.group_interval;
+                Some(last.min(found_by).max(state.downtime.resumed_at()))
+            });
             // The peers would adopt its count, and the next firing would escalate early.
-            let may_start = may_start && !is_obsolete(now.wall, alert, &entries);
-            update_count(state, cx.records, flush, alert, is_muted, may_start);
+            let start = start.filter(|_| !is_obsolete(now.wall, alert, &entries));
+            update_count(state, cx.records, flush, alert, is_muted, start);
         }
         if extensions.steps.escalations(source).iter().any(|it| it.is_per_group) {
             share_in_group(state, cx.records, flush);
@@ -264,7 +270,9 @@ impl Escalator {
                 let is_current = old.since.is_some()
                     || !alert.restored.is_unconfirmed
                         && old.end.is_none_or(|it| it.at < old.not_before);
-                let count = if is_current { old.muted(at).started(at) } else { old.muted(at) };
+                // After a freeze, the first receiver still needs its time to react.
+                let since = if now.wall.since(at) > POST_SPREAD { now.wall } else { at };
+                let count = if is_current { old.muted(at).started(since) } else { old.muted(at) };
                 records.write_count(now.wall, source, alert.nflog_hash, count);
                 self.timers.set(group, now.instant);
             }

@@ -133,6 +133,9 @@ pub(in crate::engine) fn on_peer_entry(
     let recorded = entry.notes().resolutions.iter().map(|it| (it.hash, it.at));
     // Alertmanager remembers no alerts, so its notifications describe the present.
     let others = entry.resolved.iter().filter(|_| entry.lineage().is_none());
+    // An entry that has moved with its integration has a later time, and no lineage at all.
+    let is_moved = entry.notes().lineage.is_empty();
+    let others = others.filter(|it| !(is_moved && entry.resolution(**it).is_some()));
     for (hash, at) in recorded.chain(others.map(|hash| (*hash, entry.timestamp))) {
         let at = at.min(now);
         apply(records, now, hash, Evidence::Ended(End::new(at, at, Cause::Resolved)));

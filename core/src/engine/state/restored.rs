@@ -170,7 +170,8 @@ impl State {
                 unmuted.clone().enumerate().filter(|it| !has_twin(it)).count()
             };
             let routes = unmuted_routes(until);
-            // An alert that the last run had only restored keeps its state from the run before.
+            // An alert that the last run had only restored keeps its state from the run before,
+            // unless it has been delivered since.
             let was_muted =
                 entry.restored.stale_at.is_some() && unmuted_routes(entry.alert.updated_at) == 0;
             let was_inhibited = || {
@@ -181,12 +182,15 @@ impl State {
                 sources.inhibited_by(labels).is_some()
             };
             match deliveries.get(&entry.nflog_hash) {
-                _ if routes == 0 || was_muted || sources.inhibited_by(labels).is_some() => {
-                    AtStop::Muted
-                }
-                Some(&(count, at)) if count >= routes && firing::started_by(entry, at) => {
+                _ if routes == 0 || sources.inhibited_by(labels).is_some() => AtStop::Muted,
+                Some(&(count, at))
+                    if count >= routes
+                        && firing::started_by(entry, at)
+                        && (!was_muted || at > entry.alert.updated_at) =>
+                {
                     AtStop::Delivered
                 }
+                _ if was_muted => AtStop::Muted,
                 _ if entry.is_stale(stopped_at) && was_inhibited() => AtStop::Muted,
                 _ => AtStop::Undelivered,
             }

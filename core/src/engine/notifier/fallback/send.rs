@@ -189,7 +189,8 @@ impl Notifier {
             keys.iter().for_each(|key| cx.log.forget(now.wall, key, &expired, is_member));
         }
         if !joined.is_empty() {
-            digest.quiet_until = now.instant + FALLBACK_INTERVAL;
+            // The wait for this member's turn collects alerts too.
+            digest.quiet_until = now.instant + FALLBACK_INTERVAL.saturating_sub(lead);
             let lacking = Vec::from_iter(current.iter().map(|key| {
                 let all = joined.iter().map(|it| cx.state.alert(*it));
                 let due = all.filter(|it| overdue.lacks(cx, (key, &current), it));
