@@ -322,7 +322,7 @@ mod tls {
         let response = curl(&post);
         assert!(response.ends_with("413\n") || response.ends_with(" 000\n"), "{response}");
         let many = vec![to.clone(); 40];
-        // With HTTP/1.1 each needs a handshake, and on a busy machine 40 of those time out together.
+        // With HTTP/1.1 each needs a handshake, and on a busy machine 40 of those time out.
         let at_once = if version == "2" { "40" } else { "4" };
         let many: Vec<&str> = ["-Z", "--parallel-max", at_once]
             .into_iter()

@@ -243,7 +243,7 @@ impl NotificationLog {
         }
     }
 
-    /// Writes the entry of a group's former key. An expired one must replace an older one too, which
+    /// Writes the entry of a group's former key. An expired one must replace an older one, which
     /// would take a new firing for delivered.
     fn put_copy(&mut self, now: Timestamp, to: &Key, mut entry: Notified) {
         if entry.expires_at < now && self.get(to).is_some() {
