@@ -1,6 +1,7 @@
 // The browser's part of tests/tests/processes/incident/help.rs: responders who use only the keyboard.
 //
 // It is started like incident.mjs. Each line of its standard input has a name, an action and the URL of a member.
+// After each action it prints `ready` again.
 
 import { createInterface } from "node:readline";
 import { assert, LOOKS, launch, open, see } from "./lib.mjs";
@@ -31,6 +32,7 @@ try {
     await page.keyboard.type("The replica is behind\n");
     await see(page, `You ${action}d 1 alert.`);
     await close();
+    console.log("ready");
   }
 } finally {
   await quit();

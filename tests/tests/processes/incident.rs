@@ -68,9 +68,14 @@ fn start_browser(script: &str, member: &Member) -> Child {
     let mut node = Command::new("node");
     node.current_dir(browser::directory()).arg(script).arg(chromium).arg(member.program.url());
     let mut node = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node starts");
-    let mut lines = BufReader::new(node.stdout.take().expect("piped")).lines();
-    assert_eq!(lines.next().and_then(Result::ok).as_deref(), Some("ready"));
+    wait_for_browser(&mut node);
     node
+}
+
+/// Waits until the script is ready for its next action. The script has its own timeouts.
+fn wait_for_browser(node: &mut Child) {
+    let mut lines = BufReader::new(node.stdout.as_mut().expect("piped")).lines();
+    assert_eq!(lines.next().and_then(Result::ok).as_deref(), Some("ready"), "the browser failed");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use campana_tests::{
 use rustix::process::Signal;
 use serde_json::json;
 
-use super::{got, prometheus_for, start, start_browser, write_rules};
+use super::{got, prometheus_for, start, start_browser, wait_for_browser, write_rules};
 
 /// No step falls due by itself while the test runs.
 const EXTENSIONS: &str = "
@@ -59,6 +59,7 @@ fn a_call_for_help_reaches_the_backup_and_then_the_lead_once() {
     let mut input = browser.stdin.take().expect("piped");
     let mut act = |action: &str, at: &Member| {
         writeln!(input, "{action} {}", at.program.url()).expect("the browser runs");
+        wait_for_browser(&mut browser);
     };
     let until = |what: &str, holds: &dyn Fn() -> bool| wait(what, &all, SETTLE_TIMEOUT, holds);
     wait_ready(&all);
@@ -79,5 +80,7 @@ fn a_call_for_help_reaches_the_backup_and_then_the_lead_once() {
     until("somebody is paged", &|| bob.count() + lead.count() > 1);
     // The last member would send a duplicate after two peer timeouts.
     thread::sleep(3 * PEER_TIMEOUT);
+    let logs = all.map(|it| it.program.log().join("\n"));
+    eprintln!("{}", logs.join("\n\n"));
     assert_eq!([&ann, &bob, &lead].map(got), [["firing DatabaseDown"]; 3]);
 }
