@@ -380,7 +380,8 @@ impl NotificationLog {
             Some(ours)
                 if ours.timestamp <= theirs.timestamp
                     && (reconcile::ignores(&theirs, ours)
-                        || reconcile::lacks_recent_alert(&theirs, ours)) =>
+                        || reconcile::lacks_recent_alert(&theirs, ours)
+                        || reconcile::misses_conflict(&theirs, ours)) =>
             {
                 overlooked = Some(ours.clone());
             }

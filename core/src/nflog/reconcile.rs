@@ -36,9 +36,11 @@ pub(crate) fn ignores(later: &Notified, earlier: &Notified) -> bool {
 }
 
 /// Returns whether `later` has no trace of a firing that a successor of `earlier` would still have,
-/// as open or as resolved. That shows what [`ignores`] cannot for an entry beyond the lineage.
+/// as open or as resolved. That shows what [`ignores`] cannot for an entry beyond the lineage, or
+/// for one that has the timestamp of an ancestor.
 pub(crate) fn lacks_recent_alert(later: &Notified, earlier: &Notified) -> bool {
-    later.lineage().is_some_and(|times| times.iter().all(|at| !is_same(*at, earlier.timestamp)))
+    later.lineage().is_some()
+        && !is_same(later.timestamp, earlier.timestamp)
         && later.notes().resolutions.len() < RESOLUTIONS_MAX
         && earlier.firing.iter().any(|&hash| {
             // The time of an expiry is that of the last post, which can be older than the entry.
@@ -48,6 +50,18 @@ pub(crate) fn lacks_recent_alert(later: &Notified, earlier: &Notified) -> bool {
                     .resolution(hash)
                     .is_none_or(|it| !it.was_delivered && it.at < earlier.timestamp)
         })
+}
+
+/// Returns whether `later` resolves an alert that a merge has left unconfirmed in `earlier`, and
+/// knows only a version from before that merge. The firing may then have arrived last.
+pub(crate) fn misses_conflict(later: &Notified, earlier: &Notified) -> bool {
+    let (Some([_, ancestors @ ..]), Some([merged_at, ..])) = (later.lineage(), earlier.lineage())
+    else {
+        return false;
+    };
+    !is_same(later.timestamp, earlier.timestamp)
+        && ancestors.iter().all(|at| at < merged_at)
+        && earlier.notes().unconfirmed.iter().any(|hash| has(&later.resolved, *hash))
 }
 
 /// Merges two concurrent entries, neither written with knowledge of the other; returns `None` if

@@ -60,8 +60,7 @@ fn resolved(path: &Path<'_>, attempt: &Attempt, found: &mut Findings) {
         let firing = path.state.firing.valid.must.minus(&path.state.muted.may).around(decided.from);
         let holds = firing.filter(|it| it.until > decided.until).is_none_or(|firing| {
             let flush = decided.widened(facts.flush_timeout() + facts.lateness() + summary, 0.0);
-            let is_reloaded = facts.cluster.regrouping.overlaps(flush)
-                || !facts.configured(webhook, member).must.covers(decided);
+            let is_reloaded = facts.cluster.regrouping.overlaps(flush);
             let excuse = first([(Allowance::Reload, is_reloaded)]).or_else(|| {
                 path.withdrawal(decided)
                     .filter(|it| ![Allowance::Acknowledged, Allowance::OffDuty].contains(it))

@@ -494,6 +494,13 @@ impl Notifier {
             }
             // The group ended with a flush that found all alerts muted.
             Some(_) if open.is_withdrawn => Arc::default(),
+            // A reload took the receiver away from a group that still fires (rule 9).
+            Some(_)
+                if cx.state.groups.has_key(&plan.log_key.group_key)
+                    && !plan.hashes.firing.is_empty() =>
+            {
+                Arc::default()
+            }
             // A reload removed the group. Its firing and owed alerts are in other groups now.
             Some(_) => {
                 let (config, mut left) = (cx.state.config, old.alerts.to_vec());
