@@ -93,7 +93,9 @@ fn the_readme_tests_what_ci_tests() {
     let command = readme.lines().find(|line| line.starts_with("cargo test"));
     let command = command.expect("README.md shows the test command on a line of its own");
     assert!(
-        super::source::read(".ci/run").lines().any(|line| line.trim() == format!("step {command}")),
+        super::source::read(".ci/run")
+            .lines()
+            .any(|line| line.trim() == format!("test_step {command}")),
         ".ci/run must run what README.md shows: {command}"
     );
 }
