@@ -40,7 +40,16 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const HOUR: f64 = 3600.0;
 
 fn start(executable: &Path, config: &str) -> Host {
-    Host::start(executable, config, &super::alone(executable, "0s")).expect("it runs")
+    let mut flags = super::alone(executable, "0s");
+    flags.push("--log.level=debug".into());
+    Host::start(executable, config, &flags).expect("it runs")
+}
+
+/// Waits until the server has read a receiver's response. If it is killed or frozen before that, it
+/// rightly sends a duplicate.
+#[track_caller]
+fn wait_for_success(host: &Host) {
+    host.wait_until(|| host.log().iter().any(|line| line.contains("Notify success")));
 }
 
 /// Returns the notifications that a sink responded to with a status.
@@ -90,8 +99,7 @@ fn a_pause_resolves_nothing(executable: &Path) {
     let host = start(executable, CONFIG);
     host.post(&[alert("A").starts(0.0).ends(10.0)]);
     host.wait_notified("default", &["firing A"], TIMEOUT);
-    // A process that is frozen before it reads the response rightly sends a duplicate.
-    host.assert_notifications_stay("default", &["firing A"], Duration::from_secs(1));
+    wait_for_success(&host);
     host.program().signal(Signal::STOP);
     thread::sleep(Duration::from_secs(12));
     host.program().signal(Signal::CONT);
@@ -115,7 +123,8 @@ fn a_fallback_gets_unmuted_alerts_and_their_resolution(executable: &Path) {
     let mut host = start(executable, &config);
     host.behave("default", Behaviour::Responds(404)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR), alert("B").starts(0.0).ends(HOUR)]);
-    host.wait_until(|| !host.notifications("other").is_empty());
+    wait_for_success(&host);
+    // The journal is written in order, so it has the delivery once it has this post.
     host.post(&[alert("B").ends(0.0), alert("A").ends(0.0)]);
     // The start flushes the digest, which otherwise waits for a minute.
     host.kill();
