@@ -49,7 +49,7 @@ fn start(executable: &Path, config: &str) -> Host {
 /// rightly sends a duplicate.
 #[track_caller]
 fn wait_for_success(host: &Host) {
-    host.wait_until(|| host.log().iter().any(|line| line.contains("Notify success")));
+    host.program().wait_lines(&["Notify success"]);
 }
 
 /// Returns the notifications that a sink responded to with a status.
