@@ -42,6 +42,13 @@ pub struct Plan {
     pub hashes: Hashes,
 }
 
+impl Plan {
+    /// Returns the time within which a member that has an alert repeats it, with one to spare.
+    pub(crate) fn repeated_within(&self) -> Duration {
+        self.repeat_interval.saturating_add(self.deadline.since(self.due)).saturating_mul(2)
+    }
+}
+
 /// The purpose of a delivery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DeliveryPurpose {

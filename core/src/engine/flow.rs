@@ -1219,7 +1219,7 @@ impl Engine {
     /// Handles the leases and the decoding error, which follow the individually merged records.
     fn end_records(&mut self, now: Now, records: Records) {
         for lease in records.leases {
-            self.notifier.on_peer_lease(now.instant, lease, &self.nflog);
+            self.notifier.on_peer_lease(now, lease, &self.nflog);
         }
         if let Some(err) = records.error {
             self.with_cluster(now, |cluster, _| cluster.refuse_records(err));

@@ -550,13 +550,11 @@ impl Notifier {
     }
 
     /// Takes a peer's lease. Poll after the next timeout.
-    pub(super) fn on_peer_lease(
-        &mut self,
-        now: Instant,
-        lease: LeaseMessage,
-        log: &NotificationLog,
-    ) {
-        if !lease.is_over(log.entries())
+    pub(super) fn on_peer_lease(&mut self, now: Now, lease: LeaseMessage, log: &NotificationLog) {
+        // The peer may have removed an expired entry, which then says nothing about its lease.
+        let is_current = log.get(lease.key()).is_some_and(|it| it.expires_at >= now.wall);
+        let (now, is_over) = (now.instant, is_current && lease.is_over(log.entries()));
+        if !is_over
             && !lease.has_overtaken(log.entries())
             && let Some(id) = self.leases.receive(now, lease)
         {
@@ -606,6 +604,7 @@ impl Notifier {
             let is_configured = |it: &&Plan| config.receiver(&it.log_key.receiver).is_some();
             let Some(plan) = self.deliveries.plan(id).filter(is_configured) else { continue };
             let (mut key, old) = (plan.log_key.clone(), plan.integration.clone());
+            let flight = plan.flight;
             // The reload may have given the ID of a removed group to another one.
             let group =
                 self.open.get(&key).and_then(|it| cx.state.groups.get(it.group?)).filter(|it| {
@@ -631,6 +630,8 @@ impl Notifier {
                     self.deliveries.restart(now, id, None);
                 }
             } else if new != Some(&old) {
+                // If the integration has moved, the next flush sends it the resolutions.
+                cx.state.groups.hold(flight);
                 if let Some(plan) =
                     self.deliveries.plan(id).filter(|_| self.deliveries.is_in_attempt(id))
                 {

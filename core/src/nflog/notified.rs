@@ -228,6 +228,11 @@ impl Notified {
         self.lineage().map_or_else(|| all_before(self.timestamp), <[_]>::to_vec)
     }
 
+    /// Returns whether the lineage is complete, and has no entry up to a time.
+    pub(crate) fn began_after(&self, at: Timestamp) -> bool {
+        self.lineage().is_some_and(|it| it.len() <= ANCESTORS_MAX && it.last() > Some(&at))
+    }
+
     /// Returns when the notification was sent, ignoring alerts marked unconfirmed since then;
     /// `None` if nothing was notified.
     pub(crate) fn notified_at(&self) -> Option<Timestamp> {

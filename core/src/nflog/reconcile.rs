@@ -91,6 +91,9 @@ pub(crate) fn reconciled(
                 && other.resolution(hash).is_some()
         };
         let merged = match states {
+            (AlertState::Firing, _) if has_resolved_carried(earlier, later, hash) => {
+                AlertState::Absent
+            }
             _ if is_outdated(later, earlier) || is_outdated(earlier, later) => {
                 AlertState::Unconfirmed
             }
@@ -123,13 +126,11 @@ pub(crate) fn reconciled(
         }
     }
     let mut resolutions = later.notes().resolutions.clone();
-    resolutions.extend(
-        earlier
-            .notes()
-            .resolutions
-            .iter()
-            .filter(|it| !later.is_open(it.hash) && later.resolution(it.hash).is_none()),
-    );
+    resolutions.retain(|it| !has_resolved_carried(earlier, later, it.hash));
+    resolutions.extend(earlier.notes().resolutions.iter().filter(|it| {
+        !later.is_open(it.hash) && later.resolution(it.hash).is_none()
+            || has_resolved_carried(earlier, later, it.hash)
+    }));
     if *firing == *later.firing
         && resolutions.len() == later.notes().resolutions.len()
         && *resolved == *later.resolved
@@ -157,6 +158,16 @@ pub(crate) fn reconciled(
     (notes.resolutions, notes.carried) = (sorted(resolutions), carried);
     (notes.unconfirmed, notes.kept, notes.lineage) = (unconfirmed, kept, lineage(at, &known));
     Some(both)
+}
+
+/// Returns whether `carrier` only passes an alert on from the notification that `resolver` has
+/// followed with a resolution. The order of those two is certain.
+fn has_resolved_carried(resolver: &Notified, carrier: &Notified, hash: u64) -> bool {
+    let Some([_, previous, ..]) = resolver.lineage() else { return false };
+    carrier.fires(hash)
+        && has(&resolver.resolved, hash)
+        && is_same(*previous, carrier.sent_at(hash))
+        && !is_same(*previous, carrier.timestamp)
 }
 
 fn alert_state(entry: &Notified, hash: u64) -> AlertState {

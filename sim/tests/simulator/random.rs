@@ -11,8 +11,8 @@ use campana_sim::{
     play::play,
     run::{LoggedError, Run},
     schedule::{
-        Alert, ClockError, Cut, Fault, Partition, Response, Role, Schedule, Selector, Sender,
-        Silence, Span, Webhook,
+        Alert, ClockError, Cut, Fault, Outage, OutageKind, Partition, Response, Role, Schedule,
+        Selector, Sender, Silence, Span, Webhook,
     },
     shrink::shrink,
 };
@@ -140,6 +140,25 @@ fn incident(seed: u64, members: usize) -> Schedule {
     it.alerts.push(Alert::new(0, 0, vec![Span::new(100.0, 200.0), Span::new(400.0, 900.0)]));
     Sender::prometheus(0..members).post(&mut it, 0..1, || 0.0);
     it
+}
+
+#[test]
+fn an_alert_is_resolved_after_the_peer_that_had_it_has_lost_it_unnoticed() {
+    let mut it = Schedule { end: 1200.0, ..empty(1, 2) };
+    (it.settings.group_wait, it.settings.group_interval) = (5.0, 30.0);
+    it.settings.repeat_interval = 50.0;
+    it.webhooks.push(Webhook::new(Role::Primary, true));
+    it.alerts.push(Alert::new(0, 0, vec![Span::new(100.0, 2000.0)]));
+    Sender::prometheus(0..2).post(&mut it, 0..1, || 0.0);
+    // It expires at the second member in second 400, and the first repeats it until 465.
+    it.posts.retain(|post| post.at < [500.0, 200.0][post.member]);
+    it.outages.push(Outage { member: 0, span: Span::new(500.0, 500.1), kind: OutageKind::NewDisk });
+
+    let run = play(&it).expect("it can be played");
+    let last = run.attempts.last().expect("an attempt");
+    assert_eq!((last.member, &last.resolved[..]), (1, &[0][..]));
+    // The entry expires after 100 s, and the wait is 160 s. A flush and the member's turn follow.
+    assert!(Span::new(725.0, 775.0).contains(last.at), "{}", last.at);
 }
 
 fn delay_posts(schedule: &mut Schedule, member: usize, by: f64) {

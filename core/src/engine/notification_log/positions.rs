@@ -11,7 +11,7 @@ use crate::{
     config::Config,
     nflog::{
         Key, Notified, Pending,
-        hashes::{sorted, union},
+        hashes::{has, sorted, union},
         notified::{SAME_WITHIN, next},
     },
     notify::Integration,
@@ -88,16 +88,41 @@ impl NotificationLog {
         }
         let moves: Vec<_> = self
             .all_pending()
-            .filter_map(|(key, it)| Some((key.clone(), changes.destination(key)?, it.clone())))
+            .filter_map(|(key, it)| {
+                let to = changes.destination(key)?;
+                let doubtful = self.doubtful_after_move([key, &to], it);
+                Some((key.clone(), to, it.clone(), doubtful))
+            })
             .collect();
         moves.iter().for_each(|(from, ..)| self.apply(now, from, Cause::Decided(Arc::default())));
         if is_first {
             self.move_entries(now, &changes);
         }
-        for (_, to, Pending { owed, sent, since, .. }) in moves {
-            // The entry may still be another integration's, and a request was cut off.
-            self.mark_unconfirmed(now, &to, &union(&owed, &sent));
+        for (_, to, Pending { owed, since, .. }, doubtful) in moves {
+            self.mark_unconfirmed(now, &to, &doubtful);
+            self.forget_resolutions(now, &to, &owed);
             self.apply(now, &to, Cause::Due(&owed, since));
+        }
+    }
+
+    /// Returns the alerts to mark as unconfirmed at an integration's new key: those of a request
+    /// that was cut off, and the pending ones, since the entry may still be another integration's.
+    fn doubtful_after_move(&self, keys: [&Key; 2], pending: &Pending) -> Arc<[u64]> {
+        // An alert that both entries have was delivered, whichever is the integration's own.
+        let is_in_both =
+            |hash| keys.iter().all(|key| self.get(key).is_some_and(|it| it.fires(hash)));
+        let lacking = Vec::from_iter(pending.owed.iter().copied().filter(|it| !is_in_both(*it)));
+        union(&lacking, &pending.sent)
+    }
+
+    /// Removes the resolutions of pending alerts from an entry. If they are another integration's,
+    /// they would end pages that this one has never got.
+    fn forget_resolutions(&mut self, now: Timestamp, key: &Key, pending: &[u64]) {
+        let has_any = |it: &&Notified| pending.iter().any(|hash| it.resolution(*hash).is_some());
+        if let Some(mut entry) = self.get(key).filter(has_any).cloned() {
+            entry.notes_mut().resolutions.retain(|it| !has(pending, it.hash));
+            let expires_at = entry.expires_at;
+            self.renew(now, key, entry, expires_at);
         }
     }
 

@@ -132,11 +132,7 @@ impl Successor<'_> {
 
     /// Returns after how long an alert has expired, or a peer that has it has repeated it.
     fn carry_limit(&self) -> Duration {
-        let Plan { repeat_interval, deadline, due, .. } = *self.plan;
-        repeat_interval
-            .saturating_add(deadline.since(due))
-            .saturating_mul(2)
-            .max(self.resolve_timeout)
+        self.plan.repeated_within().max(self.resolve_timeout)
     }
 
     /// Returns when an alert that was sent as firing was last known to fire. Peers must not take

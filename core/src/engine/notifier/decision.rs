@@ -459,6 +459,12 @@ impl Notifier {
         let draft = self.apply_rules(cx, &mut flush, &mut plan, &resolving.unwrap_or_default());
         if has_news(cx, &plan, &draft.owed) {
             cx.state.groups.hold(plan.flight);
+            // After a backward step of the clock, an alert fires again without a post. The earlier
+            // flush has found it resolved, and would remove it from the group.
+            if let Some(earlier) = self.deliveries.plan(open.id).filter(|it| it.as_of > plan.as_of)
+            {
+                cx.state.groups.hold(earlier.flight);
+            }
             open.flush_again = group;
             open.resolution_follows |= draft.has_revived;
         }
@@ -556,7 +562,7 @@ impl Notifier {
             group: open.group,
             owed,
             entry,
-            peers: PeerLog::of(cx, entry, self.log_known_until),
+            peers: PeerLog::of(cx, entry, plan, self.log_known_until),
             resolving,
             gives_up_after: if owed.is_empty() {
                 Duration::ZERO

@@ -223,6 +223,15 @@ fn is_step(cx: &Context<'_>, key: &Key, alert: &alert::Entry) -> bool {
             && cx.log.get(key).is_some_and(|it| it.fires(alert.nflog_hash))
 }
 
+/// Returns whether the receiver of a log entry has got the current firing of an alert.
+fn has_reached(alert: &alert::Entry, entry: &Notified) -> bool {
+    let hash = alert.nflog_hash;
+    let was_resolved = has(&entry.resolved, hash)
+        && entry.timestamp > alert.alert.updated_at
+        && entry.resolution(hash).is_some_and(|it| it.was_delivered);
+    was_resolved || entry.fires(hash) && firing::started_by(alert, entry.timestamp)
+}
+
 /// Ends the pages that the flush at a start has made due to whoever is on call by then, for alerts
 /// whose whole firing the peers had sent to a predecessor.
 #[cold]
@@ -257,11 +266,7 @@ fn of_group(cx: &Context<'_>, id: GroupId, plan: &Plan) -> OnCall {
     let recipient = |it| (it, schedule.recipient(Some(it), &key.receiver, notified));
     let entries =
         || counts::first_entries(cx.log, cx.state.config, &route.receiver, &key.group_key);
-    let has_reached_anybody = |alert: &alert::Entry| {
-        entries()
-            .iter()
-            .any(|it| it.fires(alert.nflog_hash) && firing::started_by(alert, it.timestamp))
-    };
+    let has_reached_anybody = |alert| entries().iter().any(|it| has_reached(alert, it));
     let has_ended = |alert: &alert::Entry| {
         cx.has_peers()
             && alert.restored.is_unconfirmed

@@ -5,6 +5,7 @@ use core::{ops::Range, time::Duration};
 use crate::{
     alert::{Alert, AtStop, Restored, firing},
     cluster::Cluster,
+    delivery::Plan,
     engine::context::Context,
     nflog::{
         Notified, Pending,
@@ -28,6 +29,8 @@ pub(super) struct PeerLog<'a> {
     log_known_until: Timestamp,
     /// The last time in which this member did not run.
     downtime: Range<Timestamp>,
+    /// Within this time, a peer that has an alert repeats it or renews its entry.
+    renewed_within: Duration,
 }
 
 /// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
@@ -44,6 +47,7 @@ impl<'a> PeerLog<'a> {
     pub(super) fn of(
         cx: &Context<'a>,
         entry: Option<&'a Notified>,
+        plan: &Plan,
         log_known_until: Timestamp,
     ) -> Option<Self> {
         let now = cx.state.now;
@@ -55,6 +59,7 @@ impl<'a> PeerLog<'a> {
             cluster: cx.cluster.filter(|it| it.has_company())?,
             log_known_until,
             downtime: cx.state.downtime.period(),
+            renewed_within: plan.repeated_within(),
         })
     }
 
@@ -145,6 +150,8 @@ impl<'a> PeerLog<'a> {
         // Peers leave out an alert that is muted, or that they have never got.
         self.is_newer(copy, restored)
             && restored.at_stop == AtStop::Delivered
+            // If the key is newer than the stop, the alert was delivered under another one.
+            && !self.entry.began_after(self.log_known_until)
             // In an entry of Alertmanager, an unconfirmed alert awaits only its resolution.
             && !(self.entry.fires(copy.hash)
                 || self.entry.lineage().is_some() && self.entry.awaits(copy.hash))
@@ -195,6 +202,14 @@ impl<'a> PeerLog<'a> {
     fn has_fired_at_peer(&self, copy: &NotificationAlert, after: Timestamp) -> bool {
         // The renewal of an entry moves its timestamp a little, and proves nothing.
         self.last_fired(copy).is_some_and(|at| at > after + SAME_WITHIN && self.have_stayed(at))
+            && self.is_renewed(copy.hash)
+    }
+
+    /// Returns whether an alert is still being repeated. A peer can lose it in a restart that is
+    /// too short to notice, and an entry that seems a peer's can be from this member's last run.
+    fn is_renewed(&self, hash: u64) -> bool {
+        let at = self.entry.kept(hash).unwrap_or(self.entry.expires_at);
+        self.now.wall.since(at) <= self.renewed_within
     }
 
     /// Returns whether this member and its peers have been together since a time.

@@ -152,7 +152,9 @@ impl Audience {
         news: &[u64],
     ) -> Vec<Deferred> {
         let (firing, resolved) = (&*plan.hashes.firing, &*plan.hashes.resolved);
-        for recipient in failed {
+        // A peer may have removed a skipped recipient from the entry during the attempt.
+        let skipped = if let Self::AllBut(skipped) = self { &skipped[..] } else { &[] };
+        for recipient in failed.iter().chain(skipped) {
             if all.iter().all(|it| it.recipient != *recipient) {
                 all.push(Deferred { recipient: recipient.clone(), ..Deferred::default() });
             }

@@ -103,8 +103,16 @@ pub(super) fn was_stopped_late(
     alert: &alert::Entry,
 ) -> bool {
     let count = records.count(source, alert.nflog_hash).unwrap_or_default();
-    let end = count.end.filter(|it| it.status == Status::Unsent && count.ended_since.is_some());
-    end.is_some_and(|it| (it.at..flushed_at - POST_SPREAD).contains(&alert.alert.starts_at.at))
+    last_stop(count)
+        .is_some_and(|it| (it.at..flushed_at - POST_SPREAD).contains(&alert.alert.starts_at.at))
+}
+
+/// Returns the unsent end that has stopped a count, unless the alert was muted since.
+fn last_stop(count: Count) -> Option<End> {
+    count
+        .ended_since
+        .and(count.end)
+        .filter(|it| it.status == Status::Unsent && count.not_before <= it.at)
 }
 
 /// Starts, stops or renews the count of a firing alert. A new count needs a `start`.
@@ -142,7 +150,9 @@ pub(super) fn update_count(
                 route.receiver == *source && state.config.muted_by(route, flush.tick).is_empty()
             });
         let muted_at = if is_muted { now } else { state.downtime.period().start };
-        let stops = old.since.is_some_and(|at| is_muted || at < muted_at);
+        // A count that has ended must not start again from a flush during the mute.
+        let stops =
+            old.since.map_or(is_muted && last_stop(old).is_some(), |at| is_muted || at < muted_at);
         (stops && !is_active_elsewhere).then(|| old.muted(muted_at))
     } else if old.since.is_some() {
         (expires_at < now + ON_CALL_RETENTION / 2).then_some(old)

@@ -185,8 +185,16 @@ impl Escalator {
             let start = may_start.then(|| flush.tick.max(now.wall - POST_SPREAD)).or_else(|| {
                 let last =
                     flushed_at.filter(|at| was_stopped_late(cx.records, *at, source, alert))?;
+                // A firing can be posted for the first time long after its start.
+                let has_it = |key| {
+                    cx.log.may_be_firing(&key, alert.nflog_hash)
+                        || cx.log.is_pending(&key, alert.nflog_hash)
+                };
+                let was_found = alert.alert.updated_at <= last
+                    || alert.alert.starts_at.at >= state.downtime.resumed_at()
+                        && cx.log.alert_keys(config, alert).any(has_it);
                 let found_by = alert.alert.starts_at.at + flush.route.group_interval;
-                Some(last.min(found_by).max(state.downtime.resumed_at()))
+                was_found.then(|| last.min(found_by).max(state.downtime.resumed_at()))
             });
             // The peers would adopt its count, and the next firing would escalate early.
             let start = start.filter(|_| !is_obsolete(now.wall, alert, &entries));

@@ -188,6 +188,12 @@ impl State {
         self.groups.reroute(now, &self.config.tree, change);
         for (receiver, from, to) in moved {
             log.copy(now.wall, &self.config, &receiver, (&from, &to));
+            // A later reload may bring back a step that this one removes.
+            if old.extensions().steps.named(&receiver)
+                != self.config.extensions().steps.named(&receiver)
+            {
+                log.copy(now.wall, old, &receiver, (&from, &to));
+            }
         }
         for id in ids {
             let entry = self.alerts.get_mut(id).expect("listed above");

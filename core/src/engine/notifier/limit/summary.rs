@@ -235,6 +235,14 @@ impl Notifier {
                 End::Delivered(_) => {
                     self.deliveries.conclude(now, id, End::Delivered(reason), Some(store), false);
                 }
+                // One that has joined late goes on in the next summary, until its own deadline.
+                End::Failed { is_final: false, .. }
+                    if now + RETRY_WAIT_MAX < plan.deadline
+                        && !it.is_unsure
+                        && !self.is_stopping =>
+                {
+                    self.deliveries.detach(id, it.id)
+                }
                 End::Failed { .. } => {
                     self.deliveries.conclude(now, id, it.end.clone(), None, it.is_unsure);
                 }
