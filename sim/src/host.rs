@@ -131,6 +131,8 @@ pub(crate) struct Confirmed {
     appending: BTreeMap<AppendId, nflog::Log>,
     /// The same for the append that completed last.
     appended: Option<nflog::Log>,
+    /// When a delivery was last confirmed under each key.
+    confirmed_at: BTreeMap<nflog::Key, Timestamp>,
 }
 
 impl Confirmed {
@@ -147,7 +149,7 @@ impl Confirmed {
     }
 
     /// Records a log event: a journal failure, its recovery, or a delivered notification.
-    pub(crate) fn observe(&mut self, node: &Engine, event: &Event) {
+    pub(crate) fn observe(&mut self, now: Timestamp, node: &Engine, event: &Event) {
         match event {
             Event::AppendFailed { .. } => self.is_broken = true,
             Event::AppendRecovered { .. } => self.is_broken = false,
@@ -163,6 +165,10 @@ impl Confirmed {
         let integration = name.into();
         let index = index.parse().unwrap_or(0);
         let key = nflog::Key { group_key, receiver, integration, index };
+        // One append can confirm several deliveries, and the first has recorded its entry.
+        if self.confirmed_at.insert(key.clone(), now) == Some(now) {
+            return;
+        }
         // A slow disk confirms a delivery late, and a newer entry is not confirmed with it.
         let confirmed = self.log.get(&key).map(|(at, _)| *at);
         let appended = self.appended.as_ref().and_then(|log| log.get(&key));

@@ -94,3 +94,6 @@ pub const RUN_SHARE_MIN: f64 = 1.0 / 31.0;
 
 /// How many later messages with the same alerts make a ringing message stop.
 pub const RINGING_MAX: usize = 8;
+
+/// By how much the clocks of members may differ for their log entries to be ordered.
+pub const CLOCK_SKEW_MAX: f64 = 60.0;

@@ -559,7 +559,7 @@ impl World {
                 let host = self.host_mut(id);
                 let wall = host.now(now).wall;
                 if let Some(node) = &host.node {
-                    host.confirmed.observe(node, &event);
+                    host.confirmed.observe(wall, node, &event);
                 }
                 host.log.push((wall, event));
             }

@@ -137,7 +137,12 @@ impl<'a> Path<'a> {
                 && !facts.schedule.webhooks[webhook].send_resolved
                 && (facts.shown(webhook, alert, waiting.from).is_some()
                     || others.any(|it| is_logged(it) && it.firing.is_empty())
-                    || is_restored && facts.attempts(webhook, alert).any(is_logged))
+                    || facts.attempts(webhook, alert).any(|it| {
+                        is_logged(it)
+                            && (is_restored
+                                || it.at < waiting.from
+                                    && !facts.states[alert][peer].firing.kept.must.contains(it.at))
+                    }))
                 && facts.states[alert][peer]
                     .firing
                     .ends()
@@ -159,6 +164,12 @@ impl<'a> Path<'a> {
                 && (it.resolved.contains(&alert) || is_dropped)
                 && reposted > waiting.from
         };
+        // The resolution at the route's own receiver ends the count of a restored alert.
+        let has_ended_count = role.is_step()
+            && !facts.cluster.running[member].covers(Span::new(posted, waiting.from))
+            && facts.deliveries(0, alert).any(|it| {
+                !it.fires(alert) && overrides(it) && state.firing.next_post(waiting.from) > it.at
+            });
         // An alert that has resolved moves to the successor, whatever other duty a person has.
         let has_moved = || {
             let mut shifts = facts.duties(role, member).into_iter().map(|it| it.shifts);
@@ -193,7 +204,7 @@ impl<'a> Path<'a> {
             // A single number lacks it, and gets it with the step of the new firing.
             (
                 Allowance::Superseded,
-                state.firing.valid.may.iter().any(|it| waiting.contains(it.from))
+                state.firing.may_start_in(waiting)
                     && facts.other_numbers(webhook).any(|it| {
                         facts.shown(it, alert, waiting.from).is_some()
                             || facts.next_firing(it, alert, waiting.from) < waiting.until
@@ -201,6 +212,7 @@ impl<'a> Path<'a> {
             ),
             (Allowance::Abandoned, gives_up < waiting.until && is_abandoned),
             (Allowance::PeerOverride, facts.attempts(webhook, alert).any(overrides)),
+            (Allowance::PeerOverride, has_ended_count),
             (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
         ])
     }
@@ -313,7 +325,14 @@ impl<'a> Path<'a> {
                 waits.push((Allowance::Summary, Span::new(it.at, from + rules::SUMMARY_INTERVAL)));
             }
             if facts.is_phone(webhook) {
-                let last = asked + rules::SUMMARY_INTERVAL + calls::wait_max(facts, webhook);
+                let wait_max = calls::wait_max(facts, webhook);
+                // After a long outage, one of the member's own calls can still go first.
+                let resumed = facts.cluster.running[member]
+                    .last(it.at)
+                    .filter(|_| it.member == member)
+                    .map_or(0.0, |it| it.from);
+                let last =
+                    (asked + rules::SUMMARY_INTERVAL + wait_max).max(resumed + wait_max / 3.0);
                 let until = calls::busy_until(facts, it).min(last);
                 waits.push((Allowance::OtherCall, Span::new(it.at, until)));
             }

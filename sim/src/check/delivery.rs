@@ -145,7 +145,8 @@ fn pending(path: &Path<'_>, found: &mut Findings) {
 fn was_premature(path: &Path<'_>, due: Span) -> bool {
     let Path { facts, webhook, alert, member, state } = *path;
     let duties = facts.duties(facts.role(webhook), member);
-    let after = duties.iter().map(|it| it.after).reduce(f64::min);
+    let after =
+        duties.iter().filter(|it| it.shifts.may.overlaps(due)).map(|it| it.after).reduce(f64::min);
     after.map(|it| due.widened(it, 0.0)).is_some_and(|counted| {
         facts.anywhere(alert, |it| &it.acknowledged.must).overlaps(counted)
             && !state.acknowledged.must.overlaps(counted)

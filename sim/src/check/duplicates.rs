@@ -111,7 +111,17 @@ fn allowance(path: &Path<'_>, before: &Attempt, attempt: &Attempt) -> Option<All
                 (it == alert || facts.role(webhook).is_routed())
                     && facts.states[it][peer].notifiable.must.covers(decided)
             };
-            decided.overlaps(between) && !facts.siblings(alert).any(fires)
+            // Like a resolution, it can also be concurrent with the earlier notification.
+            let is_concurrent = || {
+                facts.states[alert][peer].firing.ends().overlaps(flush.widened(facts.tick(), 0.0))
+                    && between.contains(
+                        facts.cluster.spread(peer, flush.until)[before.member]
+                            .next(flush.until)
+                            .min(attempt.at - PROCESSING),
+                    )
+                    && decided.widened(0.0, rules::CLOCK_SKEW_MAX).overlaps(between)
+            };
+            (decided.overlaps(between) || is_concurrent()) && !facts.siblings(alert).any(fires)
         };
         // The flushes of a digest are not logged. It closes when one of its alerts has ended.
         let mut flushes = facts.flushes(webhook, alert, peer);
@@ -191,11 +201,16 @@ pub(super) fn uncertainty(
     {
         return Some(Allowance::Reload);
     }
-    // An expired entry is not passed on to a returning member or to a new group key.
+    // An expired entry is not passed on to a returning member or to a new group key, and a member
+    // without its group removes it.
+    let has_group = before.member == attempt.member
+        || attempt
+            .alerts()
+            .any(|it| facts.states[it][attempt.member].firing.kept.may.contains(before.at));
     let is_steady = |it: usize| cluster.running[it].minus(&cluster.reloading[it]).covers(between);
     if between.length() > 2.0 * (facts.settings.repeat_interval - cluster.skew)
         && !facts.role(attempt.webhook).is_fallback()
-        && !(0..facts.schedule.members).all(is_steady)
+        && !(has_group && (0..facts.schedule.members).all(is_steady))
         && (facts.schedule.members > 1 || cluster.reloading[0].overlaps(between))
     {
         return Some(Allowance::EntryExpired);

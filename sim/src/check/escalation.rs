@@ -439,6 +439,11 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
     for span in unattended.minus(&resets(path)).iter() {
         let flushing = flushing.and(&Times::from_iter([span]));
         let found = flushes.iter().filter(|it| span.from <= it.from && it.until <= span.until);
+        // Only a member that has settled can tell that a start during its downtime is a new firing.
+        let is_new_start = cluster
+            .new_starts(member, &state.firing)
+            .any(|it| (0.0..PROCESSING).contains(&(span.from - it.at)));
+        let found = found.filter(|it| !is_new_start || cluster.ready[member].covers(**it));
         let continues =
             counted.length() > 0.0 && is_flap(path, Span::new(counted.until, span.from));
         let found = found.map(|it| it.until).chain(continues.then_some(counted.from));
@@ -519,6 +524,16 @@ impl Required {
                 Allowance::Superseded,
                 facts.shown(webhook, alert, self.due).is_some()
                     && !state.firing.valid.must.covers(waiting),
+            ),
+            // The end of the alert at a peer ends that count as well.
+            (
+                Allowance::PeerOverride,
+                facts.shown(webhook, alert, self.due).is_some()
+                    && facts.attempts(webhook, alert).any(|it| {
+                        it.member != member
+                            && waiting.contains(it.at)
+                            && it.resolved.contains(&alert)
+                    }),
             ),
             (Allowance::StateLost, facts.cluster.lost_at(member, self.started) < waiting.until),
             // A call for help pages no number of a person who has got the alert on another.

@@ -53,14 +53,21 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
             // After a delivery, the alert can become pending again with any change or failure.
             let attempts = facts.attempts(webhook, alert).map(|it| facts.decided(it).from);
             let changes = state.notifiable.may.minus(&facts.cluster.reloading[member]);
-            let unattended = state.acknowledged.must.iter().map(|it| it.until);
+            // The end of even the shortest mute pages a person again.
+            let mutes = state.muted.may.iter().filter(|_| primary.is_in_rota());
+            let unattended = state.acknowledged.must.iter().chain(mutes).map(|it| it.until);
             // A round can wait for a busy phone or a summary without any attempt.
-            let by = at - after - PROCESSING;
-            let since =
-                Span::new(facts.shown(webhook, alert, by).map_or(by, |it| it.at), at - after);
-            let round = (facts.schedule.limit(primary).is_some()
-                && escalation::may_fall_due(&Path { webhook, ..*path }, since))
-            .then_some(by);
+            // The fallback's notification may have waited for the member's turn since.
+            let turn = member as f64 * (facts.settings.peer_timeout + rules::LEASE_PAUSE);
+            let round =
+                [0.0, turn].map(|wait| at - wait - after - PROCESSING).into_iter().filter(|&by| {
+                    let since = Span::new(
+                        facts.shown(webhook, alert, by).map_or(by, |it| it.at),
+                        by + PROCESSING,
+                    );
+                    facts.schedule.limit(primary).is_some()
+                        && escalation::may_fall_due(&Path { webhook, ..*path }, since)
+                });
             let starts =
                 changes.iter().map(|it| it.from).chain(attempts).chain(unattended).chain(round);
             let until = |from: f64| {
@@ -135,9 +142,19 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                             || facts.next_firing(first, alert, span.from) < it.until
                     });
                 let mut all = primaries().chain([webhook]).map(|webhook| Path { webhook, ..*path });
-                // A receiver that gets its old name back finds the delivery in its old log entry.
-                let is_back = primaries().any(|first| facts.shown(first, alert, failed).is_some())
+                // A receiver that gets its old name back finds the delivery in its old log entry,
+                // and a member that has lost that entry can get it back from a peer.
+                let mut shown =
+                    primaries().filter_map(|first| facts.shown(first, alert, failed)).peekable();
+                let is_back = shown.peek().is_some()
                     && facts.regrouping(webhook).overlaps(Span::new(failed, it.until));
+                let has_recovered = has_recovered
+                    || shown.any(|sent| {
+                        facts
+                            .known(sent, member)
+                            .iter()
+                            .any(|known| known.from > failed && known.from < it.until)
+                    });
                 first([
                     (Allowance::Reload, is_back),
                     (Allowance::Superseded, flaps),

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     facts::{Facts, PROCESSING},
     rules,
-    schedule::{Role, Span, Times},
+    schedule::{Layout, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -52,12 +52,23 @@ pub(super) fn times(path: &Path<'_>) -> Vec<Span> {
     let due = findable(path);
     let mut times = facts.flushes(webhook, alert, member);
     if has_twin {
-        // The log does not say which twin has flushed, but two flushes at once are of both.
-        times = times.windows(2).filter(|it| it[0] == it[1]).map(|it| it[0]).collect();
+        times = of_both_twins(path, &times);
     }
     times.extend(due.iter().filter_map(|it| first_flush(path, it.from)));
     times.retain(|it| due.covers(*it));
     times
+}
+
+/// The log does not say which twin has flushed. Two flushes at once are of both, unless the
+/// member's turn for an earlier flush comes just then, which can flush the same group again.
+fn of_both_twins(path: &Path<'_>, flushes: &[Span]) -> Vec<Span> {
+    let leads = (1..=path.member)
+        .map(|it| it as f64 * path.facts.settings.peer_timeout)
+        .filter(|it| *it > 0.0);
+    let is_turn = |at: f64| {
+        leads.clone().any(|lead| flushes.iter().any(|it| (at - it.from - lead).abs() < 0.001))
+    };
+    flushes.windows(2).filter(|it| it[0] == it[1] && !is_turn(it[0].from)).map(|it| it[0]).collect()
 }
 
 /// Returns the first flush of a group that an alert starts `at` a time, if there was no group.
@@ -75,7 +86,12 @@ fn first_flush(path: &Path<'_>, at: f64) -> Option<Span> {
         facts.siblings(alert).all(|it| {
             // The post of a resolved alert starts a group too.
             let (firing, before) = (&facts.states[it][member].firing, before.widened(pause, 0.0));
-            !firing.kept.may.overlaps(before) && firing.next_post(before.from) > before.until
+            // An alert that has expired only here stays until a peer resolves it (rule 6).
+            let is_left_to_peer = firing.last_post(before.from).is_some_and(|post| post.fires())
+                && facts.anywhere(it, |it| &it.firing.kept.may).overlaps(before);
+            !is_left_to_peer
+                && !firing.kept.may.overlaps(before)
+                && firing.next_post(before.from) > before.until
         }) && own.all(|it| facts.is_confirmed(it) && facts.finished(it) < at)
     };
     let steady = facts.cluster.ready[member].minus(&facts.cluster.reloading[member]);
@@ -87,7 +103,16 @@ fn first_flush(path: &Path<'_>, at: f64) -> Option<Span> {
                 && it.times.from.min(it.at) + facts.settings.group_wait <= at + facts.cluster.skew
         })
     };
+    // The attempts at a wrong address are not recorded.
+    let failing = facts.cluster.with_config(member, |it| it.layout == Layout::WrongAddress).may;
+    let has_failed = failing.last(at).filter(|it| it.overlaps(before)).is_some_and(|it| {
+        facts
+            .flushes(0, alert, member)
+            .iter()
+            .any(|flush| flush.from > it.from && flush.overlaps(before) && flush.until < at)
+    });
     let is_new = !facts.siblings(alert).any(is_ahead)
+        && !has_failed
         && (0..facts.schedule.webhooks.len()).all(is_closed)
         && state.firing.valid.must.around(at).is_some_and(|it| it.from == at)
         && steady.covers(Span::new(before.from.max(steady.next(0.0)), at));

@@ -1,7 +1,7 @@
 //! Limits: a process exceeds no limit, and sends a summary at most once a minute. A healthy cluster
 //! sends as few summaries (rule 11).
 
-use super::{Findings, calls};
+use super::{Findings, calls, deadline::Path, escalation::may_fall_due};
 use crate::{
     facts::{Facts, NEVER, State},
     rules,
@@ -16,7 +16,8 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
         for member in 0..facts.schedule.members {
             let own =
                 facts.run.attempts.iter().filter(|it| (it.webhook, it.member) == (webhook, member));
-            let own = own.filter(|it| !is_follow_up(facts, it));
+            let own = Vec::from_iter(own.filter(|it| !is_follow_up(facts, it)));
+            let own = own.iter().copied();
             let mut summaries: Vec<_> =
                 own.clone().filter(|it| it.is_summary && facts.is_confirmed(it)).collect();
             summaries.dedup_by_key(|it| it.at);
@@ -112,7 +113,7 @@ pub(super) fn is_healthy(facts: &Facts<'_>, first: &Attempt, last: &Attempt) -> 
             || is_quick && first.alerts().chain(last.alerts()).all(is_shared))
 }
 
-/// Returns whether an attempt has a change of an alert that has waited for a whole interval.
+/// Returns whether an attempt has a change or a page that has waited for a whole interval.
 fn was_left_out(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> bool {
     let (valid, last) =
         (&facts.states[alert][attempt.member].firing.valid, facts.previous(attempt, alert));
@@ -121,7 +122,14 @@ fn was_left_out(facts: &Facts<'_>, attempt: &Attempt, alert: usize) -> bool {
         last.map_or(0.0, |it| it.at - rules::SUMMARY_INTERVAL),
         attempt.at - rules::SUMMARY_INTERVAL,
     );
+    let path = Path::new(facts, attempt.webhook, alert, attempt.member);
+    let is_due_again = |since: Span| {
+        since.length() > 0.0
+            && (path.state.firing.may_start_in(since) || may_fall_due(&path, since))
+    };
     last.is_some_and(|it| it.fires(alert)) != attempt.fires(alert) && changes.overlaps(waited)
+        || attempt.fires(alert)
+            && last.is_some_and(|it| is_due_again(Span { from: it.at, ..waited }))
 }
 
 /// Requires at most `count` attempts in any period of length `per` without a restart or reload.

@@ -125,7 +125,18 @@ fn awaits_sibling_until(path: &Path<'_>, at: f64) -> f64 {
                 || !state.notifiable.must.contains(at)
                     && state.firing.next_post(outage.span.until) > at)
     };
-    if facts.siblings(alert).any(is_held) {
+    // Or for one that the log lists as firing, and that the process does not have.
+    let is_unknown = |other: usize| {
+        other != alert
+            && facts.shown(path.webhook, other, at).is_some()
+            && !facts.states[other][member]
+                .firing
+                .kept
+                .may
+                .overlaps(Span::new(outage.span.until, at))
+            && path.state.firing.started_at(at).is_some_and(|it| it < outage.span.until)
+    };
+    if facts.siblings(alert).any(|it| is_held(it) || is_unknown(it)) {
         at.max(outage.span.until + facts.settings.warm_up)
     } else {
         at

@@ -49,6 +49,13 @@ impl Firing {
         Some(if first.has_start { first.times.from } else { first.at - PROCESSING })
     }
 
+    /// Returns whether a firing may start within a period. Two senders can leave no certain gap.
+    pub(crate) fn may_start_in(&self, period: Span) -> bool {
+        let refires = |it: &[Update]| !it[0].fires() && it[1].fires() && period.contains(it[1].at);
+        self.valid.may.iter().any(|it| period.contains(it.from))
+            || self.posts.windows(2).any(refires)
+    }
+
     /// Returns the periods in which the member may have seen the end of a firing.
     pub(crate) fn ends(&self) -> Times {
         let gaps = self.kept.must.complement();

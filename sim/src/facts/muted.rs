@@ -104,7 +104,13 @@ pub(super) fn warming(
         }
         let newer = firing.posts.iter().find(|it| !it.has_start || !is_old(-cluster.skew)(it));
         let until = newer.map_or(NEVER, |it| it.at).min(at + left.from * 0.998);
-        must.extend(is_start.then_some(Span::new(at, until)));
+        // The next process has its own rest of the warm-up.
+        let stop = schedule
+            .outages_of(member)
+            .find(|it| it.span.from >= at && it.kind != OutageKind::Pause);
+        must.extend(
+            is_start.then_some(Span::new(at, stop.map_or(until, |it| it.span.until.min(until)))),
+        );
     }
     let rule = cluster.with_config(member, |it| it.inhibits && schedule.alerts[alert].is_target());
     Bounds {
@@ -150,7 +156,13 @@ pub(super) fn notifiable(
         if cluster.reloading[member].overlaps(it.span) {
             must_hold = must_hold.minus(&Times::between(from - PROCESSING, from));
         }
-        if may_hold.overlaps(stop) {
+        // An alert that a whole run has only restored keeps the mute of its last post.
+        let was_muted = firing.last_post(from).is_some_and(|post| {
+            muted.may.contains(post.at)
+                && !cluster.running[member]
+                    .covers(Span::new(post.at, stop.until.min(from) - INSTANT))
+        });
+        if may_hold.overlaps(stop) || was_muted {
             may_hold = may_hold.or(&held(margin));
         }
         may_hold = may_hold.or(&Times::between(from, until + settings.start_delay));

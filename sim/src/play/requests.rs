@@ -70,7 +70,8 @@ impl<'a> Requests<'a> {
     /// Handles the responses that have arrived.
     pub(super) fn collect(&mut self, world: &mut World) -> Result<(), String> {
         for (at, member, event, mut submitted) in std::mem::take(&mut self.pending) {
-            let waited = Span::new(at, world.age().as_secs_f64() + 1e-6);
+            // A request can have the same time as either end of an outage.
+            let waited = Span::new(at, world.age().as_secs_f64()).widened(1e-6, 1e-6);
             let is_interrupted =
                 self.schedule.outages_of(member).any(|it| it.span.overlaps(waited));
             let error = match world.response(&mut submitted) {
