@@ -71,13 +71,6 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
         // so may each further round.
         let round = facts.schedule.rota.as_ref().and_then(|it| it.repeat);
         let timers = 1 + round.map_or(0, |it| (span.length() / it) as usize);
-        // The retries of a number whose requests fail take turns with this one.
-        let others = facts.other_numbers(lost.webhook).flat_map(|it| facts.attempts(it, alert));
-        let turns = others
-            .filter(|it| {
-                it.member == lost.member && !it.response.is_success() && span.contains(it.at)
-            })
-            .count();
         let mut flushes = facts.flushes(lost.webhook, alert, lost.member);
         flushes.retain(|flush| {
             let offset = facts.schedule.clock_offset(lost.member, flush.until);
@@ -89,7 +82,7 @@ fn once_per_flush(facts: &Facts<'_>, lost: &Attempt, found: &mut Findings) {
             facts,
             "receipts: one retry per flush",
             (lost, alert),
-            count <= flushes.len() + timers + turns,
+            count <= flushes.len() + timers,
         );
     }
 }

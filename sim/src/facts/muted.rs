@@ -156,13 +156,7 @@ pub(super) fn notifiable(
         if cluster.reloading[member].overlaps(it.span) {
             must_hold = must_hold.minus(&Times::between(from - PROCESSING, from));
         }
-        // An alert that a whole run has only restored keeps the mute of its last post.
-        let was_muted = firing.last_post(from).is_some_and(|post| {
-            muted.may.contains(post.at)
-                && !cluster.running[member]
-                    .covers(Span::new(post.at, stop.until.min(from) - INSTANT))
-        });
-        if may_hold.overlaps(stop) || was_muted {
+        if may_hold.overlaps(stop) {
             may_hold = may_hold.or(&held(margin));
         }
         may_hold = may_hold.or(&Times::between(from, until + settings.start_delay));
