@@ -11,6 +11,7 @@ pub(crate) mod fallback;
 mod follow;
 pub(crate) mod lease;
 mod limit;
+mod lost;
 mod news;
 mod on_call;
 mod pacing;
@@ -38,6 +39,7 @@ use self::{
     follow::Following,
     lease::Leases,
     limit::{Admission, Limits},
+    lost::LostPages,
     receiver_tests::ReceiverTests,
     recipients::Audience,
     throttle::Throttles,
@@ -154,6 +156,8 @@ pub(super) struct Notifier {
     withheld: Withheld,
     /// The recipients of the current attempts of deliveries that have deferred ones.
     audiences: BTreeMap<DeliveryId, Audience>,
+    /// The failed receipts of open deliveries since their last flush.
+    lost: BTreeMap<DeliveryId, LostPages>,
     /// Log entries from after this time were written while this process did not run, or since.
     log_known_until: Timestamp,
     is_stopping: bool,
@@ -219,6 +223,7 @@ impl Notifier {
             catches_up_until: Instant::default(),
             withheld: Withheld::default(),
             audiences: BTreeMap::new(),
+            lost: BTreeMap::new(),
             log_known_until: now.wall,
             is_stopping: false,
         }
@@ -641,6 +646,7 @@ impl Notifier {
                 }
                 self.leases.forget(&key);
                 self.audiences.remove(&id);
+                self.lost.remove(&id);
                 self.throttles.remove(now, id);
                 if let Some(id) = self.deliveries.restart(now, id, new.cloned())
                     && let Some(open) = self.open.get_mut(&key)
@@ -732,6 +738,9 @@ impl Notifier {
         }
         if !self.audiences.is_empty() {
             self.audiences.remove(&open.id);
+        }
+        if !self.lost.is_empty() {
+            self.lost.remove(&open.id);
         }
         if matches!(finished.end, End::Skipped(_))
             && !plan.integration.send_resolved

@@ -8,6 +8,7 @@ use super::{
     draft::{self, Draft, OWED_GRACE, Rules},
     lease::Start,
     limit::Admission,
+    lost::Backlog,
     news,
     on_call::withdraw_obsolete,
     pacing::Pacing,
@@ -389,7 +390,10 @@ impl Notifier {
         };
         let held = recipients::held(cx, plan, entry).map(|it| it.hash);
         let (held, deferred) = (sorted(held.collect()), &entry.notes().deferred);
-        let all = recipients::audiences(plan, (deferred, &held), has_news, draft.may_repeat);
+        let mut all = recipients::audiences(plan, (deferred, &held), has_news, draft.may_repeat);
+        if let Some(lost) = self.lost.get(&open.id) {
+            all = lost.postpone(all, Backlog { common: &draft.owed, deferred });
+        }
         // They take turns, so that one which keeps failing delays no other.
         let audience = all[usize::from(open.failures).checked_rem(all.len())?].clone();
         if let Audience::Only(_, revived) = &audience {
@@ -446,6 +450,7 @@ impl Notifier {
         mut plan: Plan,
     ) {
         let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
+        self.lost.remove(&open.id);
         let had_failed = open.failed_at.is_some();
         let was_settled = cx.log.owed(&plan.log_key).is_empty();
         let mut flush = Open { group, ..open };

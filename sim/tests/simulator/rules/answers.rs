@@ -2,6 +2,7 @@
 
 use campana_core::event::Event;
 use campana_sim::{
+    Behaviour,
     generate::empty,
     play::play,
     schedule::{Alert, Answer, Form, Medium, Role, Rota, Sender, Span, Webhook},
@@ -191,6 +192,21 @@ fn only_a_lost_sms_is_repeated_at_each_flush_and_falls_back_until_its_alert_ends
             (count, fallbacks),
             "{receipt}"
         );
+    }
+}
+
+#[test]
+fn the_retries_for_a_refused_number_do_not_repeat_the_lost_sms_of_another() {
+    for (more, lost) in [("", 1), ("', '+15555550103", 2)] {
+        let to = format!("{PHONE}', '+15555550102{more}");
+        let mut test = Test::new(1, &texting("undelivered", "").replace(PHONE, &to), &[]);
+        let receivers = test.fleet.world.receivers_mut();
+        receivers.set_behaviour_for_body("carrier", &PHONE[1..], Behaviour::responds(503));
+        test.post_at(0.0, "A/a", 0.0, DAY);
+        for flush in 1..=4_u8 {
+            test.until(f64::from(flush) * 60.0 - 5.0);
+            assert_eq!(test.sms().len(), usize::from(flush) * lost, "{to}: flush {flush}");
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use crate::{
         context::Context,
         naming::integration_id_of,
         notification_log::{Cause, is_same_integration, keys_like},
-        notifier::{Notifier, Report},
+        notifier::{Notifier, Report, lost::Backlog},
     },
     health::{Check, IntegrationKey},
     nflog::{Key, hashes::sorted},
@@ -100,6 +100,11 @@ impl Notifier {
                 }
                 // A peer's digest can have alerts that are not in this member's yet.
                 self.fallbacks.include(cx.state.now.instant, &key, &hashes);
+                if let Some(open) = self.open.get(&key).filter(|it| it.failures > 0) {
+                    let before =
+                        Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
+                    self.lost.entry(open.id).or_default().add(&copy.to, &hashes, before);
+                }
                 if new.has_reached_nobody() {
                     // They are pending as before the message, so `on_failure` counts from then.
                     let since = new.pending_since.min(now);
