@@ -9,6 +9,12 @@ const row = (page, name, subject) =>
   page.locator(`li.row:has(.name:has-text("${name}")):has(.subject:text("${subject}"))`);
 const shoot = (page, world, name) => screenshot(page, `${world.name}-kubernetes-${name}-${world.look}`);
 
+// Returns how the web UI shows a recent time in UTC: with its weekday once midnight has passed.
+function recentTime(at, now) {
+  const clock = at.toISOString().slice(11, 16);
+  return at.getUTCDay() === now.getUTCDay() ? clock : `${at.toUTCString().slice(0, 3)} ${clock}`;
+}
+
 async function schedule(url, name) {
   return (await get(`${url}/api/v2/schedules`)).find((it) => it.name === name);
 }
@@ -46,13 +52,20 @@ export const responder = {
   },
 
   "rows, filters and the routing tester speak of people": async (world) => {
-    const { page, close } = await open(world.browser);
+    const openedAt = new Date();
+    const { page, close } = await open(world.browser, { timezoneId: "UTC" });
     const url = world.kubernetes;
     const { onCall, next } = await schedule(url, "db");
     await page.goto(url + "/");
     const volume = (namespace) => row(page, "KubePersistentVolumeFillingUp", namespace);
-    const holder = new RegExp(`^${next} \\(backup\\), paged \\d\\d:\\d\\d, no answer · escalation step after 2s$`);
-    assert.match(await volume("postgres").locator(".holder").innerText(), holder);
+    const holder = volume("postgres").locator(".holder");
+    const pagedAt = new Date(await holder.locator("time").getAttribute("datetime"));
+    const shown = await holder.innerText();
+    // The page was rendered between these two times.
+    const expected = [openedAt, new Date()].map(
+      (now) => `${next} (backup), paged ${recentTime(pagedAt, now)}, no answer · escalation step after 2s`,
+    );
+    assert.ok(expected.includes(shown), `"${shown}" instead of "${expected[0]}"`);
     assert.match(await volume("payments").locator(".holder").innerText(), /^ann \(on call\), .* override by hal$/);
     for (const query of [`q=person=${next}`, `q=person=${onCall}`, "receiver=db-backup"]) {
       await page.goto(`${url}/?${query}`);

@@ -5,8 +5,14 @@
 //! `.ci/setup` installs them. `CAMPANA_BROWSER_ONLY` selects tests by a regular expression, such as
 //! `campana narrow:.*silence`.
 
-use std::{env, path::Path, process::Command};
+use std::{
+    env, fs,
+    path::Path,
+    process::Command,
+    time::{Duration, UNIX_EPOCH},
+};
 
+use campana_core::time::{Timestamp, rfc3339::utc_millis};
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
     cluster::free_address,
@@ -39,15 +45,30 @@ const PROXY_PREFIX: &str = "/alerts";
 
 /// Starts a server with the configuration of the browser tests.
 fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
-    let extensions = ["--dispatch.warm-up=0s", "--config.extensions-file=extensions.yml"];
-    launcher(name, data).flags(extensions).flags(flags).start()
+    with_extensions(name, data, "extensions.yml").flags(flags).start()
 }
 
 /// Starts a server with the routing and the schedules of a Kubernetes installation.
 fn serve_kubernetes(name: &str, data: &Path) -> Program {
-    let files =
-        ["--config.file=kubernetes.yml", "--config.extensions-file=kubernetes-extensions.yml"];
-    launcher(name, data).flags(["--dispatch.warm-up=0s"]).flags(files).start()
+    let launcher = with_extensions(name, data, "kubernetes-extensions.yml");
+    launcher.flags(["--config.file=kubernetes.yml"]).start()
+}
+
+/// Returns a launcher with a copy of an extensions file. Its weekly rotations begin two days ago,
+/// so that no shift ends while the tests run.
+fn with_extensions(name: &str, data: &Path, file: &str) -> Launcher {
+    let now = Timestamp::EPOCH + UNIX_EPOCH.elapsed().expect("after 1970");
+    let start = utc_millis(now - Duration::from_secs(2 * 86_400));
+    let (date, _) = start.split_once('T').expect("a date and a time");
+    let original = fs::read_to_string(directory().join(file)).expect("it is there");
+    let mut text = original.clone();
+    for (at, key) in original.match_indices("{from: ") {
+        let at = at + key.len();
+        text.replace_range(at..at + date.len(), date);
+    }
+    let copy = data.join(file);
+    fs::create_dir_all(data).and_then(|()| fs::write(&copy, text)).expect("it is writable");
+    launcher(name, data).flags(["--dispatch.warm-up=0s"]).path("--config.extensions-file", &copy)
 }
 
 fn launcher(name: &str, data: &Path) -> Launcher {
