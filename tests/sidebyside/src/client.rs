@@ -7,8 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The response timeout.
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// The response timeout. Alertmanager can take more than 30 s to list the groups of `large`.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A summary of a response whose body was fully read.
 #[derive(Clone, Copy, Debug)]
