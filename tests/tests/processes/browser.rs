@@ -5,14 +5,10 @@
 //! `.ci/setup` installs them. `CAMPANA_BROWSER_ONLY` selects tests by a regular expression, such as
 //! `campana narrow:.*silence`.
 
-use std::{
-    env, fs,
-    path::Path,
-    process::Command,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::{env, fs, path::Path, process::Command, time::Duration};
 
-use campana_core::time::{Timestamp, rfc3339::utc_millis};
+use campana_core::time::rfc3339::utc_millis;
+use campana_host::clock;
 use campana_tests::{
     browser::{CHROMIUM, chromium, directory},
     cluster::free_address,
@@ -57,8 +53,7 @@ fn serve_kubernetes(name: &str, data: &Path) -> Program {
 /// Returns a launcher with a copy of an extensions file. Its weekly rotations begin two days ago,
 /// so that no shift ends while the tests run.
 fn with_extensions(name: &str, data: &Path, file: &str) -> Launcher {
-    let now = Timestamp::EPOCH + UNIX_EPOCH.elapsed().expect("after 1970");
-    let start = utc_millis(now - Duration::from_secs(2 * 86_400));
+    let start = utc_millis(clock::wall() - Duration::from_secs(2 * 86_400));
     let (date, _) = start.split_once('T').expect("a date and a time");
     let original = fs::read_to_string(directory().join(file)).expect("it is there");
     let mut text = original.clone();

@@ -4,10 +4,11 @@ use std::{
     fs,
     sync::Mutex,
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
-use campana_core::time::{Timestamp, rfc3339::utc_millis};
+use campana_core::time::rfc3339::utc_millis;
+use campana_host::clock;
 use campana_tests::{
     cluster::{PEER_TIMEOUT, SETTLE_TIMEOUT, wait, wait_ready},
     drivers::built_program,
@@ -28,8 +29,7 @@ const HANDOFF_AFTER: Duration = Duration::from_secs(15);
 
 /// Returns an extensions file in which bob follows ann after some time.
 fn extensions(handoff_after: Duration) -> String {
-    let now = Timestamp::EPOCH + SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
-    let from = utc_millis(now + handoff_after - Duration::from_secs(86_400));
+    let from = utc_millis(clock::wall() + handoff_after - Duration::from_secs(86_400));
     let people =
         PEOPLE.map(|(it, _)| json!({"name": it, "via": {"push": it, "sms": format!("{it}-sms")}}));
     let rotation = json!({"from": from[..19], "every": "1d", "people": ["ann", "bob", "cem"]});

@@ -1,8 +1,9 @@
 //! A call for help that passes from the person on call to the backup, and on to the lead.
 
-use std::{fs, io::Write as _, thread, time::SystemTime};
+use std::{fs, io::Write as _, thread};
 
-use campana_core::time::{Timestamp, rfc3339::utc_millis};
+use campana_core::time::rfc3339::utc_millis;
+use campana_host::clock;
 use campana_tests::{
     cluster::{Member, PEER_TIMEOUT, SETTLE_TIMEOUT, wait, wait_ready},
     drivers::built_program,
@@ -45,8 +46,7 @@ fn a_call_for_help_reaches_the_backup_and_then_the_lead_once() {
         ],
     });
     let (config, file) = (config.to_string(), directory.join("extensions.yml"));
-    let now = Timestamp::EPOCH + SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
-    fs::write(&file, EXTENSIONS.replace("FROM", &utc_millis(now)[..16]))
+    fs::write(&file, EXTENSIONS.replace("FROM", &utc_millis(clock::wall())[..16]))
         .expect("the directory is ours");
     let flag = format!("--config.extensions-file={}", file.display());
     let (smol, std) = (built_program("campana"), built_program("campana-std"));
