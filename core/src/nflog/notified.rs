@@ -211,6 +211,18 @@ impl Notified {
         Some(all[all.binary_search_by_key(&hash, |it| it.hash).ok()?])
     }
 
+    /// Returns whether this entry's own notification resolved an alert that was delivered as
+    /// firing. The receiver then had the alert as firing until the time of the entry.
+    pub(crate) fn resolves_delivered(&self, hash: u64) -> bool {
+        has(&self.resolved, hash) && self.resolution(hash).is_some_and(|it| it.was_delivered)
+    }
+
+    /// Returns whether an alert was delivered as firing, and has resolved at `since` or later. The
+    /// resolution may have been in an earlier notification than this entry's.
+    pub(crate) fn has_delivered_resolution_since(&self, hash: u64, since: Timestamp) -> bool {
+        self.resolution(hash).is_some_and(|it| it.was_delivered && it.at >= since)
+    }
+
     /// Returns the timestamps of this entry and of those that its writer knew, newest first; `None`
     /// if the writer did not record them.
     pub(crate) fn lineage(&self) -> Option<&[Timestamp]> {

@@ -226,9 +226,7 @@ fn is_step(cx: &Context<'_>, key: &Key, alert: &alert::Entry) -> bool {
 /// Returns whether the receiver of a log entry has got the current firing of an alert.
 fn has_reached(alert: &alert::Entry, entry: &Notified) -> bool {
     let hash = alert.nflog_hash;
-    let was_resolved = has(&entry.resolved, hash)
-        && entry.timestamp > alert.alert.updated_at
-        && entry.resolution(hash).is_some_and(|it| it.was_delivered);
+    let was_resolved = entry.resolves_delivered(hash) && entry.timestamp > alert.alert.updated_at;
     was_resolved || entry.fires(hash) && firing::started_by(alert, entry.timestamp)
 }
 

@@ -1,4 +1,10 @@
 //! What a log entry, which a peer may have written, proves about the alerts of this member.
+//!
+//! Senders do not identify firings, so each answer rests on times. A wrong "the receiver has had
+//! this firing" drops a page, and a wrong "it has not" costs a duplicate.
+
+#[cfg(test)]
+mod tests;
 
 use core::{ops::Range, time::Duration};
 
@@ -24,7 +30,7 @@ const GOSSIP_TIME: Duration = Duration::from_secs(2);
 pub(super) struct PeerLog<'a> {
     now: Now,
     entry: &'a Notified,
-    cluster: &'a Cluster,
+    peers: &'a dyn Peers,
     /// Entries from after this time are newer than restored alerts.
     log_known_until: Timestamp,
     /// The last time in which this member did not run.
@@ -33,14 +39,42 @@ pub(super) struct PeerLog<'a> {
     renewed_within: Duration,
 }
 
+/// The membership of the cluster, as far as the meaning of an entry depends on it.
+trait Peers {
+    /// Returns whether this member and its peers have been together since a time.
+    fn are_together_since(&self, now: Now, since: Timestamp) -> bool;
+}
+
+impl Peers for Cluster {
+    fn are_together_since(&self, now: Now, since: Timestamp) -> bool {
+        let (now, age) = (now.instant, now.wall.since(since));
+        self.have_stayed(now.before(age)) && (self.uptime(now) >= age || self.is_mixed())
+    }
+}
+
+/// The evidence that a peer has delivered and resolved the firing of a pending page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ResolvedByPeer {
+    /// The resolution is later than the alert's start and than its last known firing here. The
+    /// start alone proves nothing: if this member missed a resolution, it is an earlier firing's.
+    SameFiring,
+    /// The page is from before the stop, and the resolution from after it. The alert's start may be
+    /// later still, but a firing that began and ended during the downtime was never pending here.
+    DuringDowntime,
+    /// The sender gave no start, and the receiver had the alert until after its end here.
+    WithoutStart,
+    /// The receiver had the alert until after it had become pending here and had ended. The peer
+    /// need not have got the same posts for that.
+    ShownThroughout,
+}
+
 /// Returns whether the receiver had a resolved alert as firing until after its end. If the sender
 /// gave no start, members have different ones, each by its own clock.
 pub(super) fn has_outlasted(entry: &Notified, hash: u64, alert: &Alert) -> bool {
-    let is_recent = |at| at + CLOCK_SKEW_MAX >= firing::start(alert);
     alert.starts_at.at >= alert.updated_at
         && entry.timestamp >= alert.ends_at.at
-        && has(&entry.resolved, hash)
-        && entry.resolution(hash).is_some_and(|it| it.was_delivered && is_recent(it.at))
+        && entry.resolves_delivered(hash)
+        && entry.has_delivered_resolution_since(hash, firing::start(alert) - CLOCK_SKEW_MAX)
 }
 
 impl<'a> PeerLog<'a> {
@@ -56,7 +90,7 @@ impl<'a> PeerLog<'a> {
         Some(Self {
             now,
             entry,
-            cluster: cx.cluster.filter(|it| it.has_company())?,
+            peers: cx.cluster.filter(|it| it.has_company())?,
             log_known_until,
             downtime: cx.state.downtime.period(),
             renewed_within: plan.repeated_within(),
@@ -72,55 +106,68 @@ impl<'a> PeerLog<'a> {
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.
     pub(super) fn has_resolved_firing(&self, copy: &NotificationAlert) -> bool {
-        self.entry
-            .resolution(copy.hash)
-            .is_some_and(|it| it.was_delivered && it.at >= firing::earliest_start(&copy.alert))
+        self.entry.has_delivered_resolution_since(copy.hash, firing::earliest_start(&copy.alert))
     }
 
     /// Returns whether the receiver had an alert as firing until after this member had started. If
     /// a stale alert were sent then, the peer would resolve it again at each flush.
     pub(super) fn has_resolved_since_start(&self, hash: u64) -> bool {
-        self.entry.timestamp > self.downtime.end
-            && has(&self.entry.resolved, hash)
-            && self.entry.resolution(hash).is_some_and(|it| it.was_delivered)
+        self.entry.timestamp > self.downtime.end && self.entry.resolves_delivered(hash)
     }
 
     /// As [`has_resolved_firing`](Self::has_resolved_firing), for a resolved alert that is pending.
-    /// If this member missed a resolution, the start is that of an earlier firing.
     pub(super) fn has_resolved_pending(
         &self,
         copy: &NotificationAlert,
         pending: Option<&Pending>,
     ) -> bool {
-        let since = pending.map_or(Timestamp::ZERO, |it| it.since);
-        let written_at = self.entry.timestamp;
-        // The flush at a start has seen only restored alerts, which fired at the stop, and no entry
-        // that was written since.
-        let is_restored = written_at > self.downtime.start
-            && (self.downtime.end..=self.downtime.end + firing::POST_SPREAD).contains(&since);
-        let fired_at = if is_restored { self.downtime.start } else { since };
-        // If that flush knew the entry, it has found a later firing, whatever was posted since.
-        let was_known = pending.is_some_and(|it| written_at < it.basis + SAME_WITHIN)
-            || written_at + GOSSIP_TIME < fired_at && self.have_stayed(written_at);
-        let fired_at =
-            if was_known { fired_at } else { fired_at.min(firing::known_until(&copy.alert)) };
-        // A firing that began and ended during the downtime was never pending here.
-        (self.has_resolved_firing(copy) || is_restored && copy.alert.ends_at.at < self.downtime.end)
-            && self
-                .entry
-                .resolution(copy.hash)
-                .is_some_and(|it| it.was_delivered && it.at + firing::POST_SPREAD >= fired_at)
-            || has_outlasted(self.entry, copy.hash, &copy.alert)
-            || self.resolves_after(copy, since)
+        self.resolved_by_peer(copy, pending).is_some()
     }
 
-    /// Returns whether the receiver had an alert as firing until after it had become pending here
-    /// and had ended. The peer need not have got the same posts for that.
-    fn resolves_after(&self, copy: &NotificationAlert, pending_since: Timestamp) -> bool {
-        let began = pending_since.min(firing::start(&copy.alert));
-        self.entry.timestamp > pending_since.max(copy.alert.ends_at.at)
-            && has(&self.entry.resolved, copy.hash)
-            && self.entry.resolution(copy.hash).is_some_and(|it| it.was_delivered && it.at >= began)
+    fn resolved_by_peer(
+        &self,
+        copy: &NotificationAlert,
+        pending: Option<&Pending>,
+    ) -> Option<ResolvedByPeer> {
+        let (entry, hash, alert) = (self.entry, copy.hash, &copy.alert);
+        let since = pending.map_or(Timestamp::ZERO, |it| it.since);
+        // The flush at a start has seen only restored alerts, which fired at the stop, and no entry
+        // that was written since.
+        let is_restored = entry.timestamp > self.downtime.start
+            && (self.downtime.end..=self.downtime.end + firing::POST_SPREAD).contains(&since);
+        let found_at = if is_restored { self.downtime.start } else { since };
+        let fired_at = self.last_known_firing(alert, found_at, pending);
+        let is_later = entry.has_delivered_resolution_since(hash, fired_at - firing::POST_SPREAD);
+
+        if is_later && self.has_resolved_firing(copy) {
+            Some(ResolvedByPeer::SameFiring)
+        } else if is_later && is_restored && alert.ends_at.at < self.downtime.end {
+            Some(ResolvedByPeer::DuringDowntime)
+        } else if has_outlasted(entry, hash, alert) {
+            Some(ResolvedByPeer::WithoutStart)
+        } else if entry.resolves_delivered(hash)
+            && entry.timestamp > since.max(alert.ends_at.at)
+            && entry.has_delivered_resolution_since(hash, since.min(firing::start(alert)))
+        {
+            Some(ResolvedByPeer::ShownThroughout)
+        } else {
+            None
+        }
+    }
+
+    /// Returns when a pending alert was last known to fire here, if a flush `found_at` a time that
+    /// it did. A flush that knew the entry has found a later firing, whatever was posted since. Any
+    /// other may just have lacked the resolution, and proves no more than the posts do.
+    fn last_known_firing(
+        &self,
+        alert: &Alert,
+        found_at: Timestamp,
+        pending: Option<&Pending>,
+    ) -> Timestamp {
+        let written_at = self.entry.timestamp;
+        let knew_entry = pending.is_some_and(|it| written_at < it.basis + SAME_WITHIN)
+            || written_at + GOSSIP_TIME < found_at && self.have_stayed(written_at);
+        if knew_entry { found_at } else { found_at.min(firing::known_until(alert)) }
     }
 
     /// Returns whether the log shows that an alert which fires here is out of date: it resolved
@@ -212,10 +259,7 @@ impl<'a> PeerLog<'a> {
         self.now.wall.since(at) <= self.renewed_within
     }
 
-    /// Returns whether this member and its peers have been together since a time.
     fn have_stayed(&self, since: Timestamp) -> bool {
-        let (now, age) = (self.now.instant, self.now.wall.since(since));
-        self.cluster.have_stayed(now.before(age))
-            && (self.cluster.uptime(now) >= age || self.cluster.is_mixed())
+        self.peers.are_together_since(self.now, since)
     }
 }

@@ -53,8 +53,8 @@ pub(in crate::engine) fn resolved_at(
 
 /// Returns whether some log entries show that the whole firing of a stale alert was delivered.
 pub(super) fn is_obsolete(now: Timestamp, alert: &alert::Entry, entries: &[&Notified]) -> bool {
-    let mut ends = entries.iter().filter_map(|it| it.resolution(alert.nflog_hash));
-    alert.is_stale(now) && ends.any(|it| it.was_delivered && it.at >= earliest_start(&alert.alert))
+    let (hash, start) = (alert.nflog_hash, earliest_start(&alert.alert));
+    alert.is_stale(now) && entries.iter().any(|it| it.has_delivered_resolution_since(hash, start))
 }
 
 /// Ends the count of an alert that fires here, if its [`first_entries`] show that it has resolved.

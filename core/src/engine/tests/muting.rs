@@ -260,3 +260,18 @@ fn the_flush_at_the_end_of_the_warm_up_sees_all_inputs() {
     rig.until(640_000);
     assert!(rig.sent_at().is_empty());
 }
+
+#[test]
+fn an_alert_that_reuses_the_id_of_a_swept_source_inhibits_nothing() {
+    let mut rig = Rig::new(CONFIG);
+    let ids = |rig: &Rig| Vec::from_iter(rig.engine.state.alerts().iter().map(|it| it.0));
+    rig.post(&[("alertname", "Source"), ("sev", "crit"), ("job", "a")], Some(1000));
+    let source = ids(&rig);
+    rig.until(3_600_000);
+    rig.post(&[("alertname", "Unrelated")], None);
+    assert_eq!(ids(&rig), source);
+    rig.post(&[("alertname", "Target"), ("sev", "warn"), ("job", "a")], None);
+    rig.until(3_603_000);
+    let target = rig.world.sent.iter().filter(|(_, body)| body.contains("Target"));
+    assert_eq!(Vec::from_iter(target.map(|it| it.0)), [3_602_000]);
+}
