@@ -15,8 +15,10 @@ mod findings;
 mod flush;
 mod group_status;
 mod group_wait;
+mod harm;
 mod heartbeats;
 mod limit;
+mod lost_page;
 mod manual;
 mod memory;
 mod muting;
@@ -25,10 +27,13 @@ mod receipts;
 mod resolution;
 mod withdrawal;
 
-pub use self::findings::{Allowance, Findings, Violation};
+pub use self::{
+    findings::{Allowance, Findings, Violation},
+    harm::Harm,
+};
 use crate::{facts::Facts, run::Run};
 
-const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 18] = [
+const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 19] = [
     answers::check,
     calls::check,
     comparison::check,
@@ -41,6 +46,7 @@ const INVARIANTS: [fn(&Facts<'_>, &mut Findings); 18] = [
     group_wait::check,
     heartbeats::check,
     limit::check,
+    lost_page::check,
     manual::check,
     memory::check,
     muting::check,

@@ -170,6 +170,27 @@ impl<'a> Facts<'a> {
         accepted.filter(move |it| it.alerts().any(|it| it == alert))
     }
 
+    /// Returns whether an accepted message is a lost SMS, or a call that nobody has answered.
+    pub(crate) fn has_failed_receipt(&self, message: &Attempt) -> bool {
+        let is_call = self.schedule.webhooks[message.webhook].medium == Medium::Call;
+        message.is_lost || is_call && message.rings_until.is_none()
+    }
+
+    /// Returns the [deliveries](Self::deliveries) that have reached their recipient.
+    pub(crate) fn arrivals(
+        &self,
+        webhook: usize,
+        alert: usize,
+    ) -> impl DoubleEndedIterator<Item = &'a Attempt> + Clone {
+        self.deliveries(webhook, alert).filter(|it| !self.has_failed_receipt(it))
+    }
+
+    /// Returns when an alert next reaches the recipient of a webhook as firing.
+    pub(crate) fn next_arrival(&self, webhook: usize, alert: usize, from: f64) -> f64 {
+        let mut all = self.arrivals(webhook, alert);
+        all.find(|it| it.at >= from && it.fires(alert)).map_or(NEVER, |it| it.at)
+    }
+
     /// Returns the last notification with an alert before an attempt at the same webhook.
     pub(crate) fn previous(&self, attempt: &Attempt, alert: usize) -> Option<&'a Attempt> {
         // Attempts are stored in order, and two can arrive at the same time.

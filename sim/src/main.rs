@@ -3,6 +3,7 @@
 mod membership;
 mod report;
 mod soak;
+mod sweep;
 
 use std::{
     fs,
@@ -17,11 +18,13 @@ use campana_sim::{
     schedule::Schedule,
 };
 
+use self::sweep::KnownFailures;
+
 const USAGE: &str = "\
 usage: campana-sim run --seed N [options]      one seed
        campana-sim many --seeds N [options]    many seeds, and a summary
-       campana-sim explore --seeds N [options] as many, in six profiles; it passes with one run in
-                                               1,000 that violates an invariant and loses no page
+       campana-sim explore --seeds N [options] new seeds in six profiles; it fails on a lost page,
+                                               an aborted run, or violations in over 1 run in 100
        campana-sim run --file PATH [options]   a schedule that --save has written
        campana-sim tamper --seeds N [--at-least PERCENT] [--lost-at-least PERCENT] [options]
                                                the share of falsified runs that the checker notices,
@@ -47,10 +50,11 @@ options: --profile NAME     mixed (the default), swarm, delivery, on-call, flush
          --invariant TEXT   report only the violations whose name contains the text
          --timeline         one run: show the timeline
          --trace            one run: with every packet, log line and file in it
-         --shrink           one run: first remove the events that its first violation does not need
+         --shrink           one run: first remove the events that its worst violation does not need
          --save PATH        one run: write its schedule to a file; many: write the shrunk schedules
-                            of the first failures to a directory
+                            of the worst failures to a directory
          --from N           many: the first seed (1)
+         --known PATH       many: the list of the seeds that must fail; all others must pass
          --within TIME      many: begin no run after this much real time
          --jobs N           many and membership: runs at the same time (2)
 
@@ -76,11 +80,10 @@ struct Arguments {
     file: Option<String>,
     save: Option<String>,
     /// The percentage of tamperings that must be noticed.
-    at_least: u64,
+    at_least: f64,
     /// The same for lost pages alone.
-    lost_at_least: u64,
-    /// How many runs in 1,000 may have a violation that is not fatal.
-    tolerated: usize,
+    lost_at_least: f64,
+    known: Option<KnownFailures>,
 }
 
 fn main() -> ExitCode {
@@ -104,11 +107,14 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
     if args.iter().any(|arg| matches!(arg.as_str(), "--help" | "-h" | "help")) {
         return Ok((USAGE.to_owned(), true));
     }
+    if verb != "many" && rest.iter().any(|it| it == "--known") {
+        return Err("--known applies only to the command many".into());
+    }
     let (profile, seeds) = match verb.as_str() {
         "membership" => return membership::command(rest).map(|()| (String::new(), true)),
         "soak" => return soak::command(rest),
         "grid" => return run_grid(read(rest, 0)?),
-        "explore" => return Ok(explore(read(rest, 100)?)),
+        "explore" => return Ok(sweep::explore(&read(rest, 100)?)),
         "run" | "many" | "tamper" => ("mixed", 100),
         "courses" => ("flushes", 1000),
         "on-call" => ("on-call", 100),
@@ -129,24 +135,16 @@ fn execute(args: &[String]) -> Result<(String, bool), String> {
         return report::one(&it, schedule);
     }
     let is_one = verb == "run" || verb != "many" && it.has_seed;
-    if is_one { report::one(&it, case(0).1) } else { Ok(report::many(&it, case)) }
+    if is_one { report::one(&it, case(0).1) } else { Ok(sweep::many(&it, case)) }
 }
 
 impl Arguments {
     /// Returns the schedule with a number in a profile, and the command that shows it.
     fn case(&self, (name, profile): (&str, Profile), number: u64) -> (String, Schedule) {
         let seed = self.first + number;
-        let command = format!("run --profile {name} --seed {seed}{}", self.bound_options);
+        let command = sweep::command(name, seed) + &self.bound_options;
         (command, generate_within(profile, seed, &self.bounds))
     }
-}
-
-/// Plays the same seeds in all profiles whose notifications are checked.
-fn explore(arguments: Arguments) -> (String, bool) {
-    let profiles = Vec::from_iter(Profile::ALL.into_iter().filter(|it| it.1 != Profile::Workload));
-    let count = profiles.len() as u64;
-    let it = Arguments { seeds: arguments.seeds * count, tolerated: 1, ..arguments };
-    report::many(&it, |number| it.case(profiles[(number % count) as usize], number / count))
 }
 
 fn run_grid(mut arguments: Arguments) -> Result<(String, bool), String> {
@@ -157,7 +155,7 @@ fn run_grid(mut arguments: Arguments) -> Result<(String, bool), String> {
     }
     let cells: Vec<_> = grid().map(|(name, it)| (format!("grid --only {name}"), it)).collect();
     arguments.seeds = cells.len() as u64;
-    Ok(report::many(&arguments, |number| cells[number as usize].clone()))
+    Ok(sweep::many(&arguments, |number| cells[number as usize].clone()))
 }
 
 fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
@@ -173,6 +171,7 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
         let value = args.next().ok_or_else(|| format!("{arg} needs a value"))?;
         let number =
             || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is not a number"));
+        let percent = || value.parse().map_err(|_| format!("{arg}: {value:?} is not a number"));
         let duration = || parse_prometheus(value).map_err(|error| format!("{arg}: {error}"));
         match arg {
             "--seed" => (it.first, it.has_seed) = (number()?, true),
@@ -181,10 +180,11 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
             "--jobs" => it.jobs = number()?.max(1),
             "--within" => it.within = Some(duration()?),
             "--profile" | "--only" => it.only = Some(value.to_owned()),
+            "--known" => it.known = Some(KnownFailures::read(value)?),
             "--file" => it.file = Some(value.to_owned()),
             "--save" => it.save = Some(value.to_owned()),
-            "--at-least" => it.at_least = number()?,
-            "--lost-at-least" => it.lost_at_least = number()?,
+            "--at-least" => it.at_least = percent()?,
+            "--lost-at-least" => it.lost_at_least = percent()?,
             "--side-paths" => {
                 it.bounds.has_side_paths = find("answer", &[("yes", true), ("no", false)], value)?;
             }
@@ -210,9 +210,17 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
             it.bound_options += &format!(" {arg} {value}");
         }
     }
+    if it.known.is_some() && !(it.bound_options.is_empty() && it.invariant.is_empty()) {
+        return Err(
+            "--known cannot be combined with options that change a run or its checks".into()
+        );
+    }
     Ok(it)
 }
 
 fn find<T: Copy>(kind: &str, all: &[(&str, T)], name: &str) -> Result<T, String> {
-    all.iter().find(|it| it.0 == name).map(|it| it.1).ok_or(format!("unknown {kind} {name:?}"))
+    all.iter().find(|it| it.0 == name).map(|it| it.1).ok_or_else(|| {
+        let names = Vec::from_iter(all.iter().map(|it| it.0)).join(", ");
+        format!("unknown {kind} {name:?}; expected one of {names}")
+    })
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    check::{Allowance, Findings, check},
+    check::{Allowance, Findings, Violation, check},
     facts::{Facts, NEVER},
     rng::SimRng,
     run::Run,
@@ -27,7 +27,8 @@ pub enum Tampering {
 /// The checker's reaction to a tampering.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reaction {
-    /// The invariant with this name reported the first violation.
+    /// The invariant with this name reported the first violation. A removed page must be reported
+    /// as missing.
     Noticed(&'static str),
     /// This allowance excused it.
     Excused(Allowance),
@@ -88,7 +89,8 @@ pub fn trials(run: &Run<'_>, honest: &Findings) -> Vec<Trial> {
             let added = add(&mut falsified, attempt, alert, span.from + rng.unit() * span.length());
             format!("at {:.3}: {}", added.at, run.describe(&added))
         };
-        trials.push(Trial { tampering, reaction: reaction(honest, &check(&falsified)), text });
+        let reaction = reaction(tampering, honest, &check(&falsified));
+        trials.push(Trial { tampering, reaction, text });
     }
     trials
 }
@@ -158,11 +160,31 @@ fn add(run: &mut Run<'_>, earlier: &Attempt, alert: usize, at: f64) -> Attempt {
     added
 }
 
-fn reaction(honest: &Findings, falsified: &Findings) -> Reaction {
-    if let Some(violation) = falsified.violations.first() {
+fn reaction(tampering: Tampering, honest: &Findings, falsified: &Findings) -> Reaction {
+    // A removal can make the rest of a notification a duplicate, which a real loss would not.
+    let counts = |it: &&Violation| tampering != Tampering::LostPage || it.harm().is_missing_page();
+    if let Some(violation) = falsified.violations.iter().find(counts) {
         return Reaction::Noticed(violation.name.split(':').next().unwrap_or_default());
     }
     // Waits that a deadline merely includes come first in the order, and the cause last.
     let grown = falsified.allowed.iter().filter(|(it, count)| honest.allowed.get(it) < Some(count));
     grown.map(|it| *it.0).next_back().map_or(Reaction::Overlooked, Reaction::Excused)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removed_page_is_noticed_only_if_it_is_reported_as_missing() {
+        let react = |tampering, names: &[&'static str]| {
+            let violations = names.iter().map(|name| Violation { name, at: 0.0, text: "".into() });
+            let falsified = Findings { violations: violations.collect(), ..Findings::default() };
+            reaction(tampering, &Findings::default(), &falsified)
+        };
+        let both = ["duplicates: a notification has news", "delivery: a firing alert is delivered"];
+        assert_eq!(react(Tampering::LostPage, &both[..1]), Reaction::Overlooked);
+        assert_eq!(react(Tampering::LostPage, &both), Reaction::Noticed("delivery"));
+        assert_eq!(react(Tampering::AfterMute, &both), Reaction::Noticed("duplicates"));
+    }
 }

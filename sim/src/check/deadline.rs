@@ -8,10 +8,10 @@ use super::{
     limit::is_follow_up,
 };
 use crate::{
-    facts::{Facts, NEVER, State},
+    facts::{Bounds, Facts, NEVER, State},
     rules,
     run::LoggedError,
-    schedule::{Attempt, OutageKind, Response, Role, Span},
+    schedule::{Attempt, Layout, OutageKind, Response, Role, Span},
 };
 
 /// The way of an alert from a member to a webhook.
@@ -124,10 +124,12 @@ impl<'a> Path<'a> {
         let posted = state.firing.last_post(waiting.from).map_or(waiting.from, |it| it.at);
         // Without `send_resolved`, a peer records a resolution without a request.
         let has_ended_at = |peer: usize| {
+            // A request that hangs leaves a log entry, which then gets the resolution.
+            let has_ended = !facts.states[alert][peer].firing.kept.must.contains(waiting.until);
             let is_logged = |it: &Attempt| {
                 it.member == peer
                     && Span::new(posted, waiting.until).contains(it.at)
-                    && (!it.fires(alert) || matches!(it.response, Response::Hang))
+                    && (!it.fires(alert) || it.response == Response::Hang && has_ended)
             };
             let is_restored =
                 !facts.cluster.running[member].covers(Span::new(posted, waiting.from));
@@ -215,6 +217,29 @@ impl<'a> Path<'a> {
             (Allowance::PeerOverride, has_ended_count),
             (Allowance::PeerOverride, (0..facts.schedule.members).any(has_ended_at)),
         ])
+    }
+
+    /// Returns whether a configuration brings back a receiver name or a grouping within a period,
+    /// with an old log entry that has the alert as delivered. After a reload, that entry counts
+    /// only if the alert has kept firing. A restart cannot notice the return (rule 1).
+    pub(super) fn regains_old_entry(&self, period: Span) -> bool {
+        let Self { facts, webhook, alert, member, state } = *self;
+        let returns = |keys: Layout| {
+            let loaded = |member| facts.cluster.with_config(member, |it| it.layout.keys() == keys);
+            let Bounds { must, may } = loaded(member);
+            let changes = may.minus(&must).and(&facts.regrouping(webhook));
+            changes.iter().filter(|it| it.overlaps(period) && must.contains(it.until)).any(|back| {
+                let is_logged = |it: &&Attempt| {
+                    it.at < back.from && loaded(it.member).may.overlaps(facts.decided(it))
+                };
+                let last = facts.arrivals(webhook, alert).rfind(is_logged);
+                last.filter(|it| it.fires(alert)).is_some_and(|it| {
+                    state.firing.kept.may.covers(Span::new(it.at, back.from))
+                        || !facts.cluster.running[member].covers(back)
+                })
+            })
+        };
+        [Layout::Plain, Layout::Renamed, Layout::Regrouped].into_iter().any(returns)
     }
 
     /// Returns why any notification may be missing after a period.
@@ -349,7 +374,9 @@ impl<'a> Path<'a> {
         // A receiver with a new name gets its own `after`, as does each fallback in its chain.
         let chain = std::iter::successors(facts.role(webhook).replaces(), |it| it.replaces());
         let afters = chain.count() as f64 * facts.settings.fallback_after;
-        let new_groups = facts.regrouping(webhook).widened(0.0, facts.settings.group_wait + afters);
+        let renamed = facts.regrouping(webhook).and(&facts.cluster.renaming).widened(0.0, afters);
+        let new_groups = facts.regrouping(webhook).or(&renamed);
+        let new_groups = new_groups.widened(0.0, facts.settings.group_wait);
         waits.extend(new_groups.iter().map(|it| (Allowance::Reload, it)));
         waits.sort_by(|a, b| a.1.from.total_cmp(&b.1.from));
         waits

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     facts::{Facts, NEVER},
-    schedule::{Alert, Role, Span},
+    schedule::{Alert, Role, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -88,21 +88,10 @@ pub(super) fn unknown_resolution(path: &Path<'_>, waiting: Span) -> Option<Allow
     // A member records a request before it sends it.
     let is_own = last.member == member
         && facts.cluster.lost_at(member, last.at - facts.schedule.latency) > waiting.until;
-    let flight = Span::new(facts.decided(last).from, facts.finished(last));
+    let restarts = facts.regrouping(webhook).minus(&facts.cluster.running[member]);
+    let restarts = restarts.and(&Times::between(last.at, waiting.until));
     first([
-        // The resolution may be logged under another receiver or group than the firing.
-        (
-            Allowance::Reload,
-            facts.regrouping(webhook).overlaps(flight.widened(facts.lateness(), 0.0)),
-        ),
-        // A restart cannot notice that its configuration brings an old entry back.
-        (
-            Allowance::Reload,
-            facts
-                .regrouping(webhook)
-                .minus(&facts.cluster.running[member])
-                .overlaps(Span::new(last.at, waiting.until)),
-        ),
+        (Allowance::Reload, restarts.iter().any(|it| path.regains_old_entry(it))),
         (Allowance::Unreachable, !is_own && !facts.known(last, member).covers(waiting)),
     ])
 }

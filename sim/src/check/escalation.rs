@@ -23,9 +23,11 @@ pub(super) struct Required {
     /// When its count has started at the latest.
     started: f64,
     /// The start of the unattended period, shift or round.
-    from: f64,
+    pub(super) from: f64,
     /// A notification that the receiver still shows at `from` counts if it is from after this time.
     pub(super) renewed: f64,
+    /// Whether a manual escalation may have ended the acknowledgement before this page.
+    follows_call_for_help: bool,
 }
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -123,7 +125,7 @@ fn is_inherited(path: &Path<'_>, decided: Span) -> bool {
             // The failed receipt of a later message makes it pending again.
             let has_failed = facts
                 .shown(other, alert, decided.from)
-                .is_some_and(|it| it.is_lost || facts.is_phone(other) && it.rings_until.is_none());
+                .is_some_and(|it| facts.has_failed_receipt(it));
             let delivered = delivered.filter(|_| !has_failed).map_or(NEVER, |it| it.at);
             let during = Span::new(last.from, decided.until.min(delivered));
             let duties = facts.duties(facts.role(other), member);
@@ -487,6 +489,7 @@ pub(super) fn required(path: &Path<'_>, duty: &Duty) -> Vec<Required> {
                 started: started.min(requested),
                 from: span.from.max(began),
                 renewed: restarted.max(began),
+                follows_call_for_help: is_call_for_help,
             };
             while page.due <= facts.schedule.end {
                 pages.push(page);
@@ -515,6 +518,14 @@ impl Required {
         shown.map_or_else(|| facts.next_firing(webhook, alert, self.from), |it| it.at)
     }
 
+    /// As [`Self::met_at`], without lost SMS and unanswered calls.
+    pub(super) fn arrived_at(&self, path: &Path<'_>) -> f64 {
+        let Path { facts, webhook, alert, .. } = *path;
+        let last = facts.arrivals(webhook, alert).rfind(|it| it.at < self.from);
+        let shown = last.filter(|it| it.fires(alert) && facts.finished(it) > self.renewed);
+        shown.map_or_else(|| facts.next_arrival(webhook, alert, self.from), |it| it.at)
+    }
+
     /// Returns why the webhook of a path may lack this page after a period.
     pub(super) fn waiver(&self, path: &Path<'_>, waiting: Span) -> Option<Allowance> {
         let Path { facts, webhook, alert, member, state } = *path;
@@ -540,6 +551,7 @@ impl Required {
             (
                 Allowance::Acknowledged,
                 state.acknowledged.may.overlaps(Span::new(self.from - PROCESSING, self.from))
+                    && self.follows_call_for_help
                     && facts
                         .other_numbers(webhook)
                         .any(|it| self.met_at(&Path { webhook: it, ..*path }) < self.from),

@@ -10,6 +10,7 @@ use super::{
     flush,
     group_status::FIRST,
     memory::first_notifications,
+    receipts,
 };
 use crate::{
     facts::{Duty, Facts, NEVER, PROCESSING},
@@ -107,10 +108,16 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
         let flushed = flushes.iter().filter(|it| span.contains(it.from)).map(|it| it.until);
         let flushed = flushed.fold(NEVER, f64::min);
         let pending_at = |primary: usize| {
-            let lacks = |at: f64| facts.shown(primary, alert, at).is_none();
+            let lacks = |at: f64| {
+                facts.shown(primary, alert, at).is_none()
+                    || facts
+                        .arrivals(primary, alert)
+                        .rfind(|it| it.at < at)
+                        .is_none_or(|it| !it.fires(alert))
+            };
             // A first notification says that the alert is pending, whatever the webhook shows.
             let tried = facts.attempts(primary, alert).find(is_own).filter(|it| {
-                !it.response.is_success()
+                (!it.response.is_success() || facts.has_failed_receipt(it))
                     && !it.is_good_news()
                     && (lacks(it.at) || it.reason == FIRST && !it.is_summary)
             });
@@ -121,9 +128,10 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
         if failed == NEVER || facts.shown(webhook, alert, failed).is_some() {
             continue;
         }
-        let all = primaries().chain([webhook]);
-        let met_at = all.map(|it| facts.next_firing(it, alert, span.from)).fold(NEVER, f64::min);
-        let due = failed + delay_max(facts);
+        let arrivals = primaries().map(|it| facts.next_arrival(it, alert, span.from));
+        let met_at = arrivals.fold(facts.next_firing(webhook, alert, span.from), f64::min);
+        let lost = FailedReceipts::of(path, primary);
+        let due = lost.read_by(failed + delay_max(facts));
         path.expect(
             found,
             "fallback: an overdue alert is forwarded",
@@ -136,18 +144,16 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                 // The first receiver has got it after all, so an acknowledgement ends the page, and
                 // so does a reload that removes the digest.
                 let mut firsts = facts.schedule.webhooks_of(Role::Primary);
+                let firings = facts.anywhere(alert, |it| &it.firing.kept.may);
+                let began = firings.around(span.from).unwrap_or(span).from;
                 let has_recovered = primary.is_fallback()
-                    && firsts.any(|first| {
-                        facts.shown(first, alert, it.until).is_some()
-                            || facts.next_firing(first, alert, span.from) < it.until
-                    });
+                    && firsts.any(|first| facts.next_arrival(first, alert, began) < it.until);
                 let mut all = primaries().chain([webhook]).map(|webhook| Path { webhook, ..*path });
-                // A receiver that gets its old name back finds the delivery in its old log entry,
-                // and a member that has lost that entry can get it back from a peer.
-                let mut shown =
-                    primaries().filter_map(|first| facts.shown(first, alert, failed)).peekable();
-                let is_back = shown.peek().is_some()
-                    && facts.regrouping(webhook).overlaps(Span::new(failed, it.until));
+                let is_back = primaries().any(|webhook| {
+                    Path { webhook, ..*path }.regains_old_entry(Span::new(failed, it.until))
+                });
+                // A member that has lost the log entry of a delivery can get it back from a peer.
+                let mut shown = primaries().filter_map(|first| facts.shown(first, alert, failed));
                 let has_recovered = has_recovered
                     || shown.any(|sent| {
                         facts
@@ -166,6 +172,7 @@ fn overdue(path: &Path<'_>, primary: Role, found: &mut Findings) {
                         path.withdrawal(it).or_else(|| unknown_resolution(&path, it))
                     })
                 })
+                .or_else(|| lost.waiver(it))
             },
         );
     }
@@ -176,17 +183,21 @@ fn overdue_steps(path: &Path<'_>, (primary, duty): (Role, &Duty), found: &mut Fi
     let Path { facts, webhook, .. } = *path;
     let all = facts.schedule.webhooks_of(primary).chain([webhook]);
     let all = Vec::from_iter(all.map(|webhook| Path { webhook, ..*path }));
+    let lost = FailedReceipts::of(path, primary);
     for page in escalation::required(&all[0], duty) {
-        let met_at = all.iter().map(|it| page.met_at(it)).fold(NEVER, f64::min);
+        let primaries = &all[..all.len() - 1];
+        let met_at =
+            primaries.iter().map(|it| page.arrived_at(it)).fold(page.met_at(path), f64::min);
         // The wait starts again when a peer delivers another page of the group.
-        let attempts =
-            all[..all.len() - 1].iter().flat_map(|it| facts.attempts(it.webhook, it.alert));
-        let peers = attempts.filter(|it| it.member != path.member && it.response.is_success());
+        let attempts = primaries.iter().flat_map(|it| facts.attempts(it.webhook, it.alert));
+        let peers = attempts.filter(|it| {
+            it.member != path.member && it.response.is_success() && !facts.has_failed_receipt(it)
+        });
         let since = peers.fold(page.due, |since, it| {
             let waited = facts.settings.fallback_after + facts.lateness();
             if it.at < since + waited { since.max(facts.finished(it)) } else { since }
         });
-        let due = Span::new(page.due, since + delay_max(facts));
+        let due = Span::new(page.due, lost.read_by(since + delay_max(facts)));
         path.expect(found, "fallback: an overdue page is forwarded", due, met_at, |waiting| {
             // An alert that flaps during an outage is delivered once.
             let reached = facts.deliveries(all[0].webhook, path.alert).rfind(|it| it.at < page.due);
@@ -198,10 +209,45 @@ fn overdue_steps(path: &Path<'_>, (primary, duty): (Role, &Duty), found: &mut Fi
                 (Allowance::Superseded, flaps),
             ])
             .or_else(|| all.iter().find_map(|it| page.waiver(it, waiting)))
+            .or_else(|| lost.waiver(Span { from: page.from, ..waiting }))
         });
     }
 }
 
 fn delay_max(facts: &Facts<'_>) -> f64 {
     facts.settings.fallback_after + rules::FALLBACK_INTERVAL + 2.0 * facts.cluster.skew
+}
+
+/// The lost SMS and unanswered calls with an alert to a primary receiver. A member must take each
+/// for a delivery until its receipt is read.
+struct FailedReceipts<'a> {
+    path: Path<'a>,
+    /// From each message to its receipt.
+    awaited: Vec<Span>,
+}
+
+impl<'a> FailedReceipts<'a> {
+    fn of(path: &Path<'a>, primary: Role) -> Self {
+        let Path { facts, alert, .. } = *path;
+        let all = facts.schedule.webhooks_of(primary).flat_map(|it| facts.deliveries(it, alert));
+        let failed = all.filter(|it| it.fires(alert) && facts.has_failed_receipt(it));
+        Self { path: *path, awaited: failed.map(|it| receipts::awaited(facts, it)).collect() }
+    }
+
+    /// Returns when the receipts are read that are outstanding `at` a time.
+    fn read_by(&self, at: f64) -> f64 {
+        self.awaited.iter().filter(|it| it.contains(at)).map(|it| it.until).fold(at, f64::max)
+    }
+
+    /// Returns why a receipt within a period may not have made the page pending again.
+    fn waiver(&self, waiting: Span) -> Option<Allowance> {
+        let Path { facts, state, .. } = self.path;
+        self.awaited.iter().filter(|it| it.overlaps(waiting)).find_map(|it| {
+            first([
+                (Allowance::Acknowledged, state.acknowledged.may.overlaps(waiting)),
+                (Allowance::Superseded, !state.firing.valid.must.covers(*it)),
+                (Allowance::Unconfirmed, !facts.is_calm(*it)),
+            ])
+        })
+    }
 }

@@ -92,6 +92,11 @@ pub enum Allowance {
 }
 
 impl Findings {
+    /// Returns the first of the most harmful violations.
+    pub fn worst(&self) -> Option<&Violation> {
+        self.violations.iter().min_by_key(|it| it.harm())
+    }
+
     pub(super) fn allow(&mut self, allowance: Allowance) {
         *self.allowed.entry(allowance).or_default() += 1;
     }
@@ -147,27 +152,6 @@ pub(super) fn describe(facts: &Facts<'_>, alert: usize, member: usize) -> String
             format!("\n            {label} is {name} at m{member}: {must:?}{more}")
         })
         .collect()
-}
-
-impl Violation {
-    /// Returns whether a page is missing at its deadline, or the run has failed, as by a panic.
-    pub fn is_fatal(&self) -> bool {
-        const NAMES: [&str; 12] = [
-            "calls: due again",
-            "comparison:",
-            "delivery:",
-            "escalation: a due step",
-            "fallback: an overdue",
-            "flush:",
-            "group status: the next incident",
-            "heartbeats: a gap",
-            "manual: it goes",
-            "operation: the run completes",
-            "receipts: a lost page",
-            "schedules:",
-        ];
-        NAMES.iter().any(|it| self.name.starts_with(it))
-    }
 }
 
 impl fmt::Display for Violation {

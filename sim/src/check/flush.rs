@@ -59,8 +59,9 @@ pub(super) fn times(path: &Path<'_>) -> Vec<Span> {
     times
 }
 
-/// The log does not say which twin has flushed. Two flushes at once are of both, unless the
-/// member's turn for an earlier flush comes just then, which can flush the same group again.
+/// The log does not say which twin has flushed. Two flushes at once are of both, unless one twin
+/// may have flushed twice: because the member's turn for an earlier flush comes just then, or
+/// because the other twin's timer has another phase.
 fn of_both_twins(path: &Path<'_>, flushes: &[Span]) -> Vec<Span> {
     let leads = (1..=path.member)
         .map(|it| it as f64 * path.facts.settings.peer_timeout)
@@ -68,7 +69,15 @@ fn of_both_twins(path: &Path<'_>, flushes: &[Span]) -> Vec<Span> {
     let is_turn = |at: f64| {
         leads.clone().any(|lead| flushes.iter().any(|it| (at - it.from - lead).abs() < 0.001))
     };
-    flushes.windows(2).filter(|it| it[0] == it[1] && !is_turn(it[0].from)).map(|it| it[0]).collect()
+    let interval = path.facts.settings.group_interval;
+    let single =
+        Vec::from_iter(flushes.chunk_by(Span::eq).filter(|it| it.len() == 1).map(|it| it[0].from));
+    let has_other_phase = |at: f64| {
+        let mut before = single.iter().filter(|it| (at - 0.998 * interval..at).contains(it));
+        before.any(|last| single.iter().any(|it| (it - last - interval).abs() < 0.002 * interval))
+    };
+    let pairs = flushes.windows(2).filter(|it| it[0] == it[1]).map(|it| it[0]);
+    pairs.filter(|it| !is_turn(it.from) && !has_other_phase(it.from)).collect()
 }
 
 /// Returns the first flush of a group that an alert starts `at` a time, if there was no group.

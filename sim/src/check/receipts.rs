@@ -1,7 +1,7 @@
 //! Receipts: the page in a lost SMS or an unanswered call is sent again, the SMS once per flush.
 //! `duplicates` checks that no other is.
 
-use super::{Findings, calls, limit::is_follow_up};
+use super::{Allowance, Findings, calls, deadline::Path, limit::is_follow_up};
 use crate::{
     facts::Facts,
     rules,
@@ -36,17 +36,20 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
                     && (role.is_routed()
                         || facts.duties(role, member).iter().any(|it| it.shifts.must.covers(span)))
             });
-            // A receiver that gets its old name back finds an earlier delivery in its old entry.
-            let is_back = facts.regrouping(it.webhook).overlaps(span)
-                && facts
-                    .shown(it.webhook, alert, facts.regrouping(it.webhook).next(0.0))
-                    .is_some_and(|old| !old.is_lost && old.at < it.at);
-            if is_wanted && !is_back {
-                let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until;
+            if is_wanted {
+                let path = Path::new(facts, it.webhook, alert, it.member);
+                let holds = facts.next_firing(it.webhook, alert, it.at + 0.001) <= span.until
+                    || found.excuses(path.regains_old_entry(span).then_some(Allowance::Reload));
                 found.require(facts, "receipts: a lost page is sent again", (it, alert), holds);
             }
         }
     }
+}
+
+/// Returns the period from the decision on a message until working polls have read its receipt.
+pub(super) fn awaited(facts: &Facts<'_>, message: &Attempt) -> Span {
+    let ended = message.rings_until.unwrap_or(message.at).max(facts.finished(message));
+    Span::new(facts.decided(message).from, ended + rules::REPLY_TIME)
 }
 
 /// Checks the retries by the sender of a lost SMS, while the alerts of its group do not change.

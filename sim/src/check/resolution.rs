@@ -8,7 +8,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER},
     rules,
-    schedule::{Attempt, Span, Times},
+    schedule::{Attempt, Settings, Span, Times},
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
@@ -96,15 +96,29 @@ fn ends(path: &Path<'_>, found: &mut Findings) {
                 let posted = state.firing.last_post(it.until).map_or(0.0, |post| post.at);
                 let is_left = !facts.cluster.running[member].covers(Span::new(posted, last.at))
                     && facts.cluster.running[last.member].covers(Span::new(posted, it.until));
+                let until = if is_left {
+                    path.deadline(left_until(facts, last) + tick, met_at).0
+                } else {
+                    0.0
+                };
+                let it = Span::new(it.from, it.until.max(until));
                 first([
+                    (Allowance::PeerOverride, met_at.min(facts.schedule.end) <= until),
                     (Allowance::Superseded, it.until > gap.until),
-                    (Allowance::PeerOverride, is_left),
                     (Allowance::GroupFiring, facts.siblings(alert).any(holds_group)),
                 ])
                 .or_else(|| waiver(path, last, it))
             });
         }
     }
+}
+
+/// Returns until when a resolution can be left to the peer that sent the `last` notification: its
+/// log entry expires, and then it has two chances to repeat the alert (rule 6).
+fn left_until(facts: &Facts<'_>, last: &Attempt) -> f64 {
+    let Settings { repeat_interval, group_interval, .. } = facts.settings;
+    let expiry = facts.finished(last) + 2.0 * (repeat_interval + facts.cluster.skew);
+    expiry + 2.0 * (repeat_interval + group_interval)
 }
 
 /// Returns until when a resolution that is due `at` a time can wait for another alert of its group,

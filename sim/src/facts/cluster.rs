@@ -25,6 +25,8 @@ pub(crate) struct Cluster<'a> {
     pub(crate) reloading: Vec<Times>,
     /// When a reload gives the alerts other groups or receivers, with log entries of their own.
     pub(crate) regrouping: Times,
+    /// Those of these times at which the name of the receiver changes.
+    pub(crate) renaming: Times,
     /// When two members certainly exchange gossip.
     connected: Vec<Vec<Times>>,
 }
@@ -61,6 +63,7 @@ impl<'a> Cluster<'a> {
             paused: members.clone().map(|it| pauses(it).map(|it| it.span).collect()).collect(),
             reloading: Vec::new(),
             regrouping: Times::default(),
+            renaming: Times::default(),
             connected: Vec::new(),
         };
         for member in members.clone() {
@@ -73,6 +76,9 @@ impl<'a> Cluster<'a> {
             for layout in [Layout::Renamed, Layout::Regrouped, Layout::Elsewhere] {
                 let Bounds { must, may } = cluster.with_config(member, |it| it.layout == layout);
                 cluster.regrouping = cluster.regrouping.or(&may.minus(&must));
+                if layout != Layout::Regrouped {
+                    cluster.renaming = cluster.renaming.or(&may.minus(&must));
+                }
             }
         }
         cluster

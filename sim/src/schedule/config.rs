@@ -95,6 +95,17 @@ pub enum Layout {
     Elsewhere,
 }
 
+impl Layout {
+    /// Returns the simplest layout with the same receiver and grouping, and so the same entries in
+    /// the notification log.
+    pub const fn keys(self) -> Self {
+        match self {
+            Self::NewToken | Self::Moved | Self::WrongAddress => Self::Plain,
+            _ => self,
+        }
+    }
+}
+
 impl Config {
     /// Returns the period between two full minutes of the wall clock, counted from the first one.
     pub fn minutes(from: u64, until: u64) -> Span {

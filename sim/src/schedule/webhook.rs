@@ -257,11 +257,7 @@ impl Webhook {
 
     /// Returns the fault that applies to a request.
     pub fn fault(&self, at: f64, member: usize, group: usize) -> Option<&Fault> {
-        self.faults.iter().find(|fault| {
-            fault.span.contains(at)
-                && fault.member.is_none_or(|only| only == member)
-                && fault.groups.as_ref().is_none_or(|groups| groups.contains(&group))
-        })
+        self.faults.iter().find(|it| it.span.contains(at) && it.affects(member, group))
     }
 
     /// Returns whether a member's notifications for a group fail during the whole run.
@@ -274,6 +270,12 @@ impl Fault {
     /// Creates a fault that affects all members and groups.
     pub const fn new(span: Span, response: Response) -> Self {
         Self { span, member: None, groups: None, response }
+    }
+
+    /// Returns whether the fault applies to a member's notifications for a group.
+    pub fn affects(&self, member: usize, group: usize) -> bool {
+        self.member.is_none_or(|only| only == member)
+            && self.groups.as_ref().is_none_or(|groups| groups.contains(&group))
     }
 }
 
