@@ -107,7 +107,8 @@ fn seeds_that_have_found_bugs_pass() {
 #[test]
 fn stored_schedules_that_have_found_bugs_pass() {
     let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules"));
-    let paths = Vec::from_iter(files.expect("a directory").map(|it| it.expect("a file").path()));
+    let paths = files.expect("a directory").map(|it| it.expect("a file").path());
+    let paths = Vec::from_iter(paths.filter(|it| it.extension().is_some_and(|it| it == "json")));
     assert!(paths.len() >= 10, "{paths:?}");
     for path in paths {
         let schedule =
