@@ -92,10 +92,12 @@ impl<'a> Facts<'a> {
         for alert in 0..firing.len() {
             let acknowledged = acknowledged::of(&facts, alert, &firing[alert]);
             let states = acknowledged.into_iter().enumerate().map(|(member, acknowledged)| {
-                let muted = muted::of(&facts.cluster, &silences, &firing, alert, member);
+                let inhibited = muted::inhibited(&facts.cluster, &firing, alert, member);
+                let muted = muted::of(&facts.cluster, &silences, &inhibited, alert, member);
                 let firing = firing[alert][member].clone();
                 let warming = muted::warming(&facts.cluster, &firing, alert, member);
-                let notifiable = muted::notifiable(&facts.cluster, &firing, &muted, member);
+                let notifiable =
+                    muted::notifiable(&facts.cluster, &firing, (&muted, &inhibited), member);
                 State { firing, muted, acknowledged, warming, notifiable }
             });
             let states = states.collect();

@@ -66,9 +66,17 @@ pub(crate) enum AtStop {
     #[default]
     Undelivered,
     Delivered,
+    /// A silence, a maintenance window or time intervals muted it.
     Muted,
+    Inhibited,
     /// It was unmuted, and has been muted since.
     MutedLater,
+}
+
+impl AtStop {
+    pub(crate) const fn was_muted(self) -> bool {
+        matches!(self, Self::Muted | Self::Inhibited)
+    }
 }
 
 impl Entry {

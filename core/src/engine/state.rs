@@ -287,7 +287,7 @@ impl StateRef<'_> {
                 entry.mark = mark;
                 if entry.restored.is_unconfirmed
                     && mark == Mark::Suppressed
-                    && entry.restored.at_stop != AtStop::Muted
+                    && !entry.restored.at_stop.was_muted()
                 {
                     entry.restored.at_stop = AtStop::MutedLater;
                 }

@@ -41,7 +41,7 @@ pub(super) fn active(
 pub(super) fn of(
     cluster: &Cluster<'_>,
     silences: &[Vec<Bounds>],
-    firing: &[Vec<Firing>],
+    inhibited: &Bounds,
     alert: usize,
     member: usize,
 ) -> Bounds {
@@ -63,19 +63,32 @@ pub(super) fn of(
             .with_config(member, |it| (it.window, it.quiet) == (config.window, config.quiet));
         add(loaded, &times.widened(-skew, -skew), &times.widened(skew, skew));
     }
-    if let Some(source) = schedule.source(alert).map(|it| &firing[it][member]) {
-        // An extended alert inhibits only during the warm-up.
-        let steps = schedule.clock_steps.iter().map(|it| it.0);
-        let starts = schedule.outages_of(member).map(|it| it.span.until).chain(steps);
-        let warm_ups: Times =
-            starts.map(|at| Span::new(at, at + schedule.settings.warm_up + 2.0 * skew)).collect();
-        let may = source.valid.may.or(&source.kept.may.and(&warm_ups));
-        add(cluster.with_config(member, |it| it.inhibits), &source.valid.must, &may);
-    }
+    all.push(inhibited.clone());
     Bounds {
         must: all.iter().flat_map(|it| it.must.iter()).collect(),
         may: all.into_iter().map(|it| it.may).collect(),
     }
+}
+
+/// Returns when another alert inhibits an alert.
+pub(super) fn inhibited(
+    cluster: &Cluster<'_>,
+    firing: &[Vec<Firing>],
+    alert: usize,
+    member: usize,
+) -> Bounds {
+    let (schedule, skew) = (cluster.schedule, cluster.skew);
+    let Some(source) = schedule.source(alert).map(|it| &firing[it][member]) else {
+        return Bounds::default();
+    };
+    // An extended alert inhibits only during the warm-up.
+    let steps = schedule.clock_steps.iter().map(|it| it.0);
+    let starts = schedule.outages_of(member).map(|it| it.span.until).chain(steps);
+    let warm_ups: Times =
+        starts.map(|at| Span::new(at, at + schedule.settings.warm_up + 2.0 * skew)).collect();
+    let may = source.valid.may.or(&source.kept.may.and(&warm_ups));
+    let rule = cluster.with_config(member, |it| it.inhibits);
+    Bounds { must: rule.must.and(&source.valid.must), may: rule.may.and(&may) }
 }
 
 /// Returns when the warm-up holds an alert that began before the start and could be inhibited.
@@ -119,12 +132,12 @@ pub(super) fn warming(
     }
 }
 
-/// Returns when an alert is valid and not muted at a member that flushes. One that was muted at a
-/// stop counts as muted during the warm-up, until it is posted again.
+/// Returns when an alert is valid and not muted at a member that flushes. One that was inhibited
+/// at a stop counts as muted during the warm-up, until it is posted again.
 pub(super) fn notifiable(
     cluster: &Cluster<'_>,
     firing: &Firing,
-    muted: &Bounds,
+    (muted, inhibited): (&Bounds, &Bounds),
     member: usize,
 ) -> Bounds {
     let settings = cluster.schedule.settings;
@@ -132,6 +145,7 @@ pub(super) fn notifiable(
         muted.must.widened(-INSTANT, -INSTANT),
         muted.may.or(&Times::between(0.0, settings.start_delay)),
     );
+    let mut may_inhibit = inhibited.may.clone();
     for it in cluster.schedule.outages_of(member) {
         let Span { from, until } = it.span;
         let stop = Span::new(
@@ -143,7 +157,7 @@ pub(super) fn notifiable(
         };
         let margin = 1.0 + 2.0 * cluster.skew;
         // A new configuration can unmute it.
-        if muted.must.covers(stop)
+        if inhibited.must.covers(stop)
             && !cluster.reloading[member].overlaps(it.span)
             && it.kind != OutageKind::Pause
             && !firing.posts.is_empty()
@@ -156,7 +170,8 @@ pub(super) fn notifiable(
         if cluster.reloading[member].overlaps(it.span) {
             must_hold = must_hold.minus(&Times::between(from - PROCESSING, from));
         }
-        if may_hold.overlaps(stop) {
+        if may_inhibit.overlaps(stop) {
+            may_inhibit = may_inhibit.or(&held(margin));
             may_hold = may_hold.or(&held(margin));
         }
         may_hold = may_hold.or(&Times::between(from, until + settings.start_delay));

@@ -118,7 +118,8 @@ impl State {
             let entry = self.alerts.get_mut(id).expect("just listed");
             (entry.alert.updated_at, entry.alert.timeout) = (state.updated_at, state.timeout);
             let at_stop = entry.restored.at_stop;
-            let at_stop = if state.is_muted && state.restored.is_unconfirmed {
+            let at_stop = if state.is_muted && state.restored.is_unconfirmed && !at_stop.was_muted()
+            {
                 AtStop::Muted
             } else {
                 at_stop

@@ -21,7 +21,7 @@ use crate::{
 /// Why an unmuted alert causes no notification for now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::engine) enum Hold {
-    /// It was muted at the stop, and the warm-up is not over.
+    /// The warm-up is not over, and at the stop it was inhibited, or it was muted and is stale.
     Muted,
     /// It is past its own end, and nothing was due for it at the stop.
     Stale,
@@ -33,14 +33,13 @@ impl StateRef<'_> {
     /// Returns why a firing alert that is not pending is held back, if it is.
     #[inline]
     pub(in crate::engine) fn hold(&self, entry: &Entry) -> Option<Hold> {
+        let awaits_post = || self.now.instant < self.downtime.awaits_posts_until();
         match entry.restored.at_stop {
-            AtStop::Muted if self.now.instant < self.downtime.awaits_posts_until() => {
-                Some(Hold::Muted)
-            }
-            AtStop::Muted | AtStop::MutedLater | AtStop::Delivered
-                if entry.is_stale(self.now.wall) =>
-            {
-                Some(Hold::Stale)
+            AtStop::Inhibited if awaits_post() => Some(Hold::Muted),
+            // Other mutes hold no valid alert. They may have ended long before a kill, whose time
+            // an idle server does not record.
+            at_stop if at_stop != AtStop::Undelivered && entry.is_stale(self.now.wall) => {
+                Some(if at_stop.was_muted() && awaits_post() { Hold::Muted } else { Hold::Stale })
             }
             _ => self.awaits_source(&entry.alert).then_some(Hold::WarmUp),
         }
@@ -120,7 +119,7 @@ impl State {
         for (id, at_stop) in self.states_at_stop(now.wall, stopped_at, log) {
             let entry = self.alerts.get_mut(id).expect("just listed");
             entry.restored.at_stop = at_stop;
-            if at_stop == AtStop::Muted {
+            if at_stop.was_muted() {
                 entry.mark = Mark::Suppressed;
             }
         }
@@ -170,10 +169,10 @@ impl State {
                 unmuted.clone().enumerate().filter(|it| !has_twin(it)).count()
             };
             let routes = unmuted_routes(until);
-            // An alert that the last run had only restored keeps its state from the run before,
+            // An alert that has gone stale in the last run keeps its state from the run before,
             // unless it has been delivered since.
             let was_muted =
-                entry.restored.stale_at.is_some() && unmuted_routes(entry.alert.updated_at) == 0;
+                entry.is_stale(stopped_at) && unmuted_routes(entry.alert.updated_at) == 0;
             let was_inhibited = || {
                 let at = entry.alert.updated_at;
                 let fired = |it: &Entry| it.alert.starts_at.at <= at && !it.alert.is_resolved(at);
@@ -182,7 +181,8 @@ impl State {
                 sources.inhibited_by(labels).is_some()
             };
             match deliveries.get(&entry.nflog_hash) {
-                _ if routes == 0 || sources.inhibited_by(labels).is_some() => AtStop::Muted,
+                _ if sources.inhibited_by(labels).is_some() => AtStop::Inhibited,
+                _ if routes == 0 => AtStop::Muted,
                 Some(&(count, at))
                     if count >= routes
                         && firing::started_by(entry, at)
@@ -191,13 +191,17 @@ impl State {
                     AtStop::Delivered
                 }
                 _ if was_muted => AtStop::Muted,
-                _ if entry.is_stale(stopped_at) && was_inhibited() => AtStop::Muted,
+                _ if entry.is_stale(stopped_at) && was_inhibited() => AtStop::Inhibited,
                 _ => AtStop::Undelivered,
             }
         };
         let mut states = Vec::with_capacity(alerts.len());
         states.extend(alerts.iter().filter(|(_, it)| fires(it)).map(|(id, it)| {
-            (id, if it.restored.at_stop == AtStop::Muted { AtStop::Muted } else { state(it) })
+            // A pause keeps the reason for which an alert has been held since the start.
+            let before = it.restored.at_stop;
+            let stays =
+                before == AtStop::Inhibited || before.was_muted() && it.is_stale(stopped_at);
+            (id, if stays { before } else { state(it) })
         }));
         states
     }

@@ -209,3 +209,16 @@ fn readers_show_the_window_but_not_as_a_silence() {
     }
     assert!(test.get("/?silenced=true").contains("window <bdi>backup"));
 }
+
+#[test]
+fn a_window_that_has_ended_holds_no_valid_alert_after_a_kill() {
+    let mut test = start(1, "2026-01-06T01:59:00Z", &with(NIGHT, BACKUP, ""));
+    let alert =
+        json!([{"labels": {"alertname": "A", "instance": "db"}, "endsAt": "2026-01-06T02:01:00Z"}]);
+    assert_eq!(test.send(0, "POST", "/api/v2/alerts", &alert.to_string()).0, 200);
+    test.until(59.0);
+    test.kill(0);
+    test.start_at(65.0, 0);
+    test.until(300.0);
+    test.assert_delivered("pager", &[(65, "+A/db")]);
+}

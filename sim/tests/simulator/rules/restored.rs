@@ -24,16 +24,18 @@ fn a_muted_alert_that_is_not_posted_again_is_never_notified() {
 }
 
 #[test]
-fn an_alert_whose_silence_ended_during_the_downtime_waits_for_a_post_or_the_warm_up() {
-    let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
-    test.fleet.silence_label(0, ("instance", "a"), 15.0).expect("accepted");
-    ["Posted/a", "Resolved/a", "Valid/a"].iter().for_each(|it| test.post(0, it, 0.0, DAY));
-    test.stop_at(10.0, 0);
-    test.start_at(20.0, 0);
-    test.post_at(50.0, "Posted/a", 0.0, DAY);
-    test.post_at(50.0, "Resolved/a", 0.0, 12.0);
-    test.until(900.0);
-    test.assert_delivered("pager", &[(50, "+Posted/a"), (95, "+Valid/a")]);
+fn a_silence_that_has_ended_holds_no_valid_alert_after_a_restart() {
+    // It ends during the downtime, or during the warm-up.
+    for (silence_ends, sent_at) in [(15.0, 20), (30.0, 30)] {
+        let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
+        test.fleet.silence_label(0, ("instance", "a"), silence_ends).expect("accepted");
+        test.post(0, "Valid/a", 0.0, 60.0);
+        test.post(0, "Expired/a", 0.0, 12.0);
+        test.stop_at(10.0, 0);
+        test.start_at(20.0, 0);
+        test.until(200.0);
+        test.assert_delivered("pager", &[(sent_at, "+Valid/a")]);
+    }
 }
 
 #[test]
