@@ -259,6 +259,11 @@ impl Deliveries {
         self.table.get(&id).is_some_and(|it| !matches!(it.state, State::Waiting | State::Backoff))
     }
 
+    /// Returns whether a delivery waits for its retry after a failed attempt.
+    pub(crate) fn is_in_backoff(&self, id: DeliveryId) -> bool {
+        self.table.get(&id).is_some_and(|it| matches!(it.state, State::Backoff))
+    }
+
     /// Returns whether a delivery waits for a slot.
     pub(crate) fn is_queued(&self, id: DeliveryId) -> bool {
         self.table.get(&id).is_some_and(|it| matches!(it.state, State::Queued))

@@ -153,6 +153,7 @@ impl Confirmed {
         match event {
             Event::AppendFailed { .. } => self.is_broken = true,
             Event::AppendRecovered { .. } => self.is_broken = false,
+            Event::MaintenanceRunning { .. } => self.follow_successors(),
             _ => {}
         }
         let Event::NotifySuccess { receiver, integration, group_key, .. } = event else { return };
@@ -175,6 +176,17 @@ impl Confirmed {
         let appended = appended.filter(|entry| Some(entry.timestamp) > confirmed);
         if let Some(entry) = appended.or(node.nflog().get(&key)) {
             self.log.insert(key, (entry.timestamp, entry.expires_at));
+        }
+    }
+
+    /// Lets each confirmed entry expire with a newer one that has replaced it on the disk, such as
+    /// a peer's with a shorter life.
+    fn follow_successors(&mut self) {
+        let Some(stored) = &self.appended else { return };
+        for (key, (at, expires_at)) in &mut self.log {
+            if let Some(newer) = stored.get(key).filter(|it| it.timestamp > *at) {
+                *expires_at = newer.expires_at.min(*expires_at);
+            }
         }
     }
 
@@ -381,6 +393,7 @@ impl Host {
         self.is_paused = false;
         self.inbox.clear();
         self.confirmed.appending.clear();
+        self.confirmed.follow_successors();
         self.confirmed.appended = None;
         self.sends.clear();
         self.wake_at = None;

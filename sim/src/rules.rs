@@ -15,6 +15,9 @@ pub const SLOTS: usize = 64;
 /// Rule 1: how long a resolved alert stays pending after Alertmanager would have given up.
 pub const PENDING_GRACE: f64 = 900.0;
 
+/// Rule 1: for how long after a reorder the entries of peers end no page that was pending.
+pub const RELOAD_SPREAD_MAX: f64 = 300.0;
+
 /// Rule 2: the longest time between two attempts of a pending notification.
 pub const RETRY_INTERVAL_MAX: f64 = 60.0;
 

@@ -697,6 +697,17 @@ impl Engine {
         self.dispatcher.retries.add(now.instant, Subject::Notification(key));
     }
 
+    /// Retries all failed notifications after a reload. Even with the same configuration, the
+    /// correction can be in a template or a secret file.
+    pub(super) fn retry_failed(&mut self, now: Now) {
+        let Parts { cx, notifier, .. } = self.parts(now);
+        for key in notifier.retry_failed(&cx) {
+            self.dispatcher.retries.add(now.instant, Subject::Step(key.clone()));
+            self.retry(now, key);
+        }
+        self.drain(now, Scope::Deliveries);
+    }
+
     /// Notes a refusal, or retries the earlier ones of an account that has accepted a message.
     #[inline]
     fn retry_refused(&mut self, now: Now, finished: &Finished) {
@@ -1158,7 +1169,12 @@ impl Engine {
             }
             let entry = self.nflog.get(&key).expect("it has won");
             if !self.records.is_empty() {
-                evidence::on_peer_entry(&mut self.records, now.wall, entry);
+                evidence::on_peer_entry(
+                    &mut self.records,
+                    now.wall,
+                    self.state.config(),
+                    (&key, entry),
+                );
             }
             self.replication.relay_entry(now.instant, &key, source, || entry.encode());
             if let Some(old) = old.filter(|_| may_omit) {

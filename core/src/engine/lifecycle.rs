@@ -274,6 +274,7 @@ impl Engine {
             self.continue_notifications(now, &old, false);
         }
         self.announce_config(now);
+        self.retry_failed(now);
     }
 
     /// Applies the active configuration to all components except alerts and groups.
@@ -313,8 +314,8 @@ impl Engine {
     fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.reconfigure(&mut cx);
-        let is_first = cx.cluster.is_none_or(|it| it.position() == 0);
-        cx.log.follow_integrations(now.wall, (old, cx.state.config), is_first);
+        let place = cx.cluster.filter(|_| cx.has_peers()).map(|it| it.position());
+        cx.log.follow_integrations(now.wall, (old, cx.state.config), place);
         cx.log.distrust_returned(&cx.state, old);
         self.move_pending(now, is_regrouped)
             .iter()
@@ -381,6 +382,7 @@ impl Engine {
         }
         postponed.into_iter().for_each(|input| self.take(now, input));
         if let Some(result) = result {
+            self.retry_failed(now);
             self.end_reload(Ok(()));
             self.effects.free(result);
         }

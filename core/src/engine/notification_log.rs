@@ -35,7 +35,7 @@ use crate::{
     id::DeliveryId,
     nflog::{
         self, Entry, Key, Notified, Pending, Value, codec,
-        hashes::{has, union, without},
+        hashes::{has, sorted, union, without},
         notified::{self, Deferred, next},
         reconcile,
     },
@@ -81,6 +81,15 @@ type Departed = BTreeMap<u64, Departure>;
 struct Departure {
     seen_at: Timestamp,
     known_until: Timestamp,
+}
+
+/// Why an alert becomes unconfirmed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Doubt {
+    /// The receiver may never have got it.
+    Delivery,
+    /// The receiver has got it, but it has resolved and fired again since.
+    Firing,
 }
 
 /// The kind of change under a key, for the journal and for peers.
@@ -493,12 +502,22 @@ impl NotificationLog {
 
     /// Marks alerts as unconfirmed.
     pub(super) fn mark_unconfirmed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
+        self.mark(now, key, hashes, Doubt::Delivery);
+    }
+
+    fn mark(&mut self, now: Timestamp, key: &Key, hashes: &[u64], doubt: Doubt) {
         if hashes.is_empty() {
             return;
         }
         let nothing = Notified::empty(now, now + self.retention);
         let entry = self.get(key).unwrap_or(&nothing);
         let mut marked = entry.with_unconfirmed(next(entry.timestamp), hashes);
+        let (hashes, carried) = (sorted(hashes.to_vec()), &mut marked.notes_mut().carried);
+        carried.retain(|it| !has(&hashes, it.0));
+        if doubt == Doubt::Firing {
+            carried.extend(hashes.iter().map(|it| (*it, entry.sent_at(*it))));
+            carried.sort_unstable();
+        }
         if marked.expires_at < now {
             marked.expires_at = nothing.expires_at;
         }

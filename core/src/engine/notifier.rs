@@ -279,6 +279,21 @@ impl Notifier {
         ids.into_iter().for_each(|id| self.deliveries.decide_now(id));
     }
 
+    /// Ends every backoff, and returns the keys that wait for their next flush after an error or a
+    /// failed receipt. Poll afterwards.
+    pub(super) fn retry_failed(&mut self, cx: &Context<'_>) -> Vec<Key> {
+        let retried = self
+            .deliveries
+            .ids()
+            .filter(|id| self.is_own(*id) && self.deliveries.is_in_backoff(*id));
+        Vec::from_iter(retried).into_iter().for_each(|id| self.deliveries.decide_now(id));
+        let lost = cx.log.all_pending().filter(|(key, it)| {
+            !self.open.contains(key)
+                && it.owed.iter().any(|hash| follow::receipts::failed_at(cx, key, *hash).is_some())
+        });
+        self.failed.keys().chain(lost.map(|it| it.0)).cloned().collect()
+    }
+
     /// Flushes the digest of a key at once, if it is one.
     pub(super) fn hasten_digest(&mut self, now: Instant, key: &Key) {
         self.fallbacks.hasten(now, key);

@@ -55,6 +55,7 @@ pub(crate) struct Notes {
     /// The alerts that were last known to fire before the entry's time, with that time.
     pub(crate) kept: Vec<(u64, Timestamp)>,
     /// The firing alerts among them that the notification did not have, and when they were sent.
+    /// Also the delivered alerts that are unconfirmed only because they have fired again.
     pub(crate) carried: Vec<(u64, Timestamp)>,
     /// The entry's own timestamp, then those of the earlier entries that its writer knew.
     /// Alertmanager copies it into new entries, so the first shows whether it belongs to this one.
@@ -153,6 +154,12 @@ impl Notified {
     /// Returns whether the receiver has got an alert as firing.
     pub(crate) fn fires(&self, hash: u64) -> bool {
         has(&self.firing, hash)
+    }
+
+    /// As [`fires`](Self::fires), even if a flap has made the alert unconfirmed since.
+    pub(crate) fn was_delivered(&self, hash: u64) -> bool {
+        let is_carried = || self.notes().carried.binary_search_by_key(&hash, |it| it.0).is_ok();
+        self.fires(hash) || self.is_unconfirmed(hash) && is_carried()
     }
 
     pub(crate) fn is_unconfirmed(&self, hash: u64) -> bool {

@@ -12,6 +12,9 @@ pub(crate) struct Pending {
     pub(crate) since: Timestamp,
     /// The time of the log entry that this process had then. It is not stored.
     pub(crate) basis: Timestamp,
+    /// Entries from before this time may be another integration's, since a reload has moved this
+    /// one. It is not stored, so a restart trusts them.
+    pub(crate) contested_until: Timestamp,
     /// The alerts that were owed then. The time starts again when a peer has delivered them.
     pub(crate) oldest: Arc<[u64]>,
     /// The alerts that are owed as firing.
@@ -26,7 +29,8 @@ impl Pending {
     /// Creates a notification that has had no attempt.
     pub(crate) fn new(since: Timestamp, owed: Arc<[u64]>) -> Self {
         let (sent, follow_up) = Default::default();
-        Self { since, basis: Timestamp::ZERO, oldest: owed.clone(), owed, sent, follow_up }
+        let (basis, contested_until) = (Timestamp::ZERO, Timestamp::ZERO);
+        Self { since, basis, contested_until, oldest: owed.clone(), owed, sent, follow_up }
     }
 
     /// Returns the rest after some alerts were delivered. It counts from `now` if those were all

@@ -198,6 +198,7 @@ pub(super) fn uncertainty(
     let between = Span::new(facts.decided(before).from, decided.until);
     if before.is_regrouped != attempt.is_regrouped
         || facts.regrouping(attempt.webhook).overlaps(between.widened(facts.lateness(), 0.0))
+        || is_contested(facts, before, attempt)
     {
         return Some(Allowance::Reload);
     }
@@ -308,4 +309,23 @@ fn has_late_receipt(facts: &Facts<'_>, before: &Attempt, attempt: &Attempt) -> b
             let mut faults = facts.schedule.poll_faults.iter().chain(outages);
             faults.any(|it| it.from < read_by && before.at < it.until + it.length())
         })
+}
+
+/// Returns whether an attempt is a member's first delivery since a reload moved its integration, of
+/// an alert from before that. A peer's entry of the next minutes does not end such a page (rule 1).
+fn is_contested(facts: &Facts<'_>, before: &Attempt, attempt: &Attempt) -> bool {
+    let Attempt { webhook, member, .. } = *attempt;
+    let reversed = facts.cluster.with_config(member, |it| it.is_reversed);
+    let Some(reload) = reversed.may.minus(&reversed.must).last(attempt.at) else { return false };
+    let was_pending = |alert: &usize| {
+        let is_own =
+            |it: &Attempt| it.member == member && (reload.until..attempt.at).contains(&it.at);
+        facts.states[*alert][member].notifiable.may.next(0.0) < reload.until
+            && !facts.deliveries(webhook, *alert).any(is_own)
+    };
+    let contested = reload.widened(facts.cluster.gossip_time(before.at), rules::RELOAD_SPREAD_MAX);
+    facts.schedule.webhooks_of(facts.role(webhook)).count() > 1
+        && before.member != member
+        && contested.overlaps(Span::new(before.at, facts.finished(before)))
+        && attempt.firing.iter().any(was_pending)
 }

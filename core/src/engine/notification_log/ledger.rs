@@ -64,6 +64,8 @@ pub(in crate::engine) enum Cause<'a> {
     Withdrawn(&'a [u64]),
     /// A reload has given the group this key.
     Moved(&'a Key),
+    /// Until this time, peers that have not reloaded may log another integration under the key.
+    Contested(Timestamp),
     /// The group flushes again after the delivery.
     Followed(FollowUp),
 }
@@ -105,6 +107,7 @@ impl NotificationLog {
                     self.ledger.put(key, Pending::new(now, without(&old.owed, firing)));
                 }
             }
+            Cause::Logged(_) if self.is_contested(key) => {}
             Cause::Logged(firing) => self.revise(key, |old| old.without(now, firing)),
             Cause::Due(alerts, since) => {
                 self.set_pending(since, key, union(self.owed(key), alerts), None);
@@ -138,6 +141,9 @@ impl NotificationLog {
                     self.changes.extend([key, to].map(|it| (it.clone(), Change::Pending(None))));
                 }
             }
+            Cause::Contested(contested_until) => {
+                self.revise(key, |old| Pending { contested_until, ..old.clone() });
+            }
             Cause::Followed(follow_up) => {
                 if self.pending(key).is_some_and(|it| it.follow_up != follow_up) {
                     self.revise(key, |old| Pending { follow_up, ..old.clone() });
@@ -149,6 +155,12 @@ impl NotificationLog {
     /// Returns whether an alert is pending under a key, for any of its recipients.
     pub(in crate::engine) fn is_pending(&self, key: &Key, hash: u64) -> bool {
         has(self.owed(key), hash) || self.get(key).is_some_and(|it| it.defers(hash))
+    }
+
+    /// Returns whether the entry of a key may be another integration's, and so ends no page.
+    pub(in crate::engine) fn is_contested(&self, key: &Key) -> bool {
+        let until = self.pending(key).map(|it| it.contested_until).filter(|it| !it.is_zero());
+        until.is_some_and(|until| self.get(key).is_some_and(|it| it.timestamp < until))
     }
 
     /// Returns the recipients under a key that lack a notification which the others have got.

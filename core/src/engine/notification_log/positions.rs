@@ -5,6 +5,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::time::Duration;
 
 use super::{Cause, Change, NotificationLog, REVISION_LIFE_MIN};
 use crate::{
@@ -17,6 +18,10 @@ use crate::{
     notify::Integration,
     time::Timestamp,
 };
+
+/// How far apart the members can reload one change without losing a pending page. In Kubernetes, a
+/// file takes a minute or two to reach every pod. A longer time would cause more duplicates.
+const RELOAD_SPREAD_MAX: Duration = Duration::from_secs(5 * 60);
 
 /// A receiver, a kind of integration, and an index.
 type Position<'a> = (&'a str, &'a str, u32);
@@ -75,12 +80,12 @@ impl<'a> Changes<'a> {
 
 impl NotificationLog {
     /// Moves owed alerts along with their integrations. The entries are shared and must move only
-    /// once, so only the member that `is_first` in the cluster moves those.
+    /// once, so only the first member moves those. `place` is this member's in a cluster, from 0.
     pub(in crate::engine) fn follow_integrations(
         &mut self,
         now: Timestamp,
         (old, new): (&Config, &Config),
-        is_first: bool,
+        place: Option<usize>,
     ) {
         let changes = Changes::between(old, new);
         if changes.taken.is_empty() {
@@ -95,13 +100,16 @@ impl NotificationLog {
             })
             .collect();
         moves.iter().for_each(|(from, ..)| self.apply(now, from, Cause::Decided(Arc::default())));
-        if is_first {
+        if place.is_none_or(|it| it == 0) {
             self.move_entries(now, &changes);
         }
         for (_, to, Pending { owed, since, .. }, doubtful) in moves {
             self.mark_unconfirmed(now, &to, &doubtful);
             self.forget_resolutions(now, &to, &owed);
             self.apply(now, &to, Cause::Due(&owed, since));
+            if place.is_some() && old.integration(&to).is_some() {
+                self.apply(now, &to, Cause::Contested(now + RELOAD_SPREAD_MAX));
+            }
         }
     }
 

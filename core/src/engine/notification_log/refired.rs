@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeMap, format, vec::Vec};
 use core::time::Duration;
 
-use super::NotificationLog;
+use super::{Doubt, NotificationLog};
 use crate::{
     alert,
     config::Config,
@@ -122,7 +122,7 @@ impl NotificationLog {
         if let Some((starts, entry)) = self.refired.starts.remove(key).zip(self.get(key)) {
             // A peer may have delivered the new firing since.
             let earlier = starts.into_iter().filter(|it| fired_before(entry, it.0, it.1).is_some());
-            self.mark_unconfirmed(now, key, &earlier.map(|it| it.0).collect::<Vec<_>>());
+            self.mark(now, key, &Vec::from_iter(earlier.map(|it| it.0)), Doubt::Firing);
         }
         self.refired.due_at.take_if(|_| self.refired.starts.is_empty());
     }

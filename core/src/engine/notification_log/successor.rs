@@ -121,7 +121,7 @@ impl Successor<'_> {
     /// not count if a peer has sent the alert since.
     fn is_muted(&self, entry: &alert::Entry) -> bool {
         let known_until = match entry.restored.at_stop {
-            AtStop::Muted => entry.alert.updated_at,
+            AtStop::Muted | AtStop::Inhibited => entry.alert.updated_at,
             _ => entry.alert.ends_at.at,
         };
         let fired_at =
@@ -175,7 +175,7 @@ impl Successor<'_> {
         all.extend(alerts.filter(|it| it.resolved && is_news(it.hash)).map(|it| Resolution {
             hash: it.hash,
             at: firing::known_until(&it.alert),
-            was_delivered: old.fires(it.hash),
+            was_delivered: old.was_delivered(it.hash),
         }));
         all.sort_unstable_by_key(|it| (it.hash, Reverse(*it)));
         all.dedup_by_key(|it| it.hash);

@@ -562,12 +562,14 @@ impl Notifier {
         }
 
         let (owed, entry) = (cx.log.owed(&plan.log_key), cx.log.get(&plan.log_key));
+        let is_contested = !owed.is_empty() && cx.log.is_contested(&plan.log_key);
         let rules = Rules {
             cx,
             group: open.group,
             owed,
             entry,
             peers: PeerLog::of(cx, entry, plan, self.log_known_until),
+            contested: if is_contested { owed } else { &[] },
             resolving,
             gives_up_after: if owed.is_empty() {
                 Duration::ZERO

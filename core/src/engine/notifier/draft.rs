@@ -38,6 +38,8 @@ pub(super) struct Rules<'a> {
     pub(super) owed: &'a [u64],
     pub(super) entry: Option<&'a Notified>,
     pub(super) peers: Option<PeerLog<'a>>,
+    /// The pending alerts about which the entry proves nothing, ascending.
+    pub(super) contested: &'a [u64],
     /// The alerts that an earlier delivery, which is still open, sends as resolved; ascending.
     pub(super) resolving: &'a [u64],
     /// How long after its end an alert stays owed.
@@ -162,13 +164,17 @@ impl Rules<'_> {
         Page { evidence: self.evidence(copy, restored, record), record, duty, is_warming }
     }
 
+    fn peers(&self, copy: &NotificationAlert) -> Option<&PeerLog<'_>> {
+        self.peers.as_ref().filter(|_| !has(self.contested, copy.hash))
+    }
+
     fn evidence(
         &self,
         copy: &NotificationAlert,
         restored: Option<&alert::Entry>,
         record: Record,
     ) -> Evidence {
-        let (state, peers, hash) = (&self.cx.state, self.peers.as_ref(), copy.hash);
+        let (state, peers, hash) = (&self.cx.state, self.peers(copy), copy.hash);
         let (memory, is_owed) =
             (restored.map(|it| it.restored).unwrap_or_default(), has(self.owed, hash));
         // The entry of a step lacks the alerts that had not reached it.
@@ -215,7 +221,7 @@ impl Rules<'_> {
         restored: Option<&alert::Entry>,
         draft: &mut Draft,
     ) -> Page {
-        let (state, peers) = (&self.cx.state, self.peers.as_ref());
+        let (state, peers) = (&self.cx.state, self.peers(copy));
         let record = self.record(copy, Duty::Open);
         let is_pending = has(self.owed, copy.hash)
             && record != Record::Delivered
@@ -243,6 +249,9 @@ impl Rules<'_> {
     /// Returns whether the integration has got an alert's current firing, and all of its steps.
     fn record(&self, copy: &NotificationAlert, duty: Duty) -> Record {
         let (Some(entry), hash) = (self.entry, copy.hash) else { return Record::Nothing };
+        if has(self.contested, hash) {
+            return Record::Unconfirmed;
+        }
         if !entry.fires(hash) {
             // A deferred recipient may lack only the resolution.
             let is_open = if copy.resolved { entry.awaits(hash) } else { entry.is_open(hash) };

@@ -225,8 +225,11 @@ impl Leases {
         });
         let until =
             first.as_ref().map(|peer| peer.until).or(has_expired.then(|| now + pause * 3))?;
-        // Of two members that claim at the same moment, one gets a whole term.
-        if own.ends.is_some() && first.is_some_and(|peer| peer.since + pause >= own.began) {
+        // Of two members that claim at the same moment, one gets a whole term. Only a tie counts:
+        // a peer that fails more slowly would otherwise get one term after the other.
+        let is_tie =
+            |peer: Received| peer.failures == own.failures && peer.since + pause >= own.began;
+        if own.ends.is_some() && first.is_some_and(is_tie) {
             own.yields_until = Some(now + term);
         }
         let terms = if own.failures == 0 { 1 } else { cluster.member_count() };

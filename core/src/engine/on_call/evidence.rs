@@ -128,7 +128,8 @@ pub(in crate::engine) fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
 pub(in crate::engine) fn on_peer_entry(
     records: &mut OnCallStore,
     now: Timestamp,
-    entry: &Notified,
+    config: &Config,
+    (key, entry): (&Key, &Notified),
 ) {
     let recorded = entry.notes().resolutions.iter().map(|it| (it.hash, it.at));
     // Alertmanager remembers no alerts, so its notifications describe the present.
@@ -136,9 +137,16 @@ pub(in crate::engine) fn on_peer_entry(
     // An entry that has moved with its integration has a later time, and no lineage at all.
     let is_moved = entry.notes().lineage.is_empty();
     let others = others.filter(|it| !(is_moved && entry.resolution(**it).is_some()));
+    // A digest or a retry also logs resolutions that no flush has found. If those were not sent
+    // either, a flap must keep its count. A peer whose flush finds one ends the count itself.
+    let ends_pages = || entry.lineage().is_none() || config.sends_resolved(key);
     for (hash, at) in recorded.chain(others.map(|hash| (*hash, entry.timestamp))) {
         let at = at.min(now);
-        apply(records, now, hash, Evidence::Ended(End::new(at, at, Cause::Resolved)));
+        let evidence = Evidence::Ended(End::new(at, at, Cause::Resolved));
+        records.update_acknowledgements(now, hash, evidence, &NOTHING);
+        if ends_pages() {
+            update_pages(records, now, hash, evidence, &NOTHING);
+        }
     }
 }
 

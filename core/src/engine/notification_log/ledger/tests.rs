@@ -76,3 +76,14 @@ fn an_attempt_and_its_follow_up_are_kept_and_move_with_the_group() {
     log.apply(at(23), &other, Cause::Failed);
     assert!(log.pending(&other).is_some_and(|it| it.sent.is_empty()));
 }
+
+#[test]
+fn an_entry_ends_a_contested_page_only_if_it_is_from_after_the_reloads() {
+    let mut log = log();
+    log.apply(at(20), &key(), Cause::Contested(at(100)));
+    for (second, firing, expected) in [(99, 2, &[2, 3][..]), (100, 3, &[2])] {
+        let entry = Notified::new(at(second), at(3600), [firing].into(), [].into());
+        log.put(at(second), &key(), entry, Change::Local);
+        assert_eq!(log.owed(&key()), expected);
+    }
+}

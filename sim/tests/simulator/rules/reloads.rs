@@ -1,0 +1,67 @@
+//! Rule 1: a reload loses no pending page, and retries those that have failed.
+
+use super::{
+    DAY, Test, config,
+    escalation::{STEPS, escalating, firing},
+    responds,
+};
+
+#[test]
+fn members_that_reload_one_by_one_deliver_to_an_integration_that_has_moved() {
+    let [old, new] = [["chat", "pager"], ["pager", "chat"]].map(|[a, b]| {
+        config("group_interval: 10s", "")
+            .replace("pager/'}", &format!("{a}/'}}, {{url: 'http://{b}/'}}"))
+    });
+    let mut lost = Vec::new();
+    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        // The alert keeps firing, or ends before the first reload or after it.
+        for (gap, ends) in
+            [1.0, 10.0, 33.0].into_iter().flat_map(|it| [(it, DAY), (it, 15.0), (it, 45.0)])
+        {
+            let mut test = Test::new(3, &old, &["--cluster.peer-timeout=2s"]);
+            test.set("pager", responds(503, None, 0.0));
+            test.post_at(0.0, "A/a", 0.0, ends);
+            for (turn, member) in order.into_iter().enumerate() {
+                test.until(28.0 + gap * turn as f64);
+                test.fleet.world.write_config(test.fleet.host(member), &new);
+                assert_eq!(test.send(member, "POST", "/-/reload", "").0, 200);
+            }
+            test.until(120.0);
+            test.set("pager", responds(200, None, 0.0));
+            test.until(150.0);
+            lost.extend(
+                (!test.alerts("pager").contains(&"+A/a".into())).then_some((order, gap, ends)),
+            );
+        }
+    }
+    assert_eq!(lost, []);
+}
+
+#[test]
+fn a_reload_of_the_same_file_retries_a_failed_page_and_a_failed_step_at_once() {
+    for status in [400, 500] {
+        let text = escalating("", "", STEPS);
+        let mut test = firing(1, &text);
+        ["pager", "phone"].iter().for_each(|it| test.set(it, responds(status, None, 0.0)));
+        test.until(150.0);
+        ["pager", "phone"].iter().for_each(|it| test.set(it, responds(200, None, 0.0)));
+        for at in [150.0, 200.0] {
+            test.until(at);
+            test.fleet.reload(&text).expect("valid");
+        }
+        test.until(290.0);
+        ["pager", "phone"].iter().for_each(|it| test.assert_delivered(it, &[(150, "+A/a")]));
+    }
+}
+
+#[test]
+fn a_reload_does_not_end_a_rate_limit() {
+    let text = config("", "");
+    let mut test = firing(1, &text);
+    test.set("pager", responds(429, Some(40), 0.0));
+    test.until(10.0);
+    test.set("pager", responds(200, None, 0.0));
+    test.fleet.reload(&text).expect("valid");
+    test.until(60.0);
+    test.assert_delivered("pager", &[(41, "+A/a")]);
+}
