@@ -84,7 +84,7 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
                             || it.fires(alert)
                             || facts.shown(webhook, alert, it.at).is_some()
                     })
-                    .map(|it| facts.known(it, member).next(0.0))
+                    .map(|it| facts.known(it, member).next(counts_from(facts, it, alert)))
                     .find(|it| *it < NEVER)
                     .unwrap_or(NEVER)
             };
@@ -96,6 +96,14 @@ fn was_overdue(path: &Path<'_>, primary: Role, at: f64) -> bool {
         .and(&Times::between(state.notifiable.may.next(0.0), at))
         .iter()
         .any(|it| it.length() >= after)
+}
+
+/// Returns from when a delivery keeps an alert from the fallback. A call after an unanswered one
+/// does so only with its receipt (rule 11).
+fn counts_from(facts: &Facts<'_>, delivery: &Attempt, alert: usize) -> f64 {
+    let is_redial = facts.is_phone(delivery.webhook)
+        && facts.previous(delivery, alert).is_some_and(|it| facts.has_failed_receipt(it));
+    if is_redial { delivery.at + rules::CALL_TIME_MAX } else { 0.0 }
 }
 
 /// Checks the first time in each firing at which an alert is pending on every integration.

@@ -18,6 +18,8 @@ mod messages;
 mod owed;
 mod polls;
 mod recipients;
+mod redials;
+mod reloads;
 mod responder;
 mod restart;
 mod restored;

@@ -147,7 +147,7 @@ impl Notifier {
         self.following.next_at.is_some_and(|at| at <= now) && !self.is_stopping
     }
 
-    /// Starts the polls and notices that are due. Poll afterwards.
+    /// Starts the polls, notices and redials that are due. Poll afterwards.
     #[cold]
     pub(in crate::engine) fn follow(&mut self, cx: &mut Context<'_>, ids: &mut Ids) {
         self.following.next_at = None;
@@ -156,9 +156,15 @@ impl Notifier {
         }
         let acknowledged = sorted(core::mem::take(&mut self.following.acknowledged));
         replies::close_acknowledged(cx, &acknowledged);
+        self.redial(cx);
+        self.await_redials();
         self.send_notices(cx);
         self.send_handoffs(cx);
         self.run_round(cx, ids);
+    }
+
+    fn await_redials(&mut self) {
+        self.following.next_at = earliest(self.following.next_at, self.limits.redials.next_at());
     }
 
     /// Records the messages of an attempt, if there is a reason to follow them.
@@ -335,7 +341,11 @@ fn known(cx: &Context<'_>, message: &Message) -> impl Iterator<Item = AlertId> {
 
 /// Returns the alerts that are still in the firing that a message has reported, and that nobody
 /// has acknowledged.
-fn unanswered(cx: &Context<'_>, id: MessageId, message: &Message) -> impl Iterator<Item = AlertId> {
+pub(super) fn unanswered(
+    cx: &Context<'_>,
+    id: MessageId,
+    message: &Message,
+) -> impl Iterator<Item = AlertId> {
     let acknowledgement = id.acknowledgement();
     let spread = if cx.has_peers() { POST_SPREAD } else { Duration::ZERO };
     known(cx, message).filter(move |it| {

@@ -7,12 +7,14 @@ mod calls;
 mod content;
 pub(super) mod peers;
 mod summary;
+mod unanswered;
 
 use alloc::collections::{BTreeMap, VecDeque};
 
 use self::{
     calls::Calls,
     summary::{SUMMARY_INTERVAL, Summary},
+    unanswered::Redials,
 };
 use super::{
     Notifier, Open, decision::Verdict, follow::receipts, recipients::Audience, throttle::Urgency,
@@ -45,6 +47,7 @@ pub(super) struct Limits {
     /// The same by the summaries of peers.
     peers_quiet_until: BTreeMap<Scope, Instant>,
     pub(super) calls: Calls,
+    pub(super) redials: Redials,
 }
 
 /// The properties that the notifications of one summary share.
@@ -82,6 +85,7 @@ impl Limits {
     pub(super) fn sweep(&mut self, cx: &Context<'_>, deliveries: &Deliveries) {
         let now = cx.state.now.instant;
         self.calls.sweep(now, deliveries);
+        self.redials.sweep(cx.state.now.wall);
         for pauses in [&mut self.quiet_until, &mut self.peers_quiet_until] {
             // Later members count their lead from the end.
             pauses.retain(|_, until| *until + SUMMARY_INTERVAL > now);
@@ -183,6 +187,7 @@ impl Notifier {
         let joins = || {
             let scope = scope();
             self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope))
+                || self.has_unanswered_groups(cx, &key)
                 // An earlier member may have it in its next summary.
                 || !self.lead(cx).is_zero()
                     && self.left_to_peers(cx, &scope, &plan.log_key, open.since).is_some()

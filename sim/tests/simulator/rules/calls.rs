@@ -49,18 +49,19 @@ fn heard_at(members: usize, starts: &[f64], phone: Webhook) -> Vec<f64> {
 #[test]
 fn whoever_answers_after_six_minutes_hears_the_whole_storm_in_one_call() {
     for members in [1, 3] {
-        // The first flush is at second 130, and the third at 730.
+        // The first flush is at second 130, the second at 430, and its redial a minute later.
         let asleep = Webhook { losses: vec![Span::new(0.0, 490.0)], ..Webhook::default() };
         let heard = heard_at(members, &[100.0; 12], asleep);
-        assert!(heard.iter().all(|at| *at == heard[0] && *at < 735.0), "{heard:?}");
+        assert!(heard.iter().all(|at| *at == heard[0] && *at < 505.0), "{heard:?}");
     }
 }
 
 #[test]
 fn the_next_call_has_the_alerts_of_an_unanswered_one() {
-    let asleep = Webhook { losses: vec![Span::new(0.0, 140.0)], ..Webhook::default() };
-    let heard = heard_at(1, &[100.0, 200.0], asleep);
-    assert!(heard.iter().all(|at| *at < 265.0), "{heard:?}");
+    let asleep = Webhook { losses: vec![Span::new(0.0, 240.0)], ..Webhook::default() };
+    // The redial is not answered either.
+    let heard = heard_at(1, &[100.0, 300.0], asleep);
+    assert!(heard[0] == heard[1] && heard[0] < 335.0, "{heard:?}");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use crate::{
         firing::{self, POST_SPREAD},
     },
     config::Receiver,
+    cow::Sorted,
     digest_key::is_digest,
     engine::{
         context::Context,
@@ -43,6 +44,7 @@ impl<'a> Overdue<'a> {
     /// `open` are the alerts that the fallback has or is due to get.
     pub(super) fn find(
         cx: &Context<'_>,
+        pending: Sorted<Key, Pending>,
         failed: &'a Receiver,
         digest: &Digest,
         (wait, first_turn): (Duration, Instant),
@@ -51,11 +53,11 @@ impl<'a> Overdue<'a> {
         let (now, mut pages) = (cx.state.now, BTreeMap::new());
         // After a start, the receiver itself is tried first.
         let first_due = first_turn + digest.after.min(STARTUP_GRACE);
-        for (key, first) in cx.log.all_pending() {
+        for (key, first) in pending.iter() {
             let Some((receiver, owed)) = watched(cx, failed, digest, (key, first)) else {
                 continue;
             };
-            let all = receiver.log_keys(key.group_key.clone()).map(|key| cx.log.pending(&key));
+            let all = receiver.log_keys(key.group_key.clone()).map(|key| pending.get(&key));
             let Some(all) = all.collect::<Option<Vec<_>>>() else { continue };
             let since = all.iter().map(|it| it.since).max().unwrap_or(first.since);
             let page = ((now.instant + (since + wait).since(now.wall)).max(first_due), since);

@@ -154,6 +154,7 @@ impl Notifier {
         let now = cx.state.now;
         let lead = self.lead(cx);
         let first_turn = self.position_due_at(cx, Instant::default()).unwrap_or(now.instant);
+        let pending = self.pending_or_redialed(cx);
         let digest = &mut self.fallbacks.digests[at];
         let [current, keys] = [current, all].map(|receivers| -> Vec<Key> {
             receivers.iter().flat_map(|it| it.log_keys(digest.group_key.clone())).collect()
@@ -167,7 +168,7 @@ impl Notifier {
             open.extend(deferred.flat_map(|it| it.pending.iter().chain(&it.outdated)));
         }
         let wait = digest.after + lead;
-        let mut overdue = Overdue::find(cx, failed, digest, (wait, first_turn), &open);
+        let mut overdue = Overdue::find(cx, pending, failed, digest, (wait, first_turn), &open);
         digest.forwarded.extend(&open);
         digest.forwarded.retain(|hash| overdue.has(*hash));
         let (mut members, mut joined, mut expired) = (Vec::new(), Vec::new(), Vec::new());

@@ -67,6 +67,15 @@ impl Notifier {
         let key = Key { index: integration.index, ..old.key.clone() };
         let numbers = integration.kind.follower().into_iter().flat_map(|it| it.called_numbers());
         self.limits.calls.ended.extend(numbers.map(|it| (it.clone(), cx.state.now.instant)));
+        if cx.state.config.queues_calls(&key) {
+            // A message that has ended had no failed receipt that still matters.
+            for (copy, before) in new.unwrap_or(old).copies.iter().zip(&old.copies) {
+                if before.receipt == Receipt::Awaited && (new.is_none() || copy != before) {
+                    self.on_call_ended(cx, &key, (id, old), copy);
+                }
+            }
+            self.await_redials();
+        }
         let checked = |error| {
             let (receiver, integration) = (key.receiver.clone(), integration_id_of(&key));
             Report::Checked(
@@ -118,7 +127,7 @@ impl Notifier {
     }
 
     /// Returns the unanswered alerts of a message by the keys that they have after any reloads.
-    fn current_keys(
+    pub(in crate::engine::notifier) fn current_keys(
         &self,
         cx: &Context<'_>,
         id: MessageId,

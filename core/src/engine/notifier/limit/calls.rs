@@ -12,11 +12,7 @@ use crate::{
     engine::{
         context::Context,
         notification_log::is_same_integration,
-        notifier::{
-            Notifier, Report,
-            follow::{integration_of, receipts},
-            throttle::Urgency,
-        },
+        notifier::{Notifier, follow::integration_of, throttle::Urgency},
     },
     id::DeliveryId,
     label::Severity,
@@ -30,15 +26,18 @@ use crate::{
 const RECHECK: Duration = Duration::from_secs(1);
 
 /// How long a call counts as running after it was placed, or a poll found it in progress.
-const EVIDENCE_LIFE: Duration = Duration::from_secs(90);
+pub(super) const EVIDENCE_LIFE: Duration = Duration::from_secs(90);
 
 /// How long a call keeps its phone busy at most: ringing, and the longest text twice.
-const CALL_TIME_MAX: Duration = Duration::from_secs(10 * 60);
+pub(super) const CALL_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
-/// The pause between two calls, besides the lead of the members before this one. A delivery skips
-/// both once [`PASSED_MAX`] calls have gone first, since those members probably lack its alerts.
+/// The pause between two calls, besides the lead of the members before this one.
 const PAUSE: Duration = Duration::from_secs(3);
-const PASSED_MAX: u8 = 2;
+
+/// After how many other calls a later member skips the pause and its lead: a call has all alerts
+/// that wait at its member, so the earlier members probably lack this one's. The first member lets
+/// one more call pass, or it would always win.
+const PASSED_MAX: u8 = 1;
 
 /// The deliveries that are calling or wait to.
 #[derive(Debug, Default)]
@@ -140,7 +139,7 @@ impl Notifier {
     /// Returns when a call is to be decided again, if its phone is not free for it.
     pub(super) fn await_phone(
         &mut self,
-        cx: &Context<'_>,
+        cx: &mut Context<'_>,
         id: DeliveryId,
         urgency: Urgency,
     ) -> Option<Instant> {
@@ -166,6 +165,7 @@ impl Notifier {
         let (key, integration) = (plan.log_key.clone(), plan.integration.clone());
         let mut turn = Turn { key, integration, urgency, last_asked: now, passed, state };
         let mut others = calls.turns.iter().filter(|it| shares(it.1, own));
+        let mut gathers_for = None;
         if calls.is_ringing(cx, own)
             || others.clone().any(|it| self.deliveries.is_in_attempt(*it.0))
         {
@@ -173,18 +173,13 @@ impl Notifier {
         } else if matches!(state, State::New | State::Busy) {
             let ended = own.iter().filter_map(|it| calls.ended.get(it)).max();
             let pause = ended.map(|at| *at + PAUSE + lead).filter(|until| *until > now + RECHECK);
-            turn.state = match state {
-                State::New => pause.map_or(State::Gathering(now + RECHECK), State::Freed),
-                _ if passed < PASSED_MAX => State::Freed(now + PAUSE + lead),
-                _ => State::Freed(now),
+            turn.state = match (state, pause) {
+                (State::New, None) => State::Gathering(now + RECHECK),
+                _ if passed >= PASSED_MAX + u8::from(lead.is_zero()) => State::Freed(now),
+                (State::New, Some(until)) => State::Freed(until),
+                _ => State::Freed(now + PAUSE + lead),
             };
-            // Whoever answers the next call also hears the alerts of the unanswered ones.
-            let unanswered = cx.log.all_pending().filter(|(key, it)| {
-                is_same_integration(key, &plan.log_key)
-                    && !self.open.contains(key)
-                    && it.owed.iter().any(|hash| receipts::failed_at(cx, key, *hash).is_some())
-            });
-            self.reports.extend(unanswered.map(|it| Report::Retry(it.0.clone())));
+            gathers_for = Some(plan.log_key.clone());
         }
         let rank = |id: DeliveryId, it: &Turn| (Reverse(it.passed), it.urgency, id);
         let is_next = others.all(|it| !it.1.is_waiting(now) || rank(id, &turn) < rank(*it.0, it.1));
@@ -200,6 +195,9 @@ impl Notifier {
             turn.state = State::Granted(attempts);
         }
         calls.turns.insert(id, turn);
+        if let Some(key) = gathers_for {
+            self.include_unanswered(cx, &key, self.limits.is_summary_to_all(id));
+        }
         (!may_call).then_some(now + RECHECK)
     }
 }
@@ -208,10 +206,10 @@ impl Notifier {
 fn passed_before_start(cx: &Context<'_>, key: &Key) -> u8 {
     let own = cx.log.all_pending().filter(|it| is_same_integration(it.0, key));
     let age = own.map(|it| cx.state.downtime.started_at().since(it.1.since)).max();
-    (age.unwrap_or_default().as_secs() / EVIDENCE_LIFE.as_secs()).min(PASSED_MAX.into()) as u8
+    (age.unwrap_or_default().as_secs() / EVIDENCE_LIFE.as_secs()).min((PASSED_MAX + 1).into()) as u8
 }
 
-fn numbers(integration: &Integration) -> &[String] {
+pub(super) fn numbers(integration: &Integration) -> &[String] {
     integration.kind.follower().map_or(&[], |it| it.called_numbers())
 }
 

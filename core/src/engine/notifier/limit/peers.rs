@@ -9,7 +9,10 @@ use super::{
     summary_key,
 };
 use crate::{
-    engine::{context::Context, notifier::Notifier},
+    engine::{
+        context::Context,
+        notifier::{Notifier, wait::Wait},
+    },
     nflog::{Key, Notified, Value, codec},
     time::{Instant, Timestamp},
 };
@@ -40,6 +43,14 @@ impl Notifier {
     ) {
         let (now, Some(entry)) = (cx.state.now, cx.log.get(key)) else { return };
         let Some(limit) = cx.state.config.limit(&key.receiver) else { return };
+        // A call that the peer has placed leaves this member's summary now. By its turn, a failed
+        // receipt would have made it pending again, and each member would ring once more.
+        if let Some(open) = self.open.get(key).filter(|it| it.wait == Some(Wait::Limit))
+            && cx.state.config.queues_calls(key)
+            && cx.log.owed(key).is_empty()
+        {
+            self.deliveries.wake(now.instant, open.id);
+        }
         let news = |name| {
             let numbers = codec::numbers(&entry.data, name);
             let age = now.wall.since(codec::time(*numbers.first()?));

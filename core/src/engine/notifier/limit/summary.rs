@@ -56,6 +56,11 @@ pub(super) struct Summary {
 }
 
 impl Limits {
+    /// Returns whether a delivery is a summary to all recipients of its integration.
+    pub(super) fn is_summary_to_all(&self, id: DeliveryId) -> bool {
+        self.summaries.get(&id).is_some_and(|it| it.scope.audience.is_none())
+    }
+
     /// Returns the severity of a scope's summary, if members wait for its next attempt.
     pub(super) fn waiting(&self, scope: &Scope) -> Option<Severity> {
         let summary = self.summaries.get(self.by_scope.get(scope)?)?;
@@ -102,11 +107,19 @@ impl Notifier {
 
     /// Has the members of a due summary decided again. The next call sends it.
     #[cold]
-    pub(in crate::engine::notifier) fn decide_summary(&mut self, cx: &Context<'_>, id: DeliveryId) {
+    pub(in crate::engine::notifier) fn decide_summary(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: DeliveryId,
+    ) {
         let now = cx.state.now;
         let plan = self.deliveries.plan(id).filter(|_| self.deliveries.is_undecided(id));
         let Some((plan, summary)) = plan.zip(self.limits.summaries.get_mut(&id)) else { return };
-        if take(&mut summary.is_collecting) {
+        // A call without members must not keep a place in the line.
+        let is_empty = cx.state.config.queues_calls(&plan.log_key)
+            && summary.attached.is_empty()
+            && summary.waiting.iter().all(|it| self.deliveries.plan(*it).is_none());
+        if take(&mut summary.is_collecting) || is_empty {
             return self.send_summary(cx, id);
         }
         let (due, own) = (plan.due, summary.urgency);
