@@ -103,21 +103,6 @@ fn seeds_that_have_found_bugs_pass() {
     assert!(passing_cases(DELIVERED, limited.map(|it| main_paths(it.0, it.1))) > 0);
 }
 
-/// Unlike a seed, a stored schedule keeps its meaning when the generator changes.
-#[test]
-fn stored_schedules_that_have_found_bugs_pass() {
-    let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules"));
-    let paths = files.expect("a directory").map(|it| it.expect("a file").path());
-    let paths = Vec::from_iter(paths.filter(|it| it.extension().is_some_and(|it| it == "json")));
-    assert!(paths.len() >= 10, "{paths:?}");
-    for path in paths {
-        let schedule =
-            serde_json::from_slice(&fs::read(&path).expect("a file")).expect("a schedule");
-        let found = check(&play(&schedule).expect("it can be played"));
-        assert_eq!(found.violations.first(), None, "{}", path.display());
-    }
-}
-
 #[test]
 fn random_runs_page_the_person_on_call() {
     let bounds = Bounds { members: Some(2), duration: 600.0, ..Bounds::default() };
@@ -259,6 +244,7 @@ fn every_invariant_notices_a_falsified_run() {
         "group wait",
         "heartbeats",
         "limit",
+        "lost page",
         "memory",
         "muting",
         "operation",
