@@ -38,10 +38,12 @@ export const LOOKS = {
   "noscript-narrow": { colorScheme: "dark", viewport: NARROW, javaScriptEnabled: false },
 };
 
-// Launches one browser for all tests, with a temporary home directory.
+// Launches one browser for all tests, with a temporary home directory. Its time zone is UTC, unless
+// a test sets `timezoneId`.
 export async function launch(executablePath) {
   const directory = mkdtempSync(join(tmpdir(), "campana-browser-"));
-  const browser = await chromium.launch({ executablePath, args: FLAGS, env: { ...process.env, HOME: directory } });
+  const env = { ...process.env, HOME: directory, TZ: "UTC" };
+  const browser = await chromium.launch({ executablePath, args: FLAGS, env });
   const close = async () => {
     await browser.close();
     rmSync(directory, { recursive: true, force: true });
