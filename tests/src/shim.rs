@@ -2,6 +2,8 @@
 //! the disk fail, controlled by the test while the process runs.
 
 use std::{
+    env,
+    ffi::OsString,
     fs::File,
     io::{self, Write as _},
     os::unix::fs::FileExt as _,
@@ -36,10 +38,19 @@ impl Shim {
 
     /// Preloads the shim into a server. Disk faults apply to the directory `disk`.
     pub fn apply(&self, launcher: Launcher, disk: &Path) -> Launcher {
-        launcher
-            .env("LD_PRELOAD", library())
-            .env("SHIM_ORDERS", self.directory.path().join("orders"))
-            .env("SHIM_FOLDER", disk)
+        let launcher = launcher.env("SHIM_FOLDER", disk);
+        self.variables().into_iter().fold(launcher, |it, (name, value)| it.env(name, value))
+    }
+
+    /// Returns the environment variables that preload the shim into any process.
+    pub fn variables(&self) -> [(&'static str, OsString); 2] {
+        let mut libraries = library().into_os_string();
+        // Clock steps are relative to the test's clock, which another library may have shifted.
+        if let Some(inherited) = env::var_os("LD_PRELOAD") {
+            libraries.push(":");
+            libraries.push(inherited);
+        }
+        [("LD_PRELOAD", libraries), ("SHIM_ORDERS", self.directory.path().join("orders").into())]
     }
 
     /// Sets the wall clock that many seconds ahead of the real one, from now on.

@@ -1,16 +1,29 @@
 //! Data written by released versions loads completely and causes no duplicate notifications.
+//!
+//! Records expire and notifications repeat, so each sample is opened at the time of its recording.
 
 use std::{
     collections::BTreeSet,
     fs,
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     process::Command,
     thread,
     time::Duration,
 };
 
-use campana_core::yaml::{self, Node};
-use campana_tests::drivers::{Ctl, Launcher, Output, Program};
+use campana_core::{
+    time::{
+        Timestamp,
+        rfc3339::{parse_rfc3339, utc_millis},
+    },
+    yaml::{self, Node},
+};
+use campana_host::clock;
+use campana_tests::{
+    drivers::{Ctl, Launcher, Output, Program},
+    shim::Shim,
+};
 use serde_json::Value;
 
 campana_tests::on_both! {
@@ -61,7 +74,7 @@ fn get(program: &Program, name: &str) -> Value {
 fn data_of_released_versions_loads_completely(executable: &Path) {
     for end in ["clean", "crashed"] {
         let sample = format!("{end}.tar.gz");
-        for release in releases_with(&sample, 5) {
+        for release in releases_with(&sample, 6) {
             open(executable, &release.join(&sample), &release.join(format!("{end}.json")));
         }
     }
@@ -69,7 +82,7 @@ fn data_of_released_versions_loads_completely(executable: &Path) {
 
 #[test]
 fn a_released_bundle_exports_the_same_history() {
-    for release in releases_with("sample.campana", 4) {
+    for release in releases_with("sample.campana", 5) {
         let expected = events(&fs::read(release.join("history.jsonl")).expect("it is there"));
         assert_exports(&release, "--history=sample.campana", &expected);
     }
@@ -81,8 +94,14 @@ fn events(lines: &[u8]) -> Value {
 }
 
 fn assert_exports(directory: &Path, source: &str, expected: &Value) {
+    let time = |event: &Value| parse_rfc3339(event["at"].as_str().expect("a string"));
+    let times = expected.as_array().expect("a list").iter().map(|it| time(it).expect("a time").at);
+    let recorded_at = times.max().expect("an event");
+    let day = Duration::from_secs(86_400);
+    let [since, until] = [recorded_at - day, recorded_at + day].map(utc_millis);
+    let shim = clock_just_after(recorded_at);
     let mut command = Ctl::new(directory).command(&["history", "export", source]);
-    command.env_clear().args(["--since=2026-01-01T00:00:00Z", "--until=2027-01-01T00:00:00Z"]);
+    command.envs(shim.variables()).args([format!("--since={since}"), format!("--until={until}")]);
     let exported = events(Output::of(&mut command).success().as_bytes());
     assert!(holds(&exported, expected), "{exported:#}");
 }
@@ -90,7 +109,7 @@ fn assert_exports(directory: &Path, source: &str, expected: &Value) {
 #[test]
 fn the_api_keeps_its_released_operations_and_fields() {
     let current = api_items(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/api"));
-    for release in releases_with("openapi.yaml", 2) {
+    for release in releases_with("openapi.yaml", 3) {
         let released = api_items(&release);
         assert!(released.contains("/paths//whoami/get/responses/200"), "{released:#?}");
         assert_eq!(Vec::from_iter(released.difference(&current)), [""; 0]);
@@ -122,21 +141,25 @@ const WITH_EXTENSIONS: [&str; 2] =
     ["--config.file=config.yml", "--config.extensions-file=extensions.yml"];
 
 fn released_on_call_records_load_completely(executable: &Path) {
-    for release in releases_with("on-call.tar.gz", 3) {
+    for release in releases_with("on-call.tar.gz", 4) {
         let sample = release.join("on-call.tar.gz");
-        let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
+        let (program, directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("on-call.json"));
         for name in ["acknowledgements", "heartbeats"] {
             let response = get(&program, name);
             assert!(holds(&response, &recorded[name]), "{}: {response:#}", sample.display());
         }
+        // If the escalation's count were lost, it would start again, and send its step this late.
+        let extensions = read_json(&directory.path().join("extensions.yml"));
+        let after = extensions["escalations"][0]["steps"][0]["after"].as_str().expect("a step");
+        thread::sleep(Duration::from_secs(after.trim_end_matches('s').parse().expect("seconds")));
         assert_nothing_is_sent(&program, &sample);
     }
 }
 
 /// The sample has an override, an alert that has paged its person, and a failed heartbeat.
 fn released_overrides_load_completely(executable: &Path) {
-    for release in releases_with("schedules.tar.gz", 2) {
+    for release in releases_with("schedules.tar.gz", 3) {
         let sample = release.join("schedules.tar.gz");
         let (program, _directory) = start(executable, &sample, &WITH_EXTENSIONS);
         let recorded = read_json(&release.join("schedules.json"));
@@ -154,7 +177,7 @@ fn released_overrides_load_completely(executable: &Path) {
 
 /// The sample has changed annotations and configurations, and an alert that was escalated by hand.
 fn released_deltas_load_completely(executable: &Path) {
-    for release in releases_with("deltas.tar.gz", 1) {
+    for release in releases_with("deltas.tar.gz", 2) {
         let sample = release.join("deltas.tar.gz");
         let recorded = read_json(&release.join("deltas.json"));
         assert_exports(unpack(&sample).path(), "--history=data", &recorded["history"]);
@@ -176,9 +199,25 @@ fn unpack(sample: &Path) -> tempfile::TempDir {
     directory
 }
 
+/// Returns the time of the last write to an unpacked sample's data, which tar has preserved.
+fn last_write(directory: &Path) -> Timestamp {
+    let files = fs::read_dir(directory.join("data")).expect("a data directory").flatten();
+    let seconds = files.map(|it| it.metadata().expect("it is there").mtime()).max();
+    Timestamp::from_parts(seconds.expect("a file"), 0)
+}
+
+/// Returns a shim whose wall clock starts in the second after `time`.
+fn clock_just_after(time: Timestamp) -> Shim {
+    let shim = Shim::new().expect("a shim");
+    shim.step_clock(time.parts().0 + 1 - clock::wall().parts().0);
+    shim
+}
+
 fn start(executable: &Path, sample: &Path, flags: &[&str]) -> (Program, tempfile::TempDir) {
     let directory = unpack(sample);
-    let launcher = Launcher::new(executable, &directory).flags(flags);
+    // The server maps the shim's control file at startup, so its clock outlives `shim`.
+    let shim = clock_just_after(last_write(directory.path()));
+    let launcher = shim.apply(Launcher::new(executable, &directory), directory.path()).flags(flags);
     (launcher.flags(["--data.retention=876000h", "--dispatch.warm-up=0s"]).start(), directory)
 }
 
@@ -199,7 +238,7 @@ fn open(executable: &Path, sample: &Path, recorded: &Path) {
     let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     let read = |release: &PathBuf| fs::read_to_string(release.join("metrics")).expect("text");
-    let released: String = releases_with("metrics", 4).iter().map(read).collect();
+    let released: String = releases_with("metrics", 5).iter().map(read).collect();
     for name in released.lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
