@@ -76,6 +76,25 @@ jobs:
             target/release-archives/*.deb
             target/release-archives/SHA256SUMS
 
+  # Its result changes with the date, so no job depends on it.
+  explore:
+    name: New simulator seeds every night
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: rust:1.95.0-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/explore
+      # A run that passes can have saved schedules too.
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failures
+          if-no-files-found: ignore
+          path: target/failures
+
   publish:
     name: Publish the tested image, archives and Debian package
     if: github.event_name == 'push' && github.ref_type == 'tag'
