@@ -91,6 +91,11 @@ pub(super) fn resolved(config: &Config) -> Vec<Finding> {
     linter.found
 }
 
+/// Returns whether an integration calls or texts.
+pub(super) fn is_phone(kind: &Kind) -> bool {
+    kind.name() == "twilio" || matches!(kind, Kind::Sns(sns) if !sns.phone_number.is_empty())
+}
+
 fn matches_every_alert(matcher: &Matcher) -> String {
     format!(
         "{matcher} matches every alert, even without the label; use {}=~\".+\" to require the \
@@ -164,10 +169,7 @@ impl Linter<'_> {
             let mut all = receiver.integrations.iter();
             if config.limit(&receiver.name).is_none()
                 && all.clone().all(|it| Limit::supports(&it.kind))
-                && all.any(|it| {
-                    it.name == "twilio"
-                        || matches!(&it.kind, Kind::Sns(sns) if !sns.phone_number.is_empty())
-                })
+                && all.any(|it| is_phone(&it.kind))
             {
                 let text = format!(
                     "receiver {:?} calls or texts once per group, even in an alert storm; add \

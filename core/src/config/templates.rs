@@ -10,6 +10,7 @@ use alloc::{
 use super::{
     Config, ConfigError, Warning, glob,
     hold::has_templates,
+    lint::is_phone,
     location::{find, find_texts},
     source::file_problem,
 };
@@ -55,6 +56,11 @@ impl RequiredFiles {
         self.globs.is_empty() && self.tls.is_empty() && self.files.is_empty()
     }
 }
+
+/// The warning about templates that were written for one group, in a receiver with a limit.
+const BLANK_SUMMARY: &str = "a summary above the limit has several groups, and these templates \
+    would not name its most severe alert; add \
+    {{ if .IsSummary }}{{ template \"campana.summary\" . }}{{ end }}";
 
 impl Config {
     /// Parses the template files, in the order of the patterns and by name within each, and renders
@@ -102,14 +108,22 @@ impl Config {
             for integration in &receiver.integrations {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
-                if self.takes_replies(&receiver.name)
-                    && let Some(text) = renderer.missing_code(&receiver.name, integration)
-                {
-                    let path = format!("{path}.message");
+                let warning = |path: String, text: &str| {
                     let node = document.as_deref().and_then(|it| find(it, &path));
                     let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                     let text = format!("receiver {:?}: {text}", receiver.name);
-                    self.warnings.push(Warning(Problem { line, column, path, text }));
+                    Warning(Problem { line, column, path, text })
+                };
+                if self.takes_replies(&receiver.name)
+                    && let Some(text) = renderer.missing_code(&receiver.name, integration)
+                {
+                    self.warnings.push(warning(format!("{path}.message"), &text));
+                }
+                if self.limit(&receiver.name).is_some()
+                    && !is_phone(&integration.kind)
+                    && renderer.has_blank_summary(&receiver.name, integration)
+                {
+                    self.warnings.push(warning(path.clone(), BLANK_SUMMARY));
                 }
                 for defect in renderer.flaws(&receiver.name, integration) {
                     let hint = if renderer.lacks_template(&defect) { &unmatched_hint } else { "" };

@@ -12,7 +12,7 @@ use campana_core::{
     label::{Labels, Mode},
     nflog::Reason,
     notify::{
-        Attempt, Integration, Job, Kind, Notification, NotificationAlert, Step,
+        Attempt, Integration, Job, Kind, News, NewsKind, Notification, NotificationAlert, Step,
         integration::{BUILD_ORDER, LISTS},
     },
     time::{Stamp, Timestamp},
@@ -155,7 +155,12 @@ struct Transcript {
 
 /// Runs one attempt against a server that responds with 400 and echoes the request.
 fn run_attempt(job: &Job) -> Transcript {
+    run_with_news(job, News::default())
+}
+
+fn run_with_news(job: &Job, news: News) -> Transcript {
     let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
+    attempt.set_news(news);
     let mut transcript = Transcript { seen: format!("{job:?}"), ..Transcript::default() };
     let mut fed = SessionInput::Start;
     loop {
@@ -378,6 +383,71 @@ fn newer_kinds_keep_their_identity_without_changing_released_types() {
         for (at, _) in settings.match_indices("s3cret") {
             let changed = format!("{}x{}", &settings[..at], &settings[at..]);
             assert_ne!(of(list, &changed).kind, *kind, "{changed}");
+        }
+    }
+}
+
+#[test]
+fn a_summary_on_a_phone_names_its_most_severe_alert() {
+    let twilio = "account_sid: AC1, auth_token: t, from: f, to: ['+10']";
+    let sns = "phone_number: '+10', subject: s, sigv4: {region: r, access_key: a, secret_key: s}";
+    let call = format!("{twilio}, mode: call");
+    for (list, settings) in
+        [("twilio_configs", twilio), ("twilio_configs", &call), ("sns_configs", sns)]
+    {
+        for (message, is_introduced) in [
+            ("{{ .GroupLabels.alertname }}. {{ .CommonAnnotations.summary }}", true),
+            ("Downtime", true),
+            ("{{ (index .Alerts 0).Labels.alertname }}", true),
+            ("{{ range 999 }}padding {{ end }}Down", true),
+            ("{{ range .Alerts }}{{ .Labels.alertname }} {{ end }}", false),
+            ("{{ if .IsSummary }}storm{{ end }}", false),
+        ] {
+            let config = read(&config(list, &format!("{settings}, message: 'Mine {message}'")));
+            let mut job = job(&config, &config.receivers[0].integrations[0]);
+            let severe = job.notification.alerts[0].clone();
+            let mut mild = severe.clone();
+            mild.alert.labels = Labels::from_pairs([("alertname", "Busy"), ("severity", "info")]);
+            mild.fingerprint = mild.alert.labels.fingerprint();
+            Arc::make_mut(&mut job.notification).alerts = vec![mild, severe].into();
+            let mut news = News::default();
+            news.kind = NewsKind::StormSummary;
+            let sent = run_with_news(&job, news).sent.replace("%20", "+");
+            let (before, _) = sent.split_once("Mine").unwrap();
+            assert_eq!(before.contains("CRITICAL+Down"), is_introduced, "{message}: {sent}");
+            assert!(sent.len() < if settings == call { 4300 } else { 2000 }, "{sent}");
+            assert!(!run_attempt(&job).sent.contains("Summary"), "{message}");
+        }
+    }
+}
+
+#[test]
+fn a_limit_warns_of_templates_that_name_no_alert_of_a_summary() {
+    let warns = |text: &str| read(text).warnings.iter().any(|it| it.0.text.contains(".IsSummary"));
+    let limited = |text: &str| format!("{text}  limit: {{notifications: 5, per: 15m}}\n");
+    for (list, settings, _) in KINDS {
+        let fields = match list.trim_end_matches("_configs") {
+            "incidentio" | "jira" | "log" | "opsgenie" | "pagerduty" | "victorops" | "webhook" => {
+                continue;
+            }
+            "dingtalk" | "discord" | "feishu" | "ntfy" | "pushover" => "title: @, message: @",
+            "email" => "html: @, headers: {Subject: @}",
+            "matrix" => "message: @, html: @",
+            "msteams" => "title: @, text: @, summary: @",
+            "sns" => "subject: @, message: @",
+            "telegram" | "twilio" | "webex" | "wechat" => "message: @",
+            _ => "title: @, text: @",
+        };
+        let with = |text: &str| config(list, &format!("{settings}, {}", fields.replace('@', text)));
+        let blank = with("'Alert {{ .GroupLabels.alertname }}'");
+        assert_eq!(warns(&limited(&blank)), *list != "twilio_configs", "{list}");
+        for text in [
+            blank,
+            limited(&config(list, settings)),
+            limited(&with("'{{ if .IsSummary }}Storm{{ end }}'")),
+            limited(&with("'{{ range .Alerts }}{{ .Annotations.summary }} {{ end }}'")),
+        ] {
+            assert!(!warns(&text), "{text}");
         }
     }
 }

@@ -9,6 +9,7 @@
 
 pub(super) mod samples;
 mod shorten;
+mod summary;
 
 use alloc::{
     collections::BTreeMap,

@@ -11,9 +11,11 @@ use core::{cell::RefCell, mem};
 
 pub use super::render::{Role, TemplateFailure};
 use super::{
-    Integration, Job, News, Notification, NotificationAlert,
+    Integration, Job, News, NewsKind, Notification, NotificationAlert,
     data::Data,
-    render::{Diagnostics, FailedTemplate, RenderedTemplate, samples::Samples, template_data},
+    render::{
+        Diagnostics, FailedTemplate, Render, RenderedTemplate, samples::Samples, template_data,
+    },
     service::AttemptContext,
     twilio::LACKS_CODE,
 };
@@ -54,6 +56,8 @@ pub struct SampleRenderer<'a> {
     samples: Samples,
     /// The sample jobs by the states of their alerts, for reuse with the next receiver.
     jobs: BTreeMap<[bool; 2], Job>,
+    /// Whether each template suits a summary.
+    summaries: BTreeMap<String, bool>,
 }
 
 /// Builds an integration's first request for sample alerts, and returns the first template that
@@ -70,7 +74,13 @@ pub fn run(
 impl<'a> SampleRenderer<'a> {
     /// Creates a checker with an empty cache.
     pub const fn new(templates: &'a Set) -> Self {
-        Self { templates, known: BTreeMap::new(), samples: Samples::new(), jobs: BTreeMap::new() }
+        Self {
+            templates,
+            known: BTreeMap::new(),
+            samples: Samples::new(),
+            jobs: BTreeMap::new(),
+            summaries: BTreeMap::new(),
+        }
     }
 
     /// Builds an integration's first request for sample alerts, first firing and then resolved.
@@ -144,6 +154,39 @@ impl<'a> SampleRenderer<'a> {
         diagnostics.warnings.into_inner().into_iter().find(|it| it == LACKS_CODE)
     }
 
+    /// Returns whether an integration has templates for people, of which none names an alert of a
+    /// summary or handles `.IsSummary`.
+    #[doc(hidden)]
+    pub fn has_blank_summary(
+        &mut self,
+        receiver: &Arc<str>,
+        integration: &Arc<Integration>,
+    ) -> bool {
+        let mut job = job(receiver, integration, self.templates, [false, false]);
+        let diagnostics = Diagnostics {
+            rendered: Some(RefCell::default()),
+            samples: Some(mem::take(&mut self.samples)),
+            ..Diagnostics::default()
+        };
+        build_first_request(&job, &News::default(), &diagnostics);
+        self.samples = diagnostics.samples.unwrap_or_default();
+        let mut texts = diagnostics.rendered.unwrap_or_default().into_inner();
+        // A chat does not show the first of these, and the second is only a link.
+        let asides = [".default.fallback", ".default.pretext"];
+        texts.retain(|it| {
+            it.role == Role::Told && !asides.iter().any(|name| it.template.contains(name))
+        });
+
+        separate_groups(Arc::make_mut(&mut job.notification));
+        let news = News { kind: NewsKind::StormSummary, ..News::default() };
+        let now = job.notification.tick;
+        let render = Render::new(Data::new(&job, 0), self.templates, now).with_news(&news, now);
+        !texts.is_empty()
+            && !texts.into_iter().any(|it| {
+                *self.summaries.entry(it.template).or_insert_with_key(|it| render.suits_summary(it))
+            })
+    }
+
     /// Returns whether a defect is a call of a template that is not defined.
     #[doc(hidden)]
     pub fn lacks_template(&self, defect: &TemplateDefect) -> bool {
@@ -201,6 +244,21 @@ fn build_first_request(job: &Job, news: &News, diagnostics: &Diagnostics) {
         diagnostics,
     };
     drop(integration.kind.turn(&context));
+}
+
+/// Makes the sample alerts those of two groups that share nothing. The second is more severe, and
+/// each field that can identify an alert has its name.
+fn separate_groups(notification: &mut Notification) {
+    let mut alerts = notification.alerts.to_vec();
+    for (it, (name, severity)) in
+        alerts.iter_mut().zip([("TrialA", "info"), ("TrialB", "critical")])
+    {
+        it.alert.labels =
+            Labels::from_pairs([("alertname", name), ("instance", name), ("severity", severity)]);
+        it.alert.annotations =
+            Labels::from_pairs(["description", "message", "summary"].map(|key| (key, name)));
+    }
+    (notification.alerts, notification.group_labels) = (alerts.into(), Labels::empty());
 }
 
 fn job(

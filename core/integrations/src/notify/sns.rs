@@ -196,6 +196,9 @@ impl SnsConfig {
             text.truncate(text.floor_char_boundary(room.min(max)));
             attributes.insert(mark.0, mark.1);
         }
+        if key == "PhoneNumber" {
+            text = render.introduce_summary(&self.message, &lines, text, &|it| it.len() <= max);
+        }
         put("Message", text);
         for (number, (name, value)) in attributes.into_iter().enumerate() {
             let entry = format!("MessageAttributes.entry.{}", number + 1);

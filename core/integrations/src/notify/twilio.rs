@@ -143,6 +143,7 @@ impl TwilioConfig {
         let content = |text: &str| if is_call { self.twiml(text) } else { text.trim_end().into() };
         let fits = |text: &str| content(text).encode_utf16().count() <= units_max;
         let message = render.message_within("message", &self.message, &form, &fits);
+        let message = render.introduce_summary(&self.message, &form, message, &fits);
         render.finish()?;
         // A partial recovery asks for no reply.
         let code = context.news.reply_code.as_ref().filter(|_| context.needs_attention());

@@ -123,7 +123,7 @@ impl<'a> Render<'a> {
 }
 
 /// Returns the longest prefix of `text` that fits with `...` and `suffix` appended.
-fn cut_to_fit(text: &str, suffix: &str, fits: &dyn Fn(&str) -> bool) -> String {
+pub(super) fn cut_to_fit(text: &str, suffix: &str, fits: &dyn Fn(&str) -> bool) -> String {
     let cut = |end: usize| format!("{}...{suffix}", &text[..end]);
     let ends: Vec<usize> = text.char_indices().map(|(end, _)| end).collect();
     let count = ends.partition_point(|end| fits(&cut(*end)));
