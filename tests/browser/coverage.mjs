@@ -114,23 +114,50 @@ export const coverage = {
       assert.equal(await silenced(), "a");
     }),
 
+  "every one-click silence of a row with one alert mutes only that alert": async (world) => {
+    for (const press of [
+      (page) => page.click("[data-alert] [data-hush]"),
+      (page) => page.press("li.row summary", "s"),
+      (page) => bulk(page, "[data-hush]"),
+    ])
+      for (const variant of ["plain", "long", "outdated"])
+        await scene(world, async ({ page, alertname, post, list, silenced }) => {
+          const note = variant === "long" ? "x".repeat(2000) : "x";
+          await post("a", { note });
+          await list();
+          if (variant === "outdated") await post("a", { note, extra: "+" });
+          await press(page);
+          await see(page, `${SILENCED} Muted: {alertname="${alertname}", id="a", note="x`);
+          await post("b", { note });
+          assert.equal(await silenced(), "a", variant);
+        });
+  },
+
+  "the silence form refuses an expression that escapes its anchors": async (world) =>
+    scene(world, async ({ page, url }) => {
+      for (const query of ['filter=job=~"web)|(db"', "set=&name=job&way=matches&value=web)|(db"]) {
+        await page.goto(`${url}/silences/new?${query}`);
+        await see(page, "unexpected )");
+      }
+    }),
+
   "a silence is not created over an alert that began after the page loaded": async (world) =>
     scene(world, async ({ page, post, list, silenced }) => {
-      await post("a");
+      for (const id of "az") await post(id);
       await list();
       await post("b");
       await bulk(page, "[data-hush]");
       await see(page, "The alerts have changed");
       await page.click("#notice [aria-label=Close]");
       await page.click("li.do >> text=Silence…");
-      await see(page, "Silence 2 alerts for");
+      await see(page, "Silence 3 alerts for");
       await post("c");
       await page.click("#send");
       await see(page, "The alerts have changed");
       assert.equal(await silenced(), "");
-      await page.click("text=Silence 3 alerts for");
+      await page.click("text=Silence 4 alerts for");
       await see(page, "Created by cover");
-      assert.equal(await silenced(), "a b c");
+      assert.equal(await silenced(), "a b c z");
     }),
 
   "the acknowledge buttons leave out new alerts and new firings": async (world) =>

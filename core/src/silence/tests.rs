@@ -76,6 +76,25 @@ fn a_new_silence_starts_no_earlier_than_now() {
 }
 
 #[test]
+fn a_stored_or_gossiped_expression_may_escape_its_anchors() {
+    let silence = Silence {
+        id: Id::from("old"),
+        matcher_sets: vec![set("a", Op::Regex, "web)|(db")],
+        starts_at: at(10),
+        ends_at: at(200),
+        updated_at: at(10),
+        created_by: "me".into(),
+        comment: "c".into(),
+        annotations: BTreeMap::new(),
+    };
+    let read = wire::from_wire(&wire::to_wire(&silence, at(1200))).expect("it loads");
+    let (mut restarted, mut peer) = (silences(), silences());
+    restarted.restore([read.clone()], at(100));
+    peer.merge(at(100), read);
+    assert_eq!([restarted, peer].map(|it| silenced(&it, "web", at(100)).len()), [1, 1]);
+}
+
+#[test]
 fn errors_have_alertmanagers_messages() {
     let limits = Limits { count_max: 1, bytes_max: 99 };
     let mut s = Silences::new(RETENTION, limits, Mode::Classic);

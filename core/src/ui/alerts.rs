@@ -664,6 +664,7 @@ fn controls(
     let checkbox = html! {
         input type="checkbox" name=[prefill.map(|it| it.0)] value=[prefill.map(|it| it.1)]
             autocomplete="off" data-labels=[&silence.json] data-seen=(silence.seen)
+            data-only=[silence.only.map(|it| it.to_string())]
             aria-label=(format!("Select {}", name(data, problem, shared)));
     };
     let buttons = html! {

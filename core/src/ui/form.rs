@@ -184,6 +184,11 @@ impl Sets {
         {
             set.remove(at);
         }
+        for matcher in sets.iter().flatten() {
+            if let Err(why) = matcher.check_enclosed() {
+                errors.push((matcher.to_string(), why.to_string()));
+            }
+        }
         if let Some((id, entry)) = entry.filter(|_| sets.is_empty()) {
             sets.push(of_alert(cx, id, entry, prefill.is_exact));
         }

@@ -10,7 +10,7 @@ use alloc::{
 use super::{
     conditions::write_set,
     context::Context,
-    cover::{compact_cover, routing_labels},
+    cover::{compact_cover, cover, routing_labels},
     filter::Filters,
     formatting::CHIP_LINK_MAX,
     problems::{Problem, Rows},
@@ -19,6 +19,7 @@ use super::{
 use crate::{
     access::Permission,
     alert::Entry,
+    hash::Fingerprint,
     label::{Labels, Matcher, Matchers, Op},
     silence::is_too_broad,
     wire::json::Json,
@@ -28,6 +29,10 @@ use crate::{
 /// no one-click silence.
 const ROW_MATCHERS_BYTES_MAX: usize = 2 * CHIP_LINK_MAX;
 
+/// The maximum size of the labels that a row with one alert repeats as matchers, to keep the list
+/// small. The script requests larger ones by the fingerprint.
+const ALERT_LABELS_BYTES_MAX: usize = 128;
+
 /// The silence of one row.
 pub(super) struct RowSilence {
     /// The query parameter that fills the silence form; `None` if it would be too long.
@@ -35,6 +40,8 @@ pub(super) struct RowSilence {
     /// The matcher set of the one-click silence as JSON, or a list of several. `None` if no short
     /// sets select exactly the row's alerts.
     pub(super) json: Option<String>,
+    /// The row's only alert. The one-click silence then has all its labels.
+    pub(super) only: Option<Fingerprint>,
     /// The [token](seen::token) of the alerts that the one-click silence mutes.
     pub(super) seen: String,
 }
@@ -77,18 +84,28 @@ impl Search<'_> {
         shown.retain(|it| cx.is_in_scope(Permission::Silence, &it.alert.labels));
         let hashes: BTreeSet<u64> = shown.iter().map(|it| it.nflog_hash).collect();
         let others = matching.iter().filter(|it| !hashes.contains(&it.nflog_hash));
+        let others = others.map(|it| &it.alert.labels);
+        let scope = cx.scope_labels(Permission::Silence);
         let sets = compact_cover(
             base.clone(),
             &self.pinned_labels(cx, problem, &shown),
-            &cx.scope_labels(Permission::Silence),
+            &scope,
             shown.iter().map(|it| &it.alert.labels).collect(),
-            others.map(|it| &it.alert.labels).collect(),
+            others.clone().collect(),
         );
         let sets = sets.filter(|it| prefill(it).is_some() && !it.iter().any(is_too_broad));
+        let only = shown.first().filter(|_| shown.len() == 1);
         RowSilence {
             // Without exact sets, the form's preview shows the other alerts that match.
             prefill: prefill(sets.as_deref().unwrap_or(&[Matchers::new(base)])),
-            json: sets.as_deref().map(json),
+            json: sets
+                .and_then(|sets| match only {
+                    Some(it) => exact_sets(&it.alert.labels, &scope, others.collect()),
+                    None => Some(sets),
+                })
+                .as_deref()
+                .map(json),
+            only: only.map(|it| it.fingerprint),
             seen: seen::token(&shown),
         }
     }
@@ -115,6 +132,15 @@ impl Search<'_> {
         }
         names
     }
+}
+
+/// Returns the matchers for all labels of an alert, and those that exclude `others`.
+fn exact_sets(labels: &Labels, scope: &[&str], others: Vec<&Labels>) -> Option<Vec<Matchers>> {
+    if labels.as_bytes().len() > ALERT_LABELS_BYTES_MAX {
+        return None;
+    }
+    let all = labels.iter().flat_map(|(name, it)| Matcher::new(name, Op::Equal, it));
+    cover(&Vec::from_iter(all), scope, Vec::from([labels]), others)
 }
 
 fn prefill(sets: &[Matchers]) -> Option<(&'static str, String)> {

@@ -69,6 +69,15 @@ impl Matcher {
         Ok(Self { name: Arc::from(name), op, value, regex })
     }
 
+    /// Checks the expression of a new silence. Alertmanager compiles only those without anchors.
+    ///
+    /// # Errors
+    /// The expression is valid only between its anchors, which it escapes, as `a)|(b` does.
+    #[doc(hidden)]
+    pub fn check_enclosed(&self) -> Result<(), RegexError> {
+        self.regex.as_ref().map_or(Ok(()), Regex::check_enclosed)
+    }
+
     /// Returns whether it has a compiled expression that is much larger than its text.
     #[doc(hidden)]
     pub fn has_large_regex(&self) -> bool {

@@ -149,6 +149,13 @@ impl Regex {
         Ok(Self::of(pattern, Compiled { groups, prefix: None, min_len: 0, required, matching }))
     }
 
+    /// Checks that an anchored expression does not close the group that its anchors enclose.
+    pub(super) fn check_enclosed(&self) -> Result<(), RegexError> {
+        let pattern = self.pattern();
+        let error = pattern.contains(')').then(|| parse::parse(pattern, false).err()).flatten();
+        error.filter(|it| it.kind() == RegexErrorKind::UnexpectedParen).map_or(Ok(()), Err)
+    }
+
     /// Returns the bytes of an unanchored expression's automata.
     #[doc(hidden)]
     pub fn search_bytes(&self) -> usize {

@@ -123,7 +123,8 @@ pub(super) fn compile(object: &str, posted: &[PostedMatcher<'_>]) -> Result<Matc
             (true, true) => Op::Regex,
             (true, false) => Op::NotRegex,
         };
-        Matcher::new(&matcher.name, op, &matcher.value).map_err(|e| {
+        let compiled = Matcher::new(&matcher.name, op, &matcher.value);
+compiled.and_then(|it| it.check_enclosed().map(|()| it)).map_err(|e| {
             let value = quote(&matcher.value);
             Refusal::Refused(format!(
                 "invalid {object}: invalid label matcher {i}: invalid regular expression {value}: {e}"

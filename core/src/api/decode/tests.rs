@@ -169,6 +169,23 @@ fn an_invalid_silence_does_not_affect_the_others() {
 }
 
 #[test]
+fn an_expression_must_be_valid_without_its_anchors() {
+    let read = |pattern: &str| {
+        let body = SILENCE.replace("\"b\"", &format!("{pattern:?}")).replace("false", "true");
+        let imported = silences(format!("[{body}]").as_bytes()).expect("a list").remove(0);
+        assert_eq!(silence(body.as_bytes()).is_ok(), imported.is_ok(), "{pattern}");
+        imported
+    };
+    for pattern in ["web)|(db", ")(", "(a))|((b)", "[(]a)|(b", r"a)\"] {
+        let error = read(pattern).expect_err(pattern);
+        assert!(error.ends_with(&format!("unexpected ): `{pattern}`")), "{error}");
+    }
+    for pattern in ["(web)|(db)", r"a\)|\(b", "[)(]", r"\Q)(\E", &r"host\)|".repeat(40_000)] {
+        read(pattern).expect("it is valid");
+    }
+}
+
+#[test]
 fn a_malformed_silence_list_is_rejected_entirely() {
     let refused = |body: &str| match silences(body.as_bytes()) {
         Err(Refusal::Malformed(text) | Refusal::TooMany(text)) => text,

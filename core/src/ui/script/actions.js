@@ -36,13 +36,13 @@ async function each(items, act) {
   return { done, text, review };
 }
 
-// Applies `act` to each item, refreshes the page and offers to undo the change.
-async function carryOut(items, act, said, undo) {
+// Applies `act` to each item, refreshes the page and offers to undo the change. `detail` describes the results.
+async function carryOut(items, act, said, undo, detail = (_done) => "") {
   const { done, text, review } = await each(items, act);
   for (const box of every(".row > input:checked")) box.checked = false;
   await refresh(true);
   if (!done.length) return notice(text, review ? "Review" : "", () => location.assign(review));
-  notice(text || said, "Undo", async () => {
+  notice((text || said) + detail(done), "Undo", async () => {
     const back = await each(done.flat(), undo);
     await refresh(true);
     notice(back.text || "Undone.");
@@ -60,13 +60,27 @@ async function setsOfAlert(alert) {
   return sets;
 }
 
-// Returns the matcher sets of a row's checkbox, unless they now match an alert that the row did not have.
-async function setsOfRow({ name, value, dataset: { labels, seen } }) {
+// Returns the matcher sets of a row's checkbox, unless they now match an alert that the row did not have. A row
+// with one alert then gets the current sets of that alert.
+async function setsOfRow({ name, value, dataset: { labels, seen, only } }) {
   if (!seen) throw new Error("The alerts are outside your scope");
-  if (!labels) throw new Error("These alerts need too many matchers. Narrow the search, or use the silence form");
-  if (!wasSeen(await previewOf({ [name]: value }), seen)) throw new Error(CHANGED);
-  const sets = JSON.parse(labels);
-  return Array.isArray(sets[0]) ? sets : [sets];
+  if (labels && wasSeen(await previewOf({ [name]: value }), seen)) {
+    const sets = JSON.parse(labels);
+    return Array.isArray(sets[0]) ? sets : [sets];
+  }
+  if (only) return setsOfAlert(only);
+  throw new Error(labels ? CHANGED : "These alerts need too many matchers. Narrow the search, or use the silence form");
+}
+
+// Names the matchers of new silences, briefly enough for a notice.
+function matchersOf(silences) {
+  const write = ({ name, value, isRegex, isEqual = true }) => {
+    const operator = (isEqual ? ["=", "=~"] : ["!=", "!~"])[Number(isRegex)];
+    return name + operator + JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
+  };
+  const sets = silences.slice(0, 5).map((it) => `{${it.matchers.map(write).join(", ")}}`);
+  const rest = silences.length - sets.length;
+  return ` Muted: ${sets.join(", ")}${rest ? ` and ${rest} more` : ""}.`;
 }
 
 // Silences all selected problems, the problem of the button's row, or the alert with a fingerprint.
@@ -79,9 +93,11 @@ async function hush(button, word) {
     await refresh(true);
     return notice(`${text} Nothing was silenced.`);
   }
-  const post = async (matchers) =>
-    (await json("POST", "/api/v2/silences", silence(matchers, name, "Silenced for an hour", HOUR))).silenceID;
-  await carryOut(done.flat(), post, "Silenced for one hour.", remove);
+  const post = async (matchers) => ({
+    matchers,
+    ...(await json("POST", "/api/v2/silences", silence(matchers, name, "Silenced for an hour", HOUR))),
+  });
+  await carryOut(done.flat(), post, "Silenced for one hour.", (it) => remove(it.silenceID), matchersOf);
 }
 
 // Acknowledges the alerts of a problem, of all selected problems, or of an alert's page. The acknowledge page has the
