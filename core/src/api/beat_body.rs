@@ -7,7 +7,7 @@ use super::{
     head::parse_query,
     json::{ParseError, Parser, lossy},
 };
-use crate::on_call::job_result::{Claim, JobReport};
+use crate::on_call::job_result::{Claim, JobReport, is_exit_field};
 
 /// How many bytes are kept of each end of a long body.
 const END_BYTES: usize = OTHER_BODY_MAX / 2;
@@ -60,12 +60,15 @@ pub(super) fn fields(body: &[u8]) -> Fields {
         _ if body.starts_with('{') => return members(body),
         _ if body.starts_with("--") => parts(body),
         // Variables as `env` prints them.
-        _ if body.contains('\n') && body.lines().all(is_variable) => body
-            .lines()
-            .filter_map(|it| it.split_once('='))
-            .map(|it| (it.0.into(), it.1.into()))
-            .collect(),
-        Some((name, _)) if !name.contains(char::is_whitespace) => parse_query(body),
+        _ if body.contains('\n') && body.lines().all(is_variable) => variables(body, |_| true),
+        Some((name, _)) if !name.contains(char::is_whitespace) => {
+            let mut form = parse_query(body);
+            // Among variables, a name in lower case or a value of several lines hides no failure.
+            if body.split_once('\n').is_some_and(|(first, _)| !first.contains('&')) {
+                form.extend(variables(body, is_exit_field));
+            }
+            form
+        }
         _ => Vec::new(),
     };
     match &form[..] {
@@ -73,6 +76,11 @@ pub(super) fn fields(body: &[u8]) -> Fields {
         [(name, json)] if name == "data" => members(json),
         _ => form,
     }
+}
+
+fn variables(body: &str, is_wanted: fn(&str) -> bool) -> Fields {
+    let all = body.lines().filter_map(|it| it.split_once('='));
+    all.filter(|it| is_wanted(it.0)).map(|it| (it.0.into(), it.1.into())).collect()
 }
 
 fn is_variable(line: &str) -> bool {

@@ -29,10 +29,12 @@ pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, 
 }
 
 fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
-    let (name, status) = path.split_once('/').unwrap_or((path, "0"));
     let query = parse_query(query);
     let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
-    let mut report = JobReport::new(name.into(), labels).with_status(status)?;
+    let mut report = match path.split_once('/') {
+        Some((name, status)) => JobReport::new(name.into(), labels).with_status(status)?,
+        None => JobReport::new(path.into(), labels),
+    };
     add_fields(&mut report, &query);
     add_fields(&mut report, &fields(body));
     Some(report)

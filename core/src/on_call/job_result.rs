@@ -34,6 +34,9 @@ const FAILURES: &str = "down fail failed failure error false no critical unhealt
 const SIGNALS: &str = "killed dumped HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
     ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
 
+/// Those of them that a service also has after `systemctl stop`.
+const STOP_SIGNALS: &str = "killed HUP INT PIPE TERM";
+
 /// The HTTP status that curl prints if there was no response.
 const NO_RESPONSE: &str = "000";
 
@@ -56,25 +59,41 @@ pub(crate) enum Outcome {
     Nothing,
 }
 
-/// What one part of a request says. Of several parts, the later variant wins.
+/// What one part of a request says. Of several parts, the later variant wins, unless another
+/// part [excuses](Self::excuses) it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Claim {
     /// A text that looks like a test or a warning of Uptime Kuma.
     Notice,
-    /// A value that a success can have too, such as the signal of a service that was stopped.
+    /// A value that a success can have too, such as a number that the job has computed.
     Suspect,
     Success,
-    /// An exit status other than 0.
-    ExitStatus,
+    /// `result=success`, which may be the verdict of systemd or that of the job.
+    ResultSuccess,
     /// systemd calls the run a success, as `SuccessExitStatus=` can tell it to.
     ServiceSuccess,
     /// An alerting system's webhook: its alert has resolved.
     Resolved,
     /// An alerting system's webhook: its alert fires.
     Firing,
+    /// An exit status among the [`STOP_SIGNALS`].
+    Stopped,
+    /// Any other exit status but 0.
+    ExitStatus,
     Failure,
     /// The job has only started or was skipped, or the request is a test.
     NoResult,
+}
+
+impl Claim {
+    /// Returns whether this verdict declares an exit status harmless.
+    const fn excuses(self, status: Self) -> bool {
+        matches!(
+            (self, status),
+            (Self::ServiceSuccess, Self::Stopped | Self::ExitStatus)
+                | (Self::ResultSuccess, Self::Stopped)
+        )
+    }
 }
 
 impl JobReport {
@@ -93,14 +112,10 @@ impl JobReport {
     /// Adds the last segment of the path, unless it is not a known status. A number there is an
     /// exit status.
     pub(crate) fn with_status(self, status: &str) -> Option<Self> {
-        let claim = match (status, status.parse::<i64>()) {
-            ("start" | "log", _) => Claim::NoResult,
-            // `NAME/0` is `NAME`.
-            (_, Ok(0)) if status != NO_RESPONSE => return Some(self),
-            (_, Ok(_)) => Claim::Failure,
-            ("success", _) => Claim::ServiceSuccess,
-            _ if is_signal(status) => Claim::Failure,
-            _ => of_word(status)?,
+        let claim = match status {
+            "start" | "log" => Claim::NoResult,
+            "success" => Claim::ServiceSuccess,
+            _ => of_exit_status(status).or_else(|| of_word(status))?,
         };
         Some(self.claiming(claim))
     }
@@ -112,7 +127,7 @@ impl JobReport {
 
     /// Adds a field of the query or the body.
     pub(crate) fn add(&mut self, name: &str, value: &str) {
-        if let Some(claim) = of_field(name, value.trim()) {
+        if let Some(claim) = of_field(name, value.trim().trim_matches(['"', '\''])) {
             self.add_claim(name, value, claim);
         }
     }
@@ -137,9 +152,15 @@ impl JobReport {
 
     fn judge(&self, has_timeout: bool, is_label: impl Fn(&str, &str) -> bool) -> Outcome {
         let fields = self.fields.iter().filter(|(name, value, _)| !is_label(name, value));
-        match fields.map(|it| it.2).chain(self.path).max() {
-            None | Some(Claim::Success | Claim::ServiceSuccess) => Outcome::Beat,
-            Some(Claim::Suspect | Claim::ExitStatus | Claim::Failure) => Outcome::Failure,
+        let claims = fields.map(|it| it.2).chain(self.path);
+        let verdict = claims.clone().filter(|it| *it <= Claim::ServiceSuccess).max();
+        match claims.filter(|claim| !verdict.is_some_and(|it| it.excuses(*claim))).max() {
+            None | Some(Claim::Success | Claim::ResultSuccess | Claim::ServiceSuccess) => {
+                Outcome::Beat
+            }
+            Some(Claim::Suspect | Claim::Stopped | Claim::ExitStatus | Claim::Failure) => {
+                Outcome::Failure
+            }
             Some(Claim::Notice | Claim::NoResult) => Outcome::Nothing,
             // With a timeout, the sender is a watchdog whose alert always fires.
             Some(Claim::Firing) if has_timeout => Outcome::Beat,
@@ -150,20 +171,44 @@ impl JobReport {
     }
 }
 
+/// Returns whether a field has an exit status, or systemd's verdict on one.
+pub(crate) fn is_exit_field(name: &str) -> bool {
+    normalized(name).is_some_and(|it| is_among(EXIT_NAMES, &it) || is_among(SERVICE_NAMES, &it))
+}
+
+/// Removes the separators, because `exit_code`, `exit-code` and `exitCode` are one name.
+fn normalized(name: &str) -> Option<String> {
+    (name.len() <= NAME_BYTES_MAX).then(|| name.replace(['_', '-'], ""))
+}
+
+/// Reads a number or a signal, which means the same in the path and in a field.
+fn of_exit_status(status: &str) -> Option<Claim> {
+    match status.parse::<i64>() {
+        Ok(0) if status != NO_RESPONSE => Some(Claim::Success),
+        Err(_) if !is_signal(status) => None,
+        Err(_) if is_among(STOP_SIGNALS, status.trim_start_matches("SIG")) => Some(Claim::Stopped),
+        _ => Some(Claim::ExitStatus),
+    }
+}
+
 fn of_field(name: &str, value: &str) -> Option<Claim> {
-    // `exit_code`, `exit-code` and `exitCode` are one name.
-    let name = Some(name).filter(|it| it.len() <= NAME_BYTES_MAX)?.replace(['_', '-'], "");
+    let name = normalized(name)?;
     let [is_exit, is_service, is_flag, is_http, is_status] =
         [EXIT_NAMES, SERVICE_NAMES, FLAG_NAMES, HTTP_NAMES, STATUS_NAMES]
             .map(|it| is_among(it, &name));
     if !(is_exit || is_service || is_flag || is_http || is_status) {
         return None;
     }
+    if is_exit && let Some(claim) = of_exit_status(value) {
+        return Some(claim);
+    }
+    let is_result = name.eq_ignore_ascii_case("result");
     // An HTTP status may come with its reason phrase.
     let code = value.split_once(' ').map(|it| it.0).filter(|it| it.len() == 3).unwrap_or(value);
     let Some(number) = code.parse::<f64>().ok().filter(|it| it.is_finite()) else {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
+            Some(Claim::Success) if is_result && value == "success" => Some(Claim::ResultSuccess),
             None if is_signal(value) => Some(Claim::Suspect),
             None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
@@ -174,7 +219,7 @@ fn of_field(name: &str, value: &str) -> Option<Claim> {
         (is_zero, Claim::ExitStatus)
     } else if is_flag {
         (!is_zero, Claim::Failure)
-    } else if name.eq_ignore_ascii_case("result") {
+    } else if is_result {
         // It may be a number that the job has computed.
         (is_zero || is_2xx, Claim::Suspect)
     } else {

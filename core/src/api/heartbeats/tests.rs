@@ -88,6 +88,59 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
 }
 
 #[test]
+fn every_way_to_report_an_exit_status_has_the_same_outcome() {
+    let (beat, failure) = ([Beat; 2], [Failure; 2]);
+    // Another field, and the outcomes with it of 0, of a stop signal and of any other status.
+    for (name, value, [zero, stopped, other]) in [
+        ("log", "done", [beat, failure, failure]),
+        ("result", "17", [beat, failure, failure]),
+        ("http_code", "", [beat, failure, failure]),
+        ("msg", "the key will expire in 9 days", [beat, failure, failure]),
+        ("status", "ok", [beat, failure, failure]),
+        ("status", "down", [failure; 3]),
+        ("status", "firing", [[Failure, Beat], failure, failure]),
+        ("result", "success", [beat, beat, failure]),
+        ("service_result", "success", [beat; 3]),
+        ("service_result", "timeout", [failure; 3]),
+    ] {
+        let others = ["1", "-1", "203", "000", "KILL", "dumped"].map(|it| (it, other));
+        for (status, expected) in [("0", zero), ("TERM", stopped)].into_iter().chain(others) {
+            let bodies = |key: &str| {
+                [
+                    format!("{name}={value}&{key}={status}"),
+                    format!(r#"{{"{name}": "{value}", "{key}": "{status}"}}"#),
+                    format!("{}={value}\n{key}={status}\n", name.to_uppercase()),
+                    part(name, value) + &part(key, status) + "--b--\r\n",
+                ]
+            };
+            let (path, query) = (format!("/{status}"), format!("?rc={status}"));
+            for (target, key) in [(&*path, "OTHER"), (&query, "OTHER"), ("", "EXIT_STATUS")] {
+                for body in bodies(key) {
+                    assert_eq!(outcomes(target, body.as_bytes()), expected, "{target} {body}");
+                }
+            }
+        }
+    }
+    assert_eq!(outcomes("", b"result=17"), failure, "a bare name is not the exit status 0");
+    assert_eq!(outcomes("?rc=1", b"receiver=a&status=resolved"), failure);
+}
+
+#[test]
+fn an_exit_status_is_found_among_any_variables() {
+    for body in [
+        "no_proxy=localhost\nEXIT_STATUS=?\n",
+        "LOG=two\nlines\n\nEXIT_STATUS=?\n",
+        "exit_code=?\r\nhost=db1\r\n",
+        "UNIT='a'\nEXIT_STATUS=\"?\"\n",
+        "rc=?&log=retrying after\nrc=1\n",
+    ] {
+        for (status, outcome) in [("0", Beat), ("1", Failure)] {
+            assert_eq!(outcomes("", body.replace('?', status).as_bytes()), [outcome; 2], "{body}");
+        }
+    }
+}
+
+#[test]
 fn each_form_of_uptime_kumas_webhook() {
     let up = r#"{"monitorID":1,"status":1,"response":"{\"status\":\"down\"}"}"#;
     for (beat, text, outcome) in [
