@@ -125,3 +125,50 @@ fn an_upgrade_hides_the_environment_file_from_other_users() {
     root.script("postinst", &["configure", "0.4.0"]);
     assert_eq!(mode(&file), 0o640);
 }
+
+/// Replaces the programs that `postinst` calls. As on a running system, the service `$NAME` is
+/// listed and enabled whichever of its files remain. campana is enabled and stopped.
+const STUBS: &str = r#"
+systemctl() {
+    case "$*" in
+        *is-active*) return 3 ;;
+        *is-enabled*) [ "$3" = campana.service ] || [ "$3" = "$NAME.service" ] ;;
+        *list-unit-files*) echo "$NAME.service generated -" ;;
+        *disable*) echo DISABLED ;;
+    esac
+}
+alias getent=: chown=: chmod=: deb-systemd-helper=: deb-systemd-invoke=: dpkg-statoverride=:
+"#;
+
+#[test]
+fn only_an_alertmanager_that_can_start_disables_the_service() {
+    let script = fs::read_to_string(packaging().join("postinst")).expect("the script exists");
+    let script = script
+        .replace("$DPKG_ROOT/", "./")
+        .replace("/run/systemd/system", ".")
+        .replace("/proc/net", ".")
+        .replace("/usr/libexec/campana/other-services", ":");
+    let (init, unit) = ("etc/init.d/$NAME", "etc/systemd/system/$NAME.service");
+    for (setup, can_start) in [
+        (format!("echo DAEMON=/usr/bin/$NAME >{init}"), false),
+        (format!("ln -s /dev/null {unit}"), false),
+        (format!("ln -s missing {unit}"), false),
+        (format!("echo ExecStart=/usr/bin/$NAME --flag >{unit}"), false),
+        (format!("touch {init} usr/bin/$NAME"), true),
+        (format!("touch {init}; echo ExecStart=/opt/alertmanager >{unit}"), true),
+        // A generator makes the unit of a container.
+        (String::new(), true),
+    ] {
+        for name in ["prometheus-alertmanager", "alertmanager"] {
+            for previous in ["", "0.4.0"] {
+                let root = campana_tests::tempdir();
+                let directories = "mkdir -p usr/bin etc/init.d etc/systemd/system";
+                let text = [directories, &setup, STUBS, &script].join("\n");
+                let mut shell = Command::new("sh");
+                shell.args(["-c", &text, "postinst", "configure", previous]).env("NAME", name);
+                let output = run(shell.current_dir(root.path()));
+                assert_eq!(output.contains("DISABLED"), can_start, "{name} {previous}: {setup}");
+            }
+        }
+    }
+}
