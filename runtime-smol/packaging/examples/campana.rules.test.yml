@@ -288,3 +288,24 @@ tests:
       - eval_time: 15m
         alertname: CampanaHeartbeatDiffers
         exp_alerts: []
+  - name: two clusters have separate alerts
+    interval: 1m
+    input_series:
+      - series: 'campana_receiver_failing{job="eu"}'
+        values: 1x20
+      - series: 'campana_receiver_failing{job="us"}'
+        values: 1x20
+      - series: 'campana_receiver_oldest_untold_seconds{job="eu"}'
+        values: 1000x20
+      - series: 'campana_receiver_oldest_untold_seconds{job="us"}'
+        values: 1000x20
+      - series: 'campana_escalation_exhausted_alerts{job="eu"}'
+        values: 1x20
+      - series: 'campana_escalation_exhausted_alerts{job="us"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{job="eu"}', value: 3}
+          - {labels: '{job="us"}', value: 3}

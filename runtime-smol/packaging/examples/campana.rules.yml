@@ -4,33 +4,33 @@ groups:
   - name: campana
     rules:
       - alert: CampanaReceiverFails
-        expr: max by (namespace, receiver_name, integration) (campana_receiver_failing) == 1
+        expr: max by (namespace, job, receiver_name, integration) (campana_receiver_failing) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.receiver_name }} is unreachable through {{ $labels.integration }}"
           description: Notifications are being retried. Run `campanactl receiver show` for the error.
       - alert: CampanaNotificationsWait
-        expr: max by (namespace, receiver_name, integration) (campana_receiver_oldest_untold_seconds) > 900
+        expr: max by (namespace, job, receiver_name, integration) (campana_receiver_oldest_untold_seconds) > 900
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.receiver_name }} has had a notification pending for {{ $value | humanizeDuration }}"
       - alert: CampanaAlertsAbandoned
-        expr: sum by (namespace, pod, instance, integration) (increase(campana_notification_alerts_abandoned_total[10m])) > 0
+        expr: sum by (namespace, job, pod, instance, integration) (increase(campana_notification_alerts_abandoned_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} abandoned alerts that were due for {{ $labels.integration }}"
           description: They will never be delivered. Search the log for "Notification abandoned".
       - alert: CampanaPostsRefused
-        expr: sum by (namespace, pod, instance, code) (increase(campana_posts_refused_total[5m])) > 0
+        expr: sum by (namespace, job, pod, instance, code) (increase(campana_posts_refused_total[5m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses incoming alerts with status {{ $labels.code }}"
           description: The log has the reason. For 401 and 403, check the sender's token and grant.
       - alert: CampanaEscalationUnanswered
-        expr: max by (namespace) (campana_escalation_exhausted_alerts) > 0
+        expr: max by (namespace, job) (campana_escalation_exhausted_alerts) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -452,7 +452,7 @@ fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
     let token = "0123456789abcdef0123456789abcdef";
     let access = block("access:").replace("  grants:", "  anonymous: [read]\n  grants:");
     for (name, text) in [
-        ("e.yml", &*(access + block("name: backup"))),
+        ("e.yml", &*(access + block("instance: db1"))),
         ("http.yml", block("credentials_file")),
         ("monitors.token", token),
     ] {
@@ -461,8 +461,8 @@ fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
     let launcher = Launcher::new(&built_program("campana"), home);
     let server = launcher.flags(["--config.extensions-file=e.yml"]).start();
     // Returns whether an alert fires after the script has run with a job of this exit status.
-    let fires_after = |script: &str, status: u8| {
-        let script = (1..=3).fold(script.to_owned(), |it, n| {
+    let fires_after = |script: &str, host: &str, status: u8| {
+        let script = (1..=3).fold(script.replace("$(hostname)", host), |it, n| {
             it.replace(&format!("http://campana-{n}:9093"), &server.url())
         });
         assert!(!script.contains("//campana"), "{script}");
@@ -479,10 +479,12 @@ fn the_scripts_for_senders_raise_and_resolve_their_alerts() {
         panic!("three scripts")
     };
     for script in [switch, with_text] {
-        assert!(fires_after(script, 1) && !fires_after(script, 0), "{script}");
+        assert!(fires_after(script, "db1", 1) && fires_after(script, "db2", 0), "{script}");
+        assert!(!fires_after(script, "db1", 0), "{script}");
     }
-    assert!(fires_after(with_curl, 0));
-    assert!(!fires_after(&with_curl.replace("$(date -u -d '+7 days' +%FT%TZ)", "$now"), 0));
+    assert!(fires_after(with_curl, "db1", 0));
+    let resolve = with_curl.replace("$(date -u -d '+7 days' +%FT%TZ)", "$now");
+    assert!(fires_after(&resolve, "db2", 0) && !fires_after(&resolve, "db1", 0));
 }
 
 #[test]

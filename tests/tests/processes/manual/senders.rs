@@ -1,4 +1,4 @@
-//! The recipes of `docs/SENDERS.md` for Gatus and systemd, replayed as those programs send them.
+//! The recipes of `docs/SENDERS.md` for other programs, replayed as those programs send them.
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
@@ -18,11 +18,14 @@ fn start(directory: &Path, extensions: &str) -> Program {
     launcher.flags(["--config.extensions-file=e.yml"]).start()
 }
 
-/// Returns the values that a label has in the firing alerts.
-fn firing(server: &Program, label: &str) -> BTreeSet<String> {
+/// Returns the values that some labels have in each firing alert, joined by spaces.
+fn firing(server: &Program, labels: &[&str]) -> BTreeSet<String> {
     let response = server.request("GET", "/api/v2/alerts", b"").expect("a response");
     let alerts: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("a list");
-    alerts.iter().map(|it| it["labels"][label].as_str().expect(label).to_owned()).collect()
+    let values = |alert: &serde_json::Value| {
+        Vec::from_iter(labels.iter().filter_map(|it| alert["labels"][*it].as_str())).join(" ")
+    };
+    alerts.iter().map(values).collect()
 }
 
 /// Follows keys through YAML maps, and through the first item of each list.
@@ -65,11 +68,11 @@ fn each_endpoint_of_gatus_has_its_own_alert() {
             let response = server.request("POST", &path, b"").expect("a response");
             assert_eq!(response.status, 200, "{path}: {}", response.text());
 
-            let label = format!("{group}/{name}");
+            let label = format!("/{group} {name}");
             if !expected.remove(&label) {
                 expected.insert(label);
             }
-            assert_eq!(firing(&server, "endpoint"), expected, "{path}");
+            assert_eq!(firing(&server, &["group", "endpoint"]), expected, "{path}");
         }
     }
 }
@@ -83,17 +86,50 @@ fn the_systemd_unit_reports_every_result() {
     fs::write(home.join("campana.header"), format!("Authorization: Bearer {token}\n"))
         .expect("the directory is writable");
     let access = block("yaml", "access:").replace("  grants:", "  anonymous: [read]\n  grants:");
-    let server = start(home, &(access + &block("yaml", "name: backup")));
+    let server = start(home, &(access + &block("yaml", "instance: db1")));
     let unit = block("ini", "[Service]").replace("\\\n", " ");
     let line = unit.lines().find_map(|it| it.strip_prefix("ExecStopPost=-")).expect("a command");
     let line = line.replace("/etc/backup/", "").replace("http://campana-1:9093", &server.url());
     assert!(!line.contains("//campana"), "{line}");
 
     let failures = "exit-code signal core-dump timeout oom-kill watchdog protocol resources";
-    for result in failures.split(' ').flat_map(|it| [it, "success"]) {
-        let line = line.replace("${SERVICE_RESULT}", result);
+    let report = |host: &str, result: &str| {
+        let line = line.replace("${SERVICE_RESULT}", result).replace("%H", host);
         let words = Vec::from_iter(line.split_whitespace());
         Output::of(Command::new(words[0]).args(&words[1..]).current_dir(home)).success();
-        assert_eq!(firing(&server, "heartbeat").is_empty(), result == "success", "{result}");
+    };
+    for result in failures.split(' ').flat_map(|it| [it, "success"]) {
+        report("db1", result);
+        report("db2", "success");
+        assert_eq!(firing(&server, &["instance"]).is_empty(), result == "success", "{result}");
     }
+}
+
+#[test]
+fn each_monitor_and_notice_of_uptime_kuma_has_its_own_alert() {
+    let directory = campana_tests::tempdir();
+    let server = start(directory.path(), "{}");
+    for (id, message) in [("1", "down"), ("2", "down"), ("2", "up"), ("", "a.org"), ("", "b.org")] {
+        let (mut body, mut is_shown) = (String::new(), true);
+        for part in block("liquid", "labels").split("{% ") {
+            let (tag, text) = part.split_once(" %}").unwrap_or(("endif", part));
+            is_shown = match tag {
+                "if heartbeatJSON" => !id.is_empty(),
+                "if heartbeatJSON.status == 1" => message == "up",
+                "else" => !is_shown,
+                "endif" => true,
+                _ => panic!("unknown tag {tag}"),
+            };
+            body.extend(is_shown.then_some(text));
+        }
+        let body = body
+            .replace("{{ name | json }}", "\"shop\"")
+            .replace("{{ monitorJSON.id }}", id)
+            .replace("{{ msg | json }}", &format!("{message:?}"))
+            .replace("{{ heartbeatJSON.time }}", "2020-01-01 00:00:00.000");
+        let response = server.request("POST", "/api/v2/alerts", body.as_bytes());
+        assert_eq!(response.expect("a response").status, 200, "{body}");
+    }
+    let alerts = firing(&server, &["monitor", "monitor_id", "notice"]);
+    assert_eq!(Vec::from_iter(alerts), ["a.org", "b.org", "shop 1"]);
 }
