@@ -148,12 +148,12 @@ fn a_failed_summary_is_retried_and_falls_back() {
 
 #[test]
 fn a_deferred_number_gets_one_summary_of_its_own() {
-    let numbers = NUMBERS.replace(".Status", "len .Alerts");
+    let numbers = NUMBERS.replace(".Status", "len .Alerts }}{{ if .IsSummary }}s{{ end");
     let mut test = Test::new(1, &config("", &format!("  {LIMIT}")).replace(PAGER, &numbers), &[]);
     test.set_number(2, 500);
     test.post_groups(0, "A", 200, "warning");
     test.until(30.0);
-    assert_eq!(test.messages(), ["1 1 1 1 1 195", "", "1 1 1 1 1 195"]);
+    assert_eq!(test.messages(), ["1 1 1 1 1 195s", "", "1 1 1 1 1 195s"]);
     test.set_number(2, 200);
     test.until(800.0);
     for messages in test.messages() {
