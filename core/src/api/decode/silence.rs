@@ -124,7 +124,7 @@ pub(super) fn compile(object: &str, posted: &[PostedMatcher<'_>]) -> Result<Matc
             (true, false) => Op::NotRegex,
         };
         let compiled = Matcher::new(&matcher.name, op, &matcher.value);
-compiled.and_then(|it| it.check_enclosed().map(|()| it)).map_err(|e| {
+        compiled.and_then(|it| it.check_enclosed().map(|()| it)).map_err(|e| {
             let value = quote(&matcher.value);
             Refusal::Refused(format!(
                 "invalid {object}: invalid label matcher {i}: invalid regular expression {value}: {e}"

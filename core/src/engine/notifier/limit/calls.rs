@@ -34,10 +34,8 @@ pub(super) const CALL_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 /// The pause between two calls, besides the lead of the members before this one.
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// After how many other calls a later member skips the pause and its lead: a call has all alerts
-/// that wait at its member, so the earlier members probably lack this one's. The first member lets
-/// one more call pass, or it would always win.
-const PASSED_MAX: u8 = 1;
+/// After this many other calls, a delivery skips the pause and the lead.
+const PASSED_MAX: u8 = 2;
 
 /// The deliveries that are calling or wait to.
 #[derive(Debug, Default)]
@@ -175,7 +173,10 @@ impl Notifier {
             let pause = ended.map(|at| *at + PAUSE + lead).filter(|until| *until > now + RECHECK);
             turn.state = match (state, pause) {
                 (State::New, None) => State::Gathering(now + RECHECK),
-                _ if passed >= PASSED_MAX + u8::from(lead.is_zero()) => State::Freed(now),
+                _ if passed >= PASSED_MAX => State::Freed(now),
+                // A call has all alerts that wait at its member, so the earlier members lack this
+                // one's. Without a receipt, it might only waste its turn on the busy tone.
+                (_, Some(_)) if passed > 0 && !lead.is_zero() => State::Freed(now),
                 (State::New, Some(until)) => State::Freed(until),
                 _ => State::Freed(now + PAUSE + lead),
             };
@@ -206,7 +207,7 @@ impl Notifier {
 fn passed_before_start(cx: &Context<'_>, key: &Key) -> u8 {
     let own = cx.log.all_pending().filter(|it| is_same_integration(it.0, key));
     let age = own.map(|it| cx.state.downtime.started_at().since(it.1.since)).max();
-    (age.unwrap_or_default().as_secs() / EVIDENCE_LIFE.as_secs()).min((PASSED_MAX + 1).into()) as u8
+    (age.unwrap_or_default().as_secs() / EVIDENCE_LIFE.as_secs()).min(PASSED_MAX.into()) as u8
 }
 
 pub(super) fn numbers(integration: &Integration) -> &[String] {
