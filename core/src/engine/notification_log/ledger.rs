@@ -54,7 +54,8 @@ pub(in crate::engine) enum Cause<'a> {
     Logged(&'a [u64]),
     /// The alerts fell due at this time outside of a decision, for example by a handoff.
     Due(&'a [u64], Timestamp),
-    /// As `Due`, although the log entry may have them as delivered.
+    /// As `Due`, although the log entry may have them as delivered. They keep their time even if
+    /// other pages have fallen due meanwhile, or a busy group would never reach its fallback.
     Undelivered(&'a [u64], Timestamp),
     /// The alerts have not reached this mailbox or phone number.
     Missed(&'a [u64], &'a str),
@@ -117,6 +118,11 @@ impl NotificationLog {
                     self.mark_unconfirmed(now, key, alerts);
                 }
                 self.apply(now, key, Cause::Due(alerts, since));
+                if self.pending(key).is_some_and(|it| since < it.since) {
+                    self.revise(key, |old| Pending { since, oldest: alerts.into(), ..old.clone() });
+                    self.ledger.newly_due.push((key.receiver.clone(), since));
+                    self.changes.push_back((key.clone(), Change::Pending(None)));
+                }
             }
             Cause::Missed(alerts, recipient) => {
                 let mut all = self.deferred(key).to_vec();

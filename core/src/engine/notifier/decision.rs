@@ -568,7 +568,7 @@ impl Notifier {
             group: open.group,
             owed,
             entry,
-            peers: PeerLog::of(cx, entry, plan, self.log_known_until),
+            peers: PeerLog::of(cx, entry, plan, self.log_known_until, &self.leases),
             contested: if is_contested { owed } else { &[] },
             resolving,
             gives_up_after: if owed.is_empty() {

@@ -314,6 +314,13 @@ impl Leases {
         })
     }
 
+    /// Returns whether a peer's lease on the notification after an entry has expired, without a new
+    /// entry or a withdrawal. That peer may have crashed after the receiver had accepted it.
+    pub(super) fn has_lapsed(&self, now: Instant, key: &Key, entry: &Notified) -> bool {
+        let mut all = self.received.get(key).into_iter().flatten();
+        all.any(|it| it.until <= now && it.replaces == entry.notified_at())
+    }
+
     /// Removes this node's leases for a key.
     pub(super) fn forget(&mut self, key: &Key) {
         self.own.remove(key);

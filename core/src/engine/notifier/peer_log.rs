@@ -8,6 +8,7 @@ mod tests;
 
 use core::{ops::Range, time::Duration};
 
+use super::lease::Leases;
 use crate::{
     alert::{Alert, AtStop, Restored, firing},
     cluster::Cluster,
@@ -37,6 +38,8 @@ pub(super) struct PeerLog<'a> {
     downtime: Range<Timestamp>,
     /// Within this time, a peer that has an alert repeats it or renews its entry.
     renewed_within: Duration,
+    /// Whether a peer has begun the notification after this entry, and has reported no result.
+    has_lost_successor: bool,
 }
 
 /// The membership of the cluster, as far as the meaning of an entry depends on it.
@@ -83,6 +86,7 @@ impl<'a> PeerLog<'a> {
         entry: Option<&'a Notified>,
         plan: &Plan,
         log_known_until: Timestamp,
+        leases: &Leases,
     ) -> Option<Self> {
         let now = cx.state.now;
         // A timestamp far in the future says nothing about the order of events here.
@@ -94,14 +98,19 @@ impl<'a> PeerLog<'a> {
             log_known_until,
             downtime: cx.state.downtime.period(),
             renewed_within: plan.repeated_within(),
+            has_lost_successor: leases.has_lapsed(now.instant, &plan.log_key, entry),
         })
     }
 
-    /// Returns whether the entry only carries the alert over from before it started to fire again.
+    /// Returns whether the alert has started to fire again since the entry, which only carries it
+    /// over, or whose lost successor may have resolved it.
     pub(super) fn is_earlier_firing(&self, copy: &NotificationAlert) -> bool {
-        self.entry
-            .kept(copy.hash)
-            .is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
+        let fired_at = if self.has_lost_successor {
+            self.last_fired(copy)
+        } else {
+            self.entry.kept(copy.hash)
+        };
+        fired_at.is_some_and(|at| firing::started_after(&copy.alert, at + firing::POST_SPREAD))
     }
 
     /// Returns whether this firing period of an alert was delivered as firing and then as resolved.

@@ -40,6 +40,7 @@ fn log<'a>(entry: &'a Notified, peers: &'a Together) -> PeerLog<'a> {
         log_known_until: at(DOWNTIME.start),
         downtime: at(DOWNTIME.start)..at(DOWNTIME.end),
         renewed_within: Duration::from_secs(600),
+        has_lost_successor: false,
     }
 }
 
@@ -215,5 +216,13 @@ fn an_entry_is_about_the_firing_that_its_times_show() {
             log.has_resolved_since_start(HASH),
         ];
         assert_eq!(found, expected, "{name}");
+    }
+}
+
+#[test]
+fn a_later_start_is_a_new_firing_if_a_peers_notification_has_no_entry() {
+    for (entry, expected) in [(fires(47), true), (fires(48), false)] {
+        let log = PeerLog { has_lost_successor: true, ..log(&entry, STAYED) };
+        assert_eq!(log.is_earlier_firing(&alert([50, 90, 2000])), expected);
     }
 }
