@@ -339,9 +339,17 @@ fn known(cx: &Context<'_>, message: &Message) -> impl Iterator<Item = AlertId> {
     message.alerts.iter().filter_map(|it| cx.state.alerts.find_hashed(Fingerprint(it.1), it.0))
 }
 
-/// Returns the alerts that are still in the firing that a message has reported, and that nobody
-/// has acknowledged.
+/// Returns the alerts of a message that are [`still_firing`], and that nobody has acknowledged.
 pub(super) fn unanswered(
+    cx: &Context<'_>,
+    id: MessageId,
+    message: &Message,
+) -> impl Iterator<Item = AlertId> {
+    still_firing(cx, id, message).filter(|it| !is_acknowledged(cx, cx.state.alert(*it).nflog_hash))
+}
+
+/// Returns the alerts that are still in the firing that a message has reported.
+fn still_firing(
     cx: &Context<'_>,
     id: MessageId,
     message: &Message,
@@ -355,7 +363,6 @@ pub(super) fn unanswered(
             && (firing::started_by(entry, message.covers_until + spread)
                 || firing::started_by(entry, covers_until() + spread))
             && !has_ended(cx, &acknowledgement, entry.nflog_hash)
-            && !is_acknowledged(cx, entry.nflog_hash)
     })
 }
 

@@ -124,3 +124,15 @@ fn a_number_hears_what_it_missed_in_its_next_call_although_another_has_answered(
         assert_eq!(calls(1), [vec![0], vec![0, 1]], "{members}");
     }
 }
+
+#[test]
+fn a_call_that_is_missed_during_an_acknowledgement_is_due_again_when_that_ends() {
+    let (mut schedule, span) = (night(1, &[0.0], 100.0), Span::new(START + 40.0, START + 200.0));
+    schedule.acknowledgements.push(Acknowledgement {
+        member: 0,
+        selector: Selector::Group(0),
+        span,
+    });
+    let calls = times(&schedule, |_| true);
+    assert!(matches!(calls[..], [31, 200..=205]), "{calls:?}");
+}

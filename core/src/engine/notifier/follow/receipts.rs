@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 
-use super::{has_ended, integration_of, known, unanswered};
+use super::{has_ended, integration_of, is_acknowledged, known, still_firing};
 use crate::{
     alert::firing::POST_SPREAD,
     engine::{
@@ -107,6 +107,15 @@ impl Notifier {
                 if is_from_peer && !is_current {
                     continue;
                 }
+                // An acknowledged alert is not retried, but is due when its acknowledgement ends.
+                let (acknowledged, hashes): (Vec<u64>, Vec<u64>) =
+                    hashes.into_iter().partition(|it| is_acknowledged(cx, *it));
+                if new.has_reached_nobody() {
+                    cx.log.reopen(now, &key, &acknowledged);
+                }
+                if hashes.is_empty() {
+                    continue;
+                }
                 // A peer's digest can have alerts that are not in this member's yet.
                 self.fallbacks.include(cx.state.now.instant, &key, &hashes);
                 if let Some(open) = self.open.get(&key).filter(|it| it.failures > 0) {
@@ -126,7 +135,7 @@ impl Notifier {
         }
     }
 
-    /// Returns the unanswered alerts of a message by the keys that they have after any reloads.
+    /// Returns the firing alerts of a message by the keys that they have after any reloads.
     pub(in crate::engine::notifier) fn current_keys(
         &self,
         cx: &Context<'_>,
@@ -135,7 +144,7 @@ impl Notifier {
         key: &Key,
     ) -> BTreeMap<Key, Vec<u64>> {
         let mut found = BTreeMap::<Key, Vec<u64>>::new();
-        for entry in unanswered(cx, id, message).map(|it| cx.state.alert(it)) {
+        for entry in still_firing(cx, id, message).map(|it| cx.state.alert(it)) {
             let mut keys = Vec::from_iter(keys_like(cx.state.config, entry, key));
             if keys.contains(key) || self.replaced_receiver(key).is_some() {
                 keys = [key.clone()].into();

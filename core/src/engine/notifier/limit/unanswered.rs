@@ -24,7 +24,7 @@ use crate::{
         notification_log::{Cause, is_same_integration},
         notifier::{
             Notifier, Report,
-            follow::{receipts::failed_at, unanswered},
+            follow::{is_acknowledged, receipts::failed_at, unanswered},
         },
     },
     nflog::{
@@ -149,7 +149,10 @@ impl Notifier {
         });
         for (id, call) in ringing {
             for (key, mut hashes) in self.current_keys(cx, id, call, &call.key) {
-                hashes.retain(|it| failed_at(cx, &key, *it) >= Some(call.pending_since));
+                hashes.retain(|it| {
+                    !is_acknowledged(cx, *it)
+                        && failed_at(cx, &key, *it) >= Some(call.pending_since)
+                });
                 if !hashes.is_empty() {
                     let owed = union(cx.log.owed(&key), &sorted(hashes));
                     all.put(key, Pending::new(call.pending_since, owed), |_, _| true);
