@@ -1,5 +1,5 @@
-//! Lost pages: the floor below the exact invariants. It has no allowances, and reads only the
-//! schedule and the notifications that the receivers accepted.
+//! Lost pages: the floor below the exact invariants. It has no allowances, and judges by the
+//! notifications that the receivers accepted.
 //!
 //! A page is *due* once its alert has fired at one running member for the longer of `group_wait`
 //! and `group_interval`, plus 10 s, plus a step's `after`. It is *lost* if no integration of the
@@ -16,7 +16,7 @@ use super::{
 use crate::{
     facts::{Facts, NEVER, PROCESSING},
     rules,
-    schedule::{Alert, Span, Times},
+    schedule::{Alert, Medium, Span, Times},
 };
 
 /// For how long a due page can be missing until it counts as lost.
@@ -79,8 +79,10 @@ fn responsibilities(path: &Path<'_>) -> Vec<(f64, Times)> {
     let Path { facts, webhook, alert, member, state } = *path;
     let (role, unacknowledged) = (facts.role(webhook), state.acknowledged.may.complement());
     if role.is_routed() {
+        let is_phone =
+            matches!(facts.schedule.webhooks[webhook].medium, Medium::Sms | Medium::Call);
         let always = Times::between(0.0, NEVER);
-        return vec![(0.0, if facts.is_phone(webhook) { unacknowledged } else { always })];
+        return vec![(0.0, if is_phone { unacknowledged } else { always })];
     }
     // A step's period starts again when the route's receiver is sent the alert's resolution.
     let routed = facts.run.attempts.iter().filter(|it| facts.role(it.webhook).is_routed());
