@@ -107,7 +107,7 @@ impl NotificationLog {
             self.mark_unconfirmed(now, &to, &doubtful);
             self.forget_resolutions(now, &to, &owed);
             self.apply(now, &to, Cause::Due(&owed, since));
-            if place.is_some() && old.integration(&to).is_some() {
+            if place.is_some() && !doubtful.is_empty() && old.integration(&to).is_some() {
                 self.apply(now, &to, Cause::Contested(now + RELOAD_SPREAD_MAX));
             }
         }
