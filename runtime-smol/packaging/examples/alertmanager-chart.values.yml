@@ -4,7 +4,7 @@
 fullnameOverride: campana
 image:
   repository: registry.example/campana
-  tag: "0.5.1-dev"
+  tag: "0.5.1"
 replicaCount: 3
 podAntiAffinity: soft
 podDisruptionBudget: {maxUnavailable: 1}
