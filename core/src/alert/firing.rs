@@ -94,7 +94,7 @@ pub(crate) enum Cause {
     Released,
 }
 
-/// How certain an end is.
+/// How certain an end is. For the count of an escalation, only its first receiver matters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     /// No receiver has got the resolution.

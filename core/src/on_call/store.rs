@@ -329,15 +329,15 @@ impl OnCallStore {
         }
     }
 
-    /// As [`update_acknowledgements`](Self::update_acknowledgements), for the counts of an alert.
+    /// Applies evidence to those counts of an alert that `applies` accepts, given their receiver.
     pub(crate) fn update_counts(
         &mut self,
         now: Timestamp,
         hash: u64,
         evidence: Evidence,
-        misses: &Range<Timestamp>,
+        applies: impl Fn(&Self, &Arc<str>, Count) -> bool,
     ) {
-        let all = self.counts(hash).filter(|it| !it.1.since.is_some_and(|at| misses.contains(&at)));
+        let all = self.counts(hash).filter(|it| applies(self, it.0, it.1));
         let changed = all.filter_map(|it| Some((it.0.clone(), it.1.apply(evidence, now)?)));
         for (receiver, count) in changed.collect::<Vec<_>>() {
             self.write_count(now, &receiver, hash, count);

@@ -166,7 +166,7 @@ fn diverge(events: &[(usize, u8, i64)]) -> [OnCallStore; 3] {
                 let evidence = [ended, Evidence::FiresSince(then), Evidence::ResolutionSent(now)]
                     [usize::from(kind)];
                 own.update_acknowledgements(now, hash, evidence, &(now..now));
-                own.update_counts(now, hash, evidence, &(now..now));
+                own.update_counts(now, hash, evidence, |_, _, _| true);
             }
             3 => own.write_count(now, &chat, hash, count.muted(now)),
             4 | 5 if count.since.is_none() => own.write_count(now, &chat, hash, count.started(now)),
@@ -237,7 +237,7 @@ fn only_what_has_ended_follows_the_data_retention() {
         records.write_count(at(10), &chat, hash, Count::default().started(at(10)))
     });
     let ended = Evidence::Ended(End::new(at(20), at(20), Cause::Resolved));
-    records.update_counts(at(20), 1, ended, &(at(0)..at(0)));
+    records.update_counts(at(20), 1, ended, |_, _, _| true);
     let after_end = |seconds| acknowledgement.ends_at + Duration::from_secs(seconds);
     let left = [at(24), at(25), after_end(59), after_end(60)].map(|now| {
         records.sweep(now, None, usize::MAX);

@@ -1,6 +1,7 @@
 //! Collects the [evidence](Evidence) about firings from posts, flushes and the notification log,
 //! for acknowledgements and the counts of escalations.
 
+use alloc::sync::Arc;
 use core::ops::Range;
 
 use crate::{
@@ -40,7 +41,9 @@ fn update_pages(
     misses: &Range<Timestamp>,
 ) {
     records.update_messages(now, hash, evidence, |_, _, it| !misses.contains(&it.as_of));
-    records.update_counts(now, hash, evidence, misses);
+    records.update_counts(now, hash, evidence, |_, _, it| {
+        !it.since.is_some_and(|at| misses.contains(&at))
+    });
 }
 
 /// Handles the post of a firing alert, with the `start` that its sender gave. Returns whether
@@ -119,7 +122,7 @@ pub(in crate::engine) fn on_delivered(cx: &mut Context<'_>, plan: &Plan) {
     let sent = plan.integration.sent_alerts(&plan.notification);
     for copy in sent.filter(|it| it.resolved && it.alert.updated_at >= resumed_at) {
         if let Some(end) = End::of(&copy.alert, plan.as_of) {
-            cx.records.update_counts(now, copy.hash, Evidence::Ended(end), &NOTHING);
+            cx.records.update_counts(now, copy.hash, Evidence::Ended(end), |_, _, _| true);
         }
     }
 }
@@ -139,12 +142,12 @@ pub(in crate::engine) fn on_peer_entry(
     let others = others.filter(|it| !(is_moved && entry.resolution(**it).is_some()));
     // A digest or a retry also logs resolutions that no flush has found. If those were not sent
     // either, a flap must keep its count. A peer whose flush finds one ends the count itself.
-    let ends_pages = || entry.lineage().is_none() || config.sends_resolved(key);
+    let ends_pages = entry.lineage().is_none() || config.sends_resolved(key);
     for (hash, at) in recorded.chain(others.map(|hash| (*hash, entry.timestamp))) {
         let at = at.min(now);
         let evidence = Evidence::Ended(End::new(at, at, Cause::Resolved));
         records.update_acknowledgements(now, hash, evidence, &NOTHING);
-        if ends_pages() {
+        if ends_pages {
             update_pages(records, now, hash, evidence, &NOTHING);
         }
     }
@@ -160,8 +163,17 @@ pub(in crate::engine) fn on_entry(
     if !entry.resolved.is_empty() && config.sends_resolved(key) {
         // With the time of the entry, all members write the same records.
         let at = if now.since(entry.timestamp) < POST_SPREAD { entry.timestamp } else { now };
+        let evidence = Evidence::ResolutionSent(entry.timestamp);
+        // A count starts with its first receiver, so only a resolution to that one ends it for good.
+        // A step can get a false one from a member that no sender reaches.
+        let is_first = |records: &OnCallStore, source: &Arc<str>, _| {
+            let people = config.roster(records.overrides()).selected(source, at);
+            people.chain([source]).any(|it| *it == key.receiver)
+        };
         for &hash in &*entry.resolved {
-            apply(records, at, hash, Evidence::ResolutionSent(entry.timestamp));
+            records.update_acknowledgements(at, hash, evidence, &NOTHING);
+            records.update_messages(at, hash, evidence, |_, _, _| true);
+            records.update_counts(at, hash, evidence, is_first);
         }
     }
 }

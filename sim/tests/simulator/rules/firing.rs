@@ -57,6 +57,26 @@ fn an_end_that_a_flush_has_seen_is_final_only_if_a_receiver_got_it() {
 }
 
 #[test]
+fn a_resolution_that_only_a_step_has_got_does_not_restart_the_count() {
+    let config = escalating("", "", STEPS).replace("pager/'", "pager/', send_resolved: false");
+    // The first member is posted a resolution, or no renewal.
+    for is_posted in [true, false] {
+        let mut test = Test::new(2, &config, &[]);
+        test.post(0, "A/a", 0.0, if is_posted { DAY } else { 110.0 });
+        test.post(1, "A/a", 0.0, DAY);
+        test.until(110.0);
+        if is_posted {
+            test.post(0, "A/a", 0.0, 110.0);
+        }
+        test.until(150.0);
+        test.post(1, "A/a", 0.0, DAY);
+        test.until(320.0);
+        assert_eq!(test.alerts("phone"), ["+A/a", "-A/a", "+A/a"]);
+        assert_eq!(test.alerts("lead"), ["+A/a"]);
+    }
+}
+
+#[test]
 fn a_late_resolution_of_an_earlier_firing_ends_no_acknowledgement() {
     let mut test = acknowledged(standard(1));
     test.post_at(55.0, "A/a", -500.0, -100.0);
