@@ -287,11 +287,14 @@ impl Notifier {
             .ids()
             .filter(|id| self.is_own(*id) && self.deliveries.is_in_backoff(*id));
         Vec::from_iter(retried).into_iter().for_each(|id| self.deliveries.decide_now(id));
-        let lost = cx.log.all_pending().filter(|(key, it)| {
+        self.lost.clear();
+        // Only a message has receipts, so the log is not scanned without one.
+        let deferred = cx.records.messages().iter().take(1).flat_map(|_| cx.log.deferred_keys());
+        let lost = cx.log.all_pending().map(|it| it.0).chain(deferred).filter(|key| {
             !self.open.contains(key)
-                && it.owed.iter().any(|hash| follow::receipts::failed_at(cx, key, *hash).is_some())
+                && follow::receipts::undelivered_pages(cx, key).next().is_some()
         });
-        self.failed.keys().chain(lost.map(|it| it.0)).cloned().collect()
+        self.failed.keys().chain(lost).cloned().collect()
     }
 
     /// Flushes the digest of a key at once, if it is one.

@@ -174,6 +174,11 @@ impl NotificationLog {
         self.get(key).map_or(&[], |it| &it.notes().deferred)
     }
 
+    /// Returns the keys with [deferred](Self::deferred) recipients. It scans the whole log.
+    pub(in crate::engine) fn deferred_keys(&self) -> impl Iterator<Item = &Key> {
+        self.entries().all().filter(|it| !it.1.notes().deferred.is_empty()).map(|it| it.0)
+    }
+
     /// Takes a receiver that has got more pending pages, with the time at which they fell due.
     #[inline]
     pub(in crate::engine) fn pop_newly_due(&mut self) -> Option<(Arc<str>, Timestamp)> {

@@ -5,7 +5,10 @@ use campana_sim::{
     Behaviour,
     generate::empty,
     play::play,
-    schedule::{Alert, Answer, Form, Medium, Role, Rota, Sender, Span, Webhook},
+    schedule::{
+        Alert, Answer, Fault, Form, Medium, Post, Response, Role, Rota, Sender, Span, Timestamps,
+        Webhook,
+    },
 };
 use serde_json::Value;
 
@@ -207,6 +210,33 @@ fn the_retries_for_a_refused_number_do_not_repeat_the_lost_sms_of_another() {
             test.until(f64::from(flush) * 60.0 - 5.0);
             assert_eq!(test.sms().len(), usize::from(flush) * lost, "{to}: flush {flush}");
         }
+    }
+}
+
+#[test]
+fn a_reload_repeats_the_lost_sms_of_one_number_at_once() {
+    for is_other_refused in [false, true] {
+        let mut schedule = empty(1, 1);
+        let number = Webhook { medium: Medium::Sms, ..Webhook::default() };
+        let refusal = Fault::new(Span::new(0.0, 300.0), Response::status(503));
+        schedule.webhooks = vec![
+            Webhook { losses: vec![Span::new(0.0, 100.0)], ..number.clone() },
+            Webhook { faults: Vec::from_iter(is_other_refused.then_some(refusal)), ..number },
+        ];
+        let firing = Span::new(10.0, DAY);
+        schedule.alerts = vec![Alert::new(0, 0, vec![firing])];
+        schedule.posts = vec![Post {
+            at: 10.0,
+            member: 0,
+            alerts: vec![(0, firing)],
+            timestamps: Timestamps::Both,
+        }];
+        (schedule.reloads, schedule.end) = (vec![(150.0, schedule.config.clone())], 300.0);
+        let run = play(&schedule).expect("it runs");
+        let sent = run.attempts.iter().filter(|it| it.webhook == 0);
+        // The numbers take turns, so a refused one can cost one backoff.
+        let tens = Vec::from_iter(sent.map(|it| (it.at / 10.0) as u64 * 10));
+        assert_eq!(tens, [40, 150], "{is_other_refused}");
     }
 }
 

@@ -155,6 +155,16 @@ impl Notifier {
     }
 }
 
+/// Returns the alerts that are pending for any number under a key, and were in a failed message.
+pub(in crate::engine::notifier) fn undelivered_pages(
+    cx: &Context<'_>,
+    key: &Key,
+) -> impl Iterator<Item = u64> {
+    let single = cx.log.deferred(key).iter().flat_map(|it| &it.pending);
+    let all = cx.log.owed(key).iter().chain(single).copied();
+    all.filter(move |hash| failed_at(cx, key, *hash).is_some())
+}
+
 /// Returns when an integration has last sent an alert's current firing in a message that failed.
 #[inline]
 pub(in crate::engine::notifier) fn failed_at(

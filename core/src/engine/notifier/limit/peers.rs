@@ -34,6 +34,7 @@ pub(super) fn mark_summarized(data: &mut Data, now: Timestamp, destination: u64)
 
 impl Notifier {
     /// Counts the notification or summary in a peer's entry, unless the `old` entry had it too.
+    /// A waiting call that the entry makes needless is decided again.
     #[cold]
     pub(in crate::engine) fn count_peer_entry(
         &mut self,

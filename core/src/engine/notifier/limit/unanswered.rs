@@ -24,7 +24,11 @@ use crate::{
         notification_log::{Cause, is_same_integration},
         notifier::{
             Notifier, Report,
-            follow::{is_acknowledged, receipts::failed_at, unanswered},
+            follow::{
+                is_acknowledged,
+                receipts::{failed_at, undelivered_pages},
+                unanswered,
+            },
         },
     },
     nflog::{
@@ -113,7 +117,7 @@ impl Notifier {
         for key in self.unanswered_keys(cx, key) {
             // All numbers get the same text, so those that have answered hear the alerts again.
             if is_to_all && !is_digest(&key.group_key) && !cx.log.deferred(&key).is_empty() {
-                let missed = sorted(unanswered_pages(cx, &key).collect());
+                let missed = sorted(undelivered_pages(cx, &key).collect());
                 cx.log.apply(now, &key, Cause::Undelivered(&missed, now));
             }
             self.reports.push_back(Report::Retry(key));
@@ -124,11 +128,10 @@ impl Notifier {
     fn unanswered_keys(&self, cx: &Context<'_>, integration: &Key) -> BTreeSet<Key> {
         let has_several =
             cx.state.config.integration(integration).is_some_and(|it| numbers(it).len() > 1);
-        let entries = cx.log.entries().all().take_while(|_| has_several);
-        let deferred = entries.filter(|it| !it.1.notes().deferred.is_empty()).map(|it| it.0);
+        let deferred = has_several.then(|| cx.log.deferred_keys()).into_iter().flatten();
         let all = cx.log.all_pending().map(|it| it.0).chain(deferred);
         let idle = all.filter(|it| is_same_integration(it, integration) && !self.open.contains(it));
-        idle.filter(|it| unanswered_pages(cx, it).next().is_some()).cloned().collect()
+        idle.filter(|it| undelivered_pages(cx, it).next().is_some()).cloned().collect()
     }
 
     /// Returns the pending pages, including those in a call that is ringing for a second time. The
@@ -161,11 +164,4 @@ impl Notifier {
         }
         all
     }
-}
-
-/// Returns the alerts that are pending for any number under a key, and were in an unanswered call.
-fn unanswered_pages(cx: &Context<'_>, key: &Key) -> impl Iterator<Item = u64> {
-    let single = cx.log.deferred(key).iter().flat_map(|it| &it.pending);
-    let all = cx.log.owed(key).iter().chain(single).copied();
-    all.filter(move |hash| failed_at(cx, key, *hash).is_some())
 }
