@@ -28,7 +28,7 @@ usage: campana-sim run --seed N [options]      one seed
        campana-sim run --file PATH [options]   a schedule that --save has written
        campana-sim tamper --seeds N [--at-least PERCENT] [--lost-at-least PERCENT] [options]
                                                the share of falsified runs that the checker notices,
-                                               and that of the runs with a lost page
+                                               and that of the runs with a removed page
        campana-sim courses [--count N] [--seed N] [options]
                                                the profile flushes; --seed shows one run
        campana-sim on-call [--seeds N] [--seed N] [options]
@@ -81,7 +81,7 @@ struct Arguments {
     save: Option<String>,
     /// The percentage of tamperings that must be noticed.
     at_least: f64,
-    /// The same for lost pages alone.
+    /// The same for removed pages alone.
     lost_at_least: f64,
     known: Option<KnownFailures>,
 }
@@ -95,7 +95,10 @@ fn main() -> ExitCode {
             ExitCode::from(u8::from(!has_passed))
         }
         Err(error) => {
-            let _ = writeln!(io::stderr(), "campana-sim: {error}\n\n{USAGE}");
+            let _ = writeln!(
+                io::stderr(),
+                "campana-sim: {error}\nFor the usage, run campana-sim --help."
+            );
             ExitCode::from(2)
         }
     }
@@ -176,7 +179,10 @@ fn read(args: &[String], seeds: u64) -> Result<Arguments, String> {
         match arg {
             "--seed" => (it.first, it.has_seed) = (number()?, true),
             "--from" => it.first = number()?,
-            "--seeds" | "--count" => it.seeds = number()?,
+            "--seeds" | "--count" => match number()? {
+                0 => return Err(format!("{arg} must be at least 1")),
+                seeds => it.seeds = seeds,
+            },
             "--jobs" => it.jobs = number()?.max(1),
             "--within" => it.within = Some(duration()?),
             "--profile" | "--only" => it.only = Some(value.to_owned()),

@@ -29,19 +29,14 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(Stri
     if let Some(path) = &arguments.save {
         save(&schedule, Path::new(path))?;
     }
-    let violations = findings(arguments, &schedule, true).0.violations;
+    let Findings { violations, duplicates, .. } = findings(arguments, &schedule, true).0;
     let mut lines = Vec::from_iter(violations.iter().map(|it| (it.at, format!("VIOLATION {it}"))));
     let (mut text, mut digest) = (String::new(), 0);
     if let Ok((run, fleet)) = attempt(|| play_on_fleet(&schedule, arguments.traces)) {
         digest = run.digest;
         if arguments.timeline {
-            let Schedule { members, settings, flags, config, link, clocks, disk_delay, .. } =
-                &schedule;
-            text += &format!("members: {members}, {settings:?} {flags:?}\n{config:?}\n");
-            text += &format!("{link:?}, clocks: {clocks:?}, disk delay: {disk_delay}\n");
-            text.extend(schedule.rota.iter().map(|it| format!("{it:?}\n")));
-            text.extend(schedule.webhooks.iter().map(|it| format!("{it:?}\n")));
-            lines.splice(..0, run.timeline());
+            text += &run.setup();
+            lines.splice(..0, run.timeline(&duplicates));
         }
         for (at, line) in fleet.world.trace().lines() {
             lines.push((fleet.world.age_at(*at).as_secs_f64(), format!("      {line}")));
@@ -110,7 +105,7 @@ pub(crate) fn tampered(
     }
     text += &(missed + "\n");
     for (name, only, floor) in [
-        ("lost pages noticed", Some(Tampering::LostPage), arguments.lost_at_least),
+        ("removed pages noticed", Some(Tampering::LostPage), arguments.lost_at_least),
         ("noticed", None, arguments.at_least),
     ] {
         let own = all.iter().filter(|it| only.is_none_or(|only| it.0.0 == only));

@@ -14,6 +14,7 @@ mod webhook;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::config::name as receiver_name;
 pub use self::{
     actions::{Acknowledgement, Alert, Beat, Escalation, Post, Selector, Silence, Timestamps},
     config::{BEGINS_AT, Config, Layout, Settings},

@@ -8,7 +8,8 @@ use crate::{
 };
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
-    for it in facts.run.attempts.iter().filter(|it| it.response.is_success()) {
+    for (index, it) in facts.run.attempts.iter().enumerate().filter(|it| it.1.response.is_success())
+    {
         let unchanged = it.alerts().map(|alert| {
             let before = facts.previous(it, alert)?;
             let path = Path::new(facts, it.webhook, alert, it.member);
@@ -22,10 +23,32 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Findings) {
             (!is_due && !is_news(&path, before, it)).then_some((path, before))
         });
         let holds = unchanged.collect::<Option<Vec<_>>>().is_none_or(|all| {
-            found.excuses(all.iter().find_map(|(path, before)| allowance(path, before, it)))
+            let allowance = all.iter().find_map(|(path, before)| allowance(path, before, it));
+            found.duplicates.extend(allowance.map(|it| (index, explain(it))));
+            found.excuses(allowance)
         });
         let alert = it.alerts().next().expect("a notification has alerts");
         found.require(facts, "duplicates: a notification has news", (it, alert), holds);
+    }
+}
+
+/// Returns the cause of a duplicate, for the timeline.
+fn explain(allowance: Allowance) -> &'static str {
+    match allowance {
+        Allowance::Unreachable => {
+            "cut off from its peer, a member notifies rather than risk a missed page"
+        }
+        Allowance::Reload => "a reload has changed the group or the integration",
+        Allowance::Muted => "the alert was muted since the last notification",
+        Allowance::PeerOverride => "a peer has dropped the alert from the notification log",
+        Allowance::SeparateCounts => "the members count this escalation from different times",
+        Allowance::EntryExpired => "the log entry of the last notification has expired",
+        Allowance::Unconfirmed => "the result of an earlier request is unknown",
+        Allowance::StateLost => "a crash has lost the log entry of the last notification",
+        Allowance::Summary => "it overlaps with a peer's summary",
+        Allowance::ConcurrentRetries => "two members retried when the receiver recovered",
+        Allowance::SlowResponse => "the response to a peer took longer than the peer timeout",
+        other => unreachable!("{other:?} allows no duplicate"),
     }
 }
 

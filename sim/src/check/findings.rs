@@ -16,6 +16,8 @@ pub struct Findings {
     pub checked: BTreeMap<&'static str, usize>,
     /// How many cases needed each allowance.
     pub allowed: BTreeMap<Allowance, usize>,
+    /// Why each correct duplicate was sent, by the index of its attempt.
+    pub duplicates: BTreeMap<usize, &'static str>,
 }
 
 /// A case in which an invariant does not hold.

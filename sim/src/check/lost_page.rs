@@ -3,7 +3,8 @@
 //!
 //! A page is *due* once its alert has fired at one running member for the longer of `group_wait`
 //! and `group_interval`, plus 10 s, plus a step's `after`. It is *lost* if no integration of the
-//! receiver shows the alert as firing, from the start of that period until five minutes after it.
+//! receiver shows the alert as firing, from the start of that period until five minutes after the
+//! page is due.
 //!
 //! Fallbacks, heartbeats, repeats, short firings and alerts that were only restored are left to the
 //! exact invariants.

@@ -257,7 +257,7 @@ impl Schedule {
     }
 }
 
-fn name(role: Role, layout: Layout) -> String {
+pub(crate) fn name(role: Role, layout: Layout) -> String {
     match role {
         Role::Primary if layout == Layout::Renamed => "crew".into(),
         Role::Primary => "team".into(),

@@ -13,3 +13,4 @@ mod silent;
 mod split;
 mod state;
 mod stored;
+mod timeline;
