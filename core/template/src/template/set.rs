@@ -27,7 +27,7 @@ pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
 /// notification. Receivers share most of their strings.
 const COMPILED_TEXT_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum HTML strings that stay compiled. Each holds an escaped copy of the templates that it
+/// Maximum HTML strings that stay compiled. Each can hold an escaped copy of the templates that it
 /// calls, which is tens of kilobytes for an email.
 const COMPILED_HTML_MAX: usize = 100;
 
@@ -53,6 +53,7 @@ pub struct Set {
 struct Compiled {
     text: Memo<Compilation, COMPILED_TEXT_BYTES_MAX>,
     html: Memo<Compilation, COMPILED_HTML_MAX>,
+    callees: html::escape::Callees,
     regexes: Memo<Result<Regex, RegexError>, COMPILED_REGEX_BYTES_MAX>,
 }
 
@@ -61,10 +62,10 @@ type Compilation = Result<Option<Program>, ExecError>;
 
 /// A template string that is ready to run: parsed and, for HTML, given its escapers.
 #[derive(Clone)]
-struct Program {
-    root: Tree,
+pub(super) struct Program {
+    pub(super) root: Tree,
     /// The templates that `root` can call.
-    templates: Arc<Templates>,
+    pub(super) templates: Arc<Templates>,
 }
 
 impl Set {
@@ -187,7 +188,7 @@ impl Set {
     }
 
     /// Parses a template string. Returns `None` if it has nothing to run.
-    fn compile(&self, text: &str) -> Result<Option<Program>, ExecError> {
+    pub(super) fn compile(&self, text: &str) -> Result<Option<Program>, ExecError> {
         if text.is_empty() {
             return Ok(None);
         }
@@ -198,24 +199,24 @@ impl Set {
             // The string defines no other templates, so the set need not be copied.
             return Ok(Some(Program { root, templates: self.templates.clone() }));
         }
-        Ok(self.with_text(text)?.and_then(|set| Program::unnamed(set.templates)))
+        let mut set = self.clone();
+        Arc::make_mut(&mut set.templates).remove("");
+        set.parse("", text)?;
+        Ok(Program::unnamed(set.templates))
     }
 
     /// As [`Set::compile`], with the escapers for HTML.
     fn compile_html(&self, text: &str) -> Result<Option<Program>, ExecError> {
-        let Some(set) = self.with_text(text)? else { return Ok(None) };
-        Ok(Program::unnamed(Arc::new(html::escape::escape(&set.templates, "")?)))
+        let Some(program) = self.compile(text)? else { return Ok(None) };
+        Ok(Program::unnamed(Arc::new(self.escape(&program)?)))
     }
 
-    /// Returns a copy of the set with `text` as the unnamed template.
-    pub(super) fn with_text(&self, text: &str) -> Result<Option<Self>, ExecError> {
-        if text.is_empty() {
-            return Ok(None);
-        }
-        let mut set = self.clone();
-        Arc::make_mut(&mut set.templates).remove("");
-        set.parse("", text)?;
-        Ok(Some(set))
+    /// Returns the templates that a program runs, with the escapers for HTML.
+    pub(super) fn escape(&self, program: &Program) -> Result<Templates, ExecError> {
+        // A string with definitions of its own can replace any template of the set.
+        let is_shared = Arc::ptr_eq(&program.templates, &self.templates);
+        let callees = is_shared.then_some(&self.compiled.callees);
+        html::escape::escape(&program.root, &program.templates, callees)
     }
 }
 
@@ -227,7 +228,7 @@ impl Program {
     }
 }
 
-pub(super) fn check_length(name: &str, text: &str) -> Result<(), ParseError> {
+fn check_length(name: &str, text: &str) -> Result<(), ParseError> {
     if text.len() > TEMPLATE_BYTES_MAX {
         let why = format!("template: {name}:1: longer than {TEMPLATE_BYTES_MAX} bytes");
         return Err(ParseError(why));
@@ -237,6 +238,8 @@ pub(super) fn check_length(name: &str, text: &str) -> Result<(), ParseError> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
 
     #[test]
@@ -251,6 +254,44 @@ mod tests {
         assert_eq!(render(&set), ["old <", "old &lt;"]);
         set.parse("", r#"{{ define "a" }}new {{ . }}{{ end }}"#).unwrap();
         assert_eq!(render(&set), ["new <", "new &lt;"]);
+    }
+
+    #[test]
+    fn html_strings_share_the_templates_that_they_call() {
+        let set = Set::with_defaults();
+        let [a, b] = ["a", "b"].map(|team| {
+            let text = format!(r#"<p>{team}</p>{{{{ template "email.default.html" . }}}}"#);
+            set.compile_html(&text).unwrap().unwrap().templates["email.default.html"].root.clone()
+        });
+        assert!(Arc::ptr_eq(&a, &b));
+    }
+
+    /// Generates text that changes the HTML context, and calls that can be recursive.
+    fn html_body() -> impl Strategy<Value = String> {
+        let part = prop_oneof![
+            2 => r#"<a href="|">|<script>|</script>|<title>|<meta |>"#,
+            2 => r"x|\{\{\.\}\}",
+            3 => r#"\{\{template "[a-d]" \.\}\}"#,
+            1 => r#"\{\{if \.\}\}\{\{template "[ae]?" \.\}\}\{\{end\}\}"#,
+        ];
+        prop::collection::vec(part, 1..4).prop_map(|it| it.concat())
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(1000))]
+        #[test]
+        fn sharing_does_not_change_the_escaping(bodies in prop::collection::vec(html_body(), 10)) {
+            let mut set = Set::new();
+            for (name, body) in ["", "a", "b", "c", "d"].iter().zip(&bodies) {
+                set.parse(name, body).unwrap();
+            }
+            let redefining = format!(r#"{}{{{{define "a"}}}}y{{{{end}}}}"#, bodies[5]);
+            for text in bodies[5..].iter().chain([&redefining]) {
+                let program = set.compile(text).unwrap().unwrap();
+                let alone = html::escape::escape(&program.root, &program.templates, None);
+                prop_assert_eq!(format!("{:?}", set.escape(&program)), format!("{alone:?}"));
+            }
+        }
     }
 
     #[test]

@@ -9,8 +9,8 @@ use alloc::{collections::BTreeSet, format, vec::Vec};
 use super::{
     ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Templates, Tree},
     error::{ExecError, ExecErrorKind},
-    exec, html, method, parse,
-    set::{Set, check_length},
+    exec, method,
+    set::Set,
     value::{Text, Value},
 };
 
@@ -24,22 +24,15 @@ impl Set {
     /// Returns the static errors of a template string, which are those that rendering would give;
     /// empty if none is certain. No list in `data` may be empty.
     pub fn static_errors(&self, text: &str, is_html: bool, data: &Value) -> Vec<ExecError> {
-        if text.is_empty() {
-            return Vec::new();
-        }
-        if let Err(error) = check_length("", text).and_then(|()| parse::parse("", text)) {
-            return [ExecError::from(error)].into();
-        }
-        let set = match self.with_text(text) {
-            Ok(Some(set)) => set,
+        let program = match self.compile(text) {
+            Ok(Some(program)) => program,
             Ok(None) => return Vec::new(),
             Err(error) => return [error].into(),
         };
-        let Some(tree) = set.templates.get("") else { return Vec::new() };
-        let found = Walk::new(&set.templates, tree).run(data);
+        let found = Walk::new(&program.templates, &program.root).run(data);
         if found.is_empty()
             && is_html
-            && let Err(error) = html::escape::escape(&set.templates, "")
+            && let Err(error) = self.escape(&program)
         {
             return [error].into();
         }

@@ -19,6 +19,7 @@ use super::{
         env::Env,
         error::{ExecError, ExecErrorKind},
         escaper::Escaper,
+        memo::Memo,
         quote::quote,
         value::{Safe, Text, Value},
     },
@@ -87,24 +88,31 @@ fn chain<'v>(
     if text.len() > max { Err(CallError::TooLarge) } else { Ok(text) }
 }
 
-/// Returns the templates with escapers, for a run of the template `name`.
+/// Maximum escaped templates in one [`Callees`]; further ones are escaped for each string.
+const SHARED_TEMPLATES_MAX: usize = 1000;
+
+/// The templates of a set that strings call from HTML text, by name. Many receivers add a line of
+/// their own to one large template, which is escaped only once. `None` if it cannot be shared.
+pub(in super::super) type Callees = Memo<Option<Arc<Callee>>, SHARED_TEMPLATES_MAX>;
+
+/// The result of a [`Walk`] through one template and all that it calls.
+pub(in super::super) struct Callee {
+    done: Templates,
+    output: BTreeMap<Text, Context>,
+}
+
+/// Returns the unnamed template `root` and the templates that it calls, with escapers. `callees`
+/// must belong to `templates`.
 ///
 /// # Errors
 /// Go's error message if the template cannot be escaped.
 pub(in super::super) fn escape(
+    root: &Tree,
     templates: &Templates,
-    name: &str,
+    callees: Option<&Callees>,
 ) -> core::result::Result<Templates, ExecError> {
-    let mut walk = Walk {
-        templates,
-        done: templates.clone(),
-        output: BTreeMap::new(),
-        called: BTreeSet::new(),
-        ranges: Vec::new(),
-        source: None,
-        depth: 0,
-    };
-    match walk.tree(&Context::default(), name, "") {
+    let mut walk = Walk { root: Some(root), callees, ..Walk::new(templates) };
+    match walk.tree(&Context::default(), "", "") {
         Err(EscapeError { kind, location, why }) => {
             Err(ExecError::new(kind, format!("html/template:{location} {why}")))
         }
@@ -125,7 +133,12 @@ struct Jumps {
 
 struct Walk<'a> {
     templates: &'a Templates,
-    /// The templates escaped so far, under their mangled names, and the others unchanged.
+    /// The unnamed template. The walk of a [`Callee`] has none, because it differs by string.
+    root: Option<&'a Tree>,
+    callees: Option<&'a Callees>,
+    /// Whether a recursive template was retried. The result then depends on the order of calls.
+    has_retried: bool,
+    /// The templates escaped so far, under their mangled names.
     done: Templates,
     /// The context each mangled name ends in.
     output: BTreeMap<Text, Context>,
@@ -135,7 +148,48 @@ struct Walk<'a> {
     depth: usize,
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    const fn new(templates: &'a Templates) -> Self {
+        Self {
+            templates,
+            root: None,
+            callees: None,
+            has_retried: false,
+            done: Templates::new(),
+            output: BTreeMap::new(),
+            called: BTreeSet::new(),
+            ranges: Vec::new(),
+            source: None,
+            depth: 0,
+        }
+    }
+
+    /// Adds the shared result for a template that the root calls, and returns its end context.
+    /// Returns `None` if the template has to be walked, which also reports any error.
+    fn reuse(&mut self, start: &Context, name: &str) -> Option<Context> {
+        if self.depth != 1 || self.has_retried || *start != Context::default() {
+            return None;
+        }
+        let callee = self.callees?.get(name, || {
+            let mut walk = Walk { depth: 1, ..Walk::new(self.templates) };
+            if walk.tree(start, name, "").is_err() || walk.has_retried {
+                return (None, 1);
+            }
+            let weight = walk.done.len();
+            (Some(Arc::new(Callee { done: walk.done, output: walk.output })), weight)
+        });
+        let Callee { done, output } = callee.as_deref()?;
+        // As in a walk, the first copy of a template stays, and its callers rely on its end.
+        if output.iter().any(|(name, end)| self.output.get(name).is_some_and(|it| it != end)) {
+            return None;
+        }
+        for (name, tree) in done {
+            self.done.entry(name.clone()).or_insert_with(|| tree.clone());
+        }
+        self.output.extend(output.clone());
+        output.get(name).cloned()
+    }
+
     fn location(&self, pos: usize) -> String {
         self.source.as_ref().map_or_else(String::new, |source| source.location(pos) + ":")
     }
@@ -144,11 +198,12 @@ impl Walk<'_> {
     fn tree(&mut self, start: &Context, name: &str, location: &str) -> Result<(Context, Text)> {
         let mangled: Text = start.mangle(name).into();
         self.called.insert(mangled.clone());
-        if let Some(end) = self.output.get(&mangled) {
-            return Ok((end.clone(), mangled));
+        if let Some(end) = self.output.get(&mangled).cloned().or_else(|| self.reuse(start, name)) {
+            return Ok((end, mangled));
         }
         let error = |kind, why| Err(EscapeError { kind, location: location.into(), why });
-        let Some(tree) = self.templates.get(name).cloned() else {
+        let tree = if name.is_empty() { self.root } else { self.templates.get(name) };
+        let Some(tree) = tree else {
             let why = format!("no such template {}", quote(name));
             return error(ExecErrorKind::UndefinedTemplate, why);
         };
@@ -158,10 +213,11 @@ impl Walk<'_> {
             return error(ExecErrorKind::Other, why);
         }
         let outer = self.source.replace(tree.source.clone());
-        let (mut end, wrong) = self.body(start, &tree, &mangled, start)?;
+        let (mut end, wrong) = self.body(start, tree, &mangled, start)?;
         if wrong {
             // The template is recursive and did not end as assumed: retry with its end context.
-            let (again, wrong) = self.body(&end, &tree, &mangled, &end)?;
+            self.has_retried = true;
+            let (again, wrong) = self.body(&end, tree, &mangled, &end)?;
             if wrong {
                 let why = format!("cannot compute output context for template {name}");
                 return Err(EscapeError::new(self.location(0), why));
