@@ -12,6 +12,7 @@ extern crate alloc;
 mod compat;
 
 pub mod alert;
+pub mod echo;
 pub mod label;
 pub mod limits;
 

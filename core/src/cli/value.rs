@@ -3,6 +3,7 @@
 use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 use core::time::Duration;
 
+use campana_labels::echo::abbreviate;
 use thiserror::Error;
 
 use super::{
@@ -107,7 +108,7 @@ impl<'a> Value<'a> {
 
     /// Returns the error for `text`, which is the value or a part of it.
     pub(super) fn invalid(self, text: &str, cause: Malformed) -> ValueError {
-        ValueError::Invalid { flag: self.name(), text: text.to_owned(), cause }
+        ValueError::Invalid { flag: self.name(), text: abbreviate(text).into(), cause }
     }
 
     /// Reads a string; an empty one is `None`.

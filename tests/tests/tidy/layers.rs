@@ -19,7 +19,7 @@ use super::{
 const LAYERS: [&[&str]; 11] = [
     &["time", "id", "rng", "hash", "map", "cow", "timer", "word"],
     &["wire", "event", "instrument"],
-    &["label"],
+    &["echo", "label"],
     &[
         "interval",
         "template",

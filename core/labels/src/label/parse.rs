@@ -18,6 +18,7 @@ use core::fmt;
 pub use self::error::ParseError;
 use self::error::{MATCHERS_BYTES, syntax};
 use super::{Matcher, Mode};
+use crate::echo::abbreviate;
 
 /// The result of parsing a matcher list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,7 +99,7 @@ pub fn matchers(mode: Mode, input: &str) -> Result<Parsed, ParseError> {
 pub fn matcher(mode: Mode, input: &str) -> Result<(Matcher, Option<Warning>), ParseError> {
     check_length(input)?;
     if mode != Mode::Classic && (input.starts_with('{') || input.ends_with('}')) {
-        return Err(syntax(format_args!("unexpected open or close brace: {input}")));
+        return Err(syntax(format_args!("unexpected open or close brace: {}", abbreviate(input))));
     }
     match mode {
         Mode::Classic => Ok((classic::matcher(input, None)?, None)),

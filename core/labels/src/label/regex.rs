@@ -19,7 +19,7 @@ use regex_automata::{
 };
 
 mod class;
-pub(crate) mod error;
+mod error;
 mod escape;
 pub(crate) mod literal;
 mod names;
@@ -305,7 +305,8 @@ fn build<T>(
     if parsed.height > REGEX_ENGINE_DEPTH_MAX {
         return Err(RegexError::new(RegexErrorKind::NestingDepth, whole));
     }
-    compile(parsed).ok_or_else(|| RegexError::new(RegexErrorKind::TooLarge, whole))
+    let limit = &(REGEX_NFA_BYTES_MAX, "bytes after compilation");
+    compile(parsed).ok_or_else(|| RegexError::too_large(whole, limit))
 }
 
 fn program(parsed: &Parsed) -> Option<Program> {

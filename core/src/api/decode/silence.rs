@@ -10,6 +10,8 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_labels::echo::abbreviate;
+
 use super::{
     MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, alerts::LABELS_PER_ALERT_MAX, expect_end,
     malformed, required, skip_field, text_or_keep, time,
@@ -125,7 +127,7 @@ pub(super) fn compile(object: &str, posted: &[PostedMatcher<'_>]) -> Result<Matc
         };
         let compiled = Matcher::new(&matcher.name, op, &matcher.value);
         compiled.and_then(|it| it.check_enclosed().map(|()| it)).map_err(|e| {
-            let value = quote(&matcher.value);
+            let value = quote(&abbreviate(&matcher.value));
             Refusal::Refused(format!(
                 "invalid {object}: invalid label matcher {i}: invalid regular expression {value}: {e}"
             ))

@@ -169,6 +169,15 @@ fn an_invalid_silence_does_not_affect_the_others() {
 }
 
 #[test]
+fn an_error_abbreviates_a_huge_expression() {
+    let huge = format!("{:?},\"isRegex\":true", "a+".repeat(140_000));
+    let body = format!("[{}]", SILENCE.replace("\"b\",\"isRegex\":false", &huge));
+    let read = silences(body.as_bytes()).expect("a good body");
+    let error = read[0].as_ref().expect_err("it is too large");
+    assert!(error.len() < 1400 && error.ends_with("the limit is 262144 bytes"), "{error}");
+}
+
+#[test]
 fn an_expression_must_be_valid_without_its_anchors() {
     let read = |pattern: &str| {
         let body = SILENCE.replace("\"b\"", &format!("{pattern:?}")).replace("false", "true");

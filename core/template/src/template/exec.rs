@@ -2,6 +2,8 @@
 
 use alloc::{format, string::String, vec::Vec};
 
+use campana_labels::echo::abbreviate;
+
 use super::{
     Changes, Set,
     ast::{At, Branch, Call, List, Node, Pipe, Templates, Tree},
@@ -105,7 +107,8 @@ pub(super) fn computed_field(
 /// Returns an execution error with its location.
 pub(super) fn failure(tree: &Tree, at: At<'_>, kind: ExecErrorKind, message: &str) -> ExecError {
     let location = tree.source.location(at.pos());
-    let name = quote(&tree.name);
+    let (name, at) = (quote(&tree.name), format!("{at}"));
+    let at = abbreviate(&at);
     ExecError::new(kind, format!("template: {location}: executing {name} at <{at}>: {message}"))
 }
 

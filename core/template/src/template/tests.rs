@@ -298,3 +298,10 @@ fn structures_are_rendered_and_retyped() {
     let error = Set::new().render_structure(&broken, &data, &env, &retype).unwrap_err();
     assert_eq!(error.to_string(), "template: :1: unclosed action");
 }
+
+#[test]
+fn an_error_abbreviates_a_huge_expression() {
+    let text = format!(r#"{{{{ match "{}" "" }}}}"#, "a+".repeat(140_000));
+    let error = Set::new().render(&text, &Value::Nil, &Env::default()).unwrap_err().to_string();
+    assert!(error.len() < 1300 && error.contains("…>: error calling match: "), "{}", error.len());
+}

@@ -3,6 +3,7 @@
 use alloc::{string::String, vec::Vec};
 
 use super::error::{ParseError, syntax};
+use crate::echo::abbreviate;
 use crate::label::{Matcher, Op};
 
 /// The characters of Go's regular expression class `\s`.
@@ -43,10 +44,10 @@ pub(super) fn matchers(input: &str, known: &[Matcher]) -> Result<Vec<Matcher>, P
 
 /// Reads one matcher; an equal `known` one is cloned.
 pub(super) fn matcher(text: &str, known: Option<&Matcher>) -> Result<Matcher, ParseError> {
-    let (name, op, value) =
-        split(text).ok_or_else(|| syntax(format_args!("bad matcher format: {text}")))?;
+    let (name, op, value) = split(text)
+        .ok_or_else(|| syntax(format_args!("bad matcher format: {}", abbreviate(text))))?;
     let value = unescape(value).ok_or_else(|| {
-        syntax(format_args!("matcher value contains unescaped double quote: {value}"))
+        syntax(format_args!("matcher value contains unescaped double quote: {}", abbreviate(value)))
     })?;
     Matcher::new_or_clone(known, name, op, &value).map_err(ParseError::Expression)
 }

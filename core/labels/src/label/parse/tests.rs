@@ -72,6 +72,24 @@ fn check(request: &Value, response: &Value) {
 }
 
 #[test]
+fn errors_abbreviate_huge_input() {
+    let huge = "é".repeat(140_000);
+    for form in
+        ["@", "{@", "a~@", "a=~@+", "a=~\"@", "a=~\"\\d@\"", "a=@\"b", "a=~@ @", "{a=b}@", "a @"]
+    {
+        let input = form.replace('@', &huge);
+        for mode in [Mode::Classic, Mode::Fallback, Mode::Utf8] {
+            let errors = [matcher(mode, &input).err(), matchers(mode, &input).err()];
+            assert!(errors[0].is_some(), "{form} {mode:?}");
+            assert!(errors.iter().flatten().all(|it| it.to_string().len() < 1200), "{form}");
+        }
+    }
+    let error = |bytes| matcher(Mode::Classic, &"a".repeat(bytes)).unwrap_err().to_string();
+    assert_eq!(error(1024), format!("bad matcher format: {}", "a".repeat(1024)));
+    assert_eq!(error(1025), error(1024) + "…");
+}
+
+#[test]
 fn results_match_the_recorded_ones() {
     let mut count = 0;
     for line in VECTORS.lines() {

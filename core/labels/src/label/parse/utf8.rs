@@ -6,6 +6,7 @@ use alloc::{borrow::Cow, vec::Vec};
 use core::fmt;
 
 use super::error::{ParseError, syntax};
+use crate::echo::abbreviate;
 use crate::label::{
     Matcher, Op,
     quote::{is_reserved, unquote},
@@ -101,7 +102,7 @@ impl<'a> Token<'a> {
 
 impl fmt::Display for Token<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.start, self.end, self.text)
+        write!(f, "{}:{}: {}", self.start, self.end, abbreviate(self.text))
     }
 }
 
@@ -170,7 +171,7 @@ impl<'a> Lexer<'a> {
     ) -> Result<Option<Token<'a>>, ParseError> {
         match self.peek() {
             Ok(Some(Token { kind, text, start, end, .. })) if !accepts(kind) => {
-                Err(syntax(format_args!("{start}:{end}: unexpected {text}: {what}")))
+                Err(syntax(format_args!("{start}:{end}: unexpected {}: {what}", abbreviate(text))))
             }
             Ok(token) => Ok(token),
             Err(error) => Err(syntax(format_args!("{error}: {what}"))),

@@ -3,14 +3,18 @@
 use alloc::boxed::Box;
 use core::fmt;
 
-/// Maximum bytes of an invalid regular expression that its error message shows.
-pub const REGEX_SHOWN_BYTES_MAX: usize = 1024;
+use crate::echo::{abbreviate, abbreviate_to};
+
+/// Maximum bytes that an error shows of an expression that is too large: enough to recognise it.
+const TOO_LARGE_SHOWN_BYTES_MAX: usize = 64;
 
 /// A regular expression compile error, with Go's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegexError {
     kind: RegexErrorKind,
     expr: Box<str>,
+    /// The exceeded size limit and its unit.
+    limit: Option<&'static (usize, &'static str)>,
 }
 
 /// The kind of a compile error.
@@ -66,7 +70,12 @@ impl RegexErrorKind {
 
 impl RegexError {
     pub(super) fn new(kind: RegexErrorKind, expr: &str) -> Self {
-        Self { kind, expr: expr.into() }
+        Self { kind, expr: expr.into(), limit: None }
+    }
+
+    pub(super) fn too_large(expr: &str, limit: &'static (usize, &str)) -> Self {
+        let expr = abbreviate_to(expr, TOO_LARGE_SHOWN_BYTES_MAX).into();
+        Self { kind: RegexErrorKind::TooLarge, expr, limit: Some(limit) }
     }
 
     /// Returns the kind of the error.
@@ -74,7 +83,7 @@ impl RegexError {
         self.kind
     }
 
-    /// Returns the invalid part of the expression.
+    /// Returns the invalid part of the expression, or an abbreviation of one that is too large.
     pub fn expr(&self) -> &str {
         &self.expr
     }
@@ -82,9 +91,8 @@ impl RegexError {
 
 impl fmt::Display for RegexError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = &self.expr[..self.expr.floor_char_boundary(REGEX_SHOWN_BYTES_MAX)];
-        let rest = if shown.len() < self.expr.len() { "…" } else { "" };
-        write!(f, "error parsing regexp: {}: `{shown}{rest}`", self.kind.as_str())
+        write!(f, "error parsing regexp: {}: `{}`", self.kind.as_str(), abbreviate(&self.expr))?;
+        self.limit.map_or(Ok(()), |(max, unit)| write!(f, "; the limit is {max} {unit}"))
     }
 }
 

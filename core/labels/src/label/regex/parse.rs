@@ -33,8 +33,7 @@ pub(super) struct Parsed {
 /// Parses `whole`. Groups are kept in the result only if `groups`; matching needs none.
 pub(super) fn parse(whole: &str, groups: bool) -> Result<Parsed, RegexError> {
     if whole.len() > REGEX_BYTES_MAX {
-        let start = &whole[..whole.floor_char_boundary(64)];
-        return Err(RegexError::new(Kind::TooLarge, start));
+        return Err(RegexError::too_large(whole, &(REGEX_BYTES_MAX, "bytes")));
     }
     let mut parser = Parser {
         whole,

@@ -1,6 +1,6 @@
 //! The parser state that character classes depend on: the flags and the size budget.
 
-use super::error::{RegexError, RegexErrorKind as Kind};
+use super::error::RegexError;
 
 /// Budget for the character classes of one regular expression, counted in ranges: about 700 times
 /// `\pL`, 4 MB. An expression that needs more is rejected.
@@ -38,7 +38,10 @@ impl<'a> Budget<'a> {
                 self.ranges = left;
                 Ok(())
             }
-            None => Err(RegexError::new(Kind::TooLarge, self.whole)),
+            None => Err(RegexError::too_large(
+                self.whole,
+                &(REGEX_CLASS_RANGES_MAX, "ranges in character classes"),
+            )),
         }
     }
 }

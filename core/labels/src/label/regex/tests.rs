@@ -113,6 +113,22 @@ fn limits() {
     assert_eq!(many.prefix(), Some("host-"));
 }
 
+#[test]
+fn a_size_error_names_its_limit() {
+    for (pattern, limit) in [
+        ("a+".repeat(REGEX_BYTES_MAX), "262144 bytes"),
+        ("\\pL".repeat(5000), "500000 ranges in character classes"),
+        ("(?:.a?){1000}".repeat(300), "10485760 bytes after compilation"),
+    ] {
+        for compile in [Regex::anchored, Regex::unanchored] {
+            let error = compile(&pattern).unwrap_err().to_string();
+            assert!(error.starts_with("error parsing regexp: expression too large: `"), "{error}");
+            assert!(error.ends_with(&format!("…`; the limit is {limit}")), "{error}");
+            assert!(error.len() < 200, "{error}");
+        }
+    }
+}
+
 /// Compiles the pattern with the library's engine, which shares only the parser with `anchored`.
 fn slow(pattern: &str) -> Engine {
     search_engine(&parse::parse(&anchor(pattern), false).unwrap()).unwrap()
