@@ -25,6 +25,13 @@ fn the_default_prints_to_the_log() {
 }
 
 #[test]
+fn the_anchors_of_match_re_count_towards_the_size_limit() {
+    let pattern = "a".repeat(crate::limits::REGEX_BYTES_MAX - "^(?:)$".len());
+    let text = "route: {receiver: r, routes: [{match_re: {a: @}}]}\nreceivers: [{name: r}]";
+    assert!(error(&text.replace('@', &pattern)).contains("the limit is 262144 bytes"));
+}
+
+#[test]
 fn type_errors_are_collected_and_a_validation_error_is_reported_alone() {
     let text = "route:\n  receivr: a\n  continue: maybe\nreceivers:\n- name: a\n  name: b\n";
     assert_eq!(

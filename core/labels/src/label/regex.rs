@@ -250,7 +250,7 @@ impl Compiled {
     fn anchored(pattern: &str) -> Result<Self, RegexError> {
         if pattern.len() > REGEX_BYTES_MAX
             && pattern.len() <= REGEX_NAMES_BYTES_MAX
-            && let Some(names) = Names::read(pattern)
+            && let Some(names) = Names::read(unanchor(pattern))
         {
             let (matching, required) = (Matching::Names(names), Box::default());
             return Ok(Self {
@@ -294,6 +294,11 @@ impl Compiled {
 
 fn anchor(pattern: &str) -> String {
     format!("^(?:{pattern})$")
+}
+
+/// Removes the anchors that the matchers of `match_re` have in their text.
+fn unanchor(pattern: &str) -> &str {
+    pattern.strip_prefix("^(?:").and_then(|it| it.strip_suffix(")$")).unwrap_or(pattern)
 }
 
 /// Compiles `parsed`, the parse result of `whole`, within the limits of depth and size.

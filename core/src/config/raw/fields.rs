@@ -45,7 +45,9 @@ pub(in crate::config) fn regex_map(at: &Cursor<'_>) -> Result<Vec<(String, Strin
             )));
         }
         let Some(text) = value.text() else { return Ok(()) };
-        if let Err(error) = Matcher::new(name, crate::label::Op::Regex, text) {
+        // The final matcher has anchors in its text, which count towards the limits.
+        let check = |text: &str| Matcher::new(name, crate::label::Op::Regex, text);
+        if let Err(error) = check(text).and_then(|_| check(&format!("^(?:{text})$"))) {
             return Err(value.fail(error.to_string()));
         }
         map.push((name.to_string(), text.to_string()));

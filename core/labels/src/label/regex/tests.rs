@@ -168,6 +168,15 @@ fn ambiguous_patterns_take_linear_time() {
 }
 
 #[test]
+fn a_long_list_of_names_may_have_the_anchors_of_match_re() {
+    let names = Vec::from_iter((0..30_000).map(|it| format!("host-{it}"))).join("|");
+    assert!(names.len() > REGEX_BYTES_MAX);
+    let regex = Regex::anchored(&anchor(&names)).unwrap();
+    assert!(regex.is_match(b"host-0") && regex.is_match(b"host-29999"));
+    assert!(!regex.is_match(b"host-30000"));
+}
+
+#[test]
 fn literals_and_prefixes() {
     let analyze = |pattern: &str| {
         let regex = Regex::anchored(pattern).unwrap();
