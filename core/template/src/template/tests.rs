@@ -267,6 +267,25 @@ fn strings_are_truncated_as_recorded() {
     }
 }
 
+/// The results are those of `amtool template render` 0.33.1.
+#[test]
+fn alternatives_with_a_common_start_keep_their_priority() {
+    for (pattern, subject, expected) in [
+        ("(.*a|.*b)", "xaxb", "<xa><xb>"),
+        ("^(.*:|.*/)", "host:80/path", "<host:>80/path"),
+        ("(.*?b|.*?a)", "xaxb", "<xaxb>"),
+        ("(a?ab|a?b+)", "abb", "<ab><b>"),
+        ("(x.+a|x.+b)", "x-a-b", "<x-a>-b"),
+        ("((?:a|ab)c|(?:a|ab)b)", "abc", "<abc>"),
+        ("((?:.*a|.*b)|.*c)", "abc", "<a><b><c>"),
+        ("(a{1,2}ab|a{1,2}b+)", "aabb", "<aab>b"),
+    ] {
+        let text = format!("{{{{ reReplaceAll `{pattern}` `<$1>` `{subject}` }}}}");
+        let result = Set::new().render(&text, &Value::Nil, &Env::default());
+        assert_eq!(result.as_deref(), Ok(expected), "{pattern}");
+    }
+}
+
 #[test]
 fn the_deepest_template_fits_a_small_stack() {
     let deep = format!("{{{{ {}1{} }}}}", "print (".repeat(190), ")".repeat(190));

@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
-use regex_syntax::hir::{Capture, Class, Dot, Hir, Look, Repetition};
+use regex_syntax::hir::{Capture, Class, Dot, Hir, HirKind, Look, Repetition};
 
 use super::{
     class,
@@ -138,6 +138,17 @@ fn join(mut nodes: Vec<Node>, kind: NodeKind, make: fn(Vec<Hir>) -> Hir) -> Node
             Node { hir, height, copies, kind }
         }
     }
+}
+
+/// Returns an alternation that tries every way to match a branch before the next branch.
+///
+/// If all branches are sequences, [`Hir::alternation`] factors out their common start: `.*a|.*b`
+/// becomes `.*[ab]`, which prefers a later `b` to an `a`. A branch that always fails prevents that.
+fn ordered_alternation(mut branches: Vec<Hir>) -> Hir {
+    if branches.iter().all(|it| matches!(it.kind(), HirKind::Concat(_))) {
+        branches.push(Hir::fail());
+    }
+    Hir::alternation(branches)
 }
 
 struct Parser<'a> {
@@ -290,7 +301,9 @@ impl<'a> Parser<'a> {
     fn close_frame(&mut self) -> Result<Node, RegexError> {
         self.frame().end_alternative();
         let done = self.frames.pop().map(|frame| frame.done).unwrap_or_default();
-        let node = join(done, NodeKind::Alternation, Hir::alternation);
+        // Priority does not affect whether a value matches.
+        let make = if self.keep_groups { ordered_alternation } else { Hir::alternation };
+        let node = join(done, NodeKind::Alternation, make);
         self.check_height(&node)?;
         Ok(node)
     }
