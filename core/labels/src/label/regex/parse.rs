@@ -2,7 +2,9 @@
 
 use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
-use regex_syntax::hir::{Capture, Class, Dot, Hir, HirKind, Look, Repetition};
+use regex_syntax::hir::{
+    Capture, Class, ClassUnicode, ClassUnicodeRange, Dot, Hir, HirKind, Look, Repetition,
+};
 
 use super::{
     class,
@@ -149,6 +151,23 @@ fn ordered_alternation(mut branches: Vec<Hir>) -> Hir {
         branches.push(Hir::fail());
     }
     Hir::alternation(branches)
+}
+
+/// Returns an alternation, as one class if possible: `(.|\n)*` then costs as little as `.*`.
+/// [`Hir::alternation`] merges only classes with classes, and characters with characters.
+fn merged_alternation(branches: Vec<Hir>) -> Hir {
+    let ranges = branches.iter().map(|branch| match branch.kind() {
+        HirKind::Class(Class::Unicode(it)) => Some(it.ranges().to_vec()),
+        HirKind::Literal(it) => {
+            let c: char = core::str::from_utf8(&it.0).ok()?.parse().ok()?;
+            Some(vec![ClassUnicodeRange::new(c, c)])
+        }
+        _ => None,
+    });
+    match ranges.collect::<Option<Vec<_>>>() {
+        Some(ranges) => Hir::class(Class::Unicode(ClassUnicode::new(ranges.concat()))),
+        None => Hir::alternation(branches),
+    }
 }
 
 struct Parser<'a> {
@@ -302,7 +321,7 @@ impl<'a> Parser<'a> {
         self.frame().end_alternative();
         let done = self.frames.pop().map(|frame| frame.done).unwrap_or_default();
         // Priority does not affect whether a value matches.
-        let make = if self.keep_groups { ordered_alternation } else { Hir::alternation };
+        let make = if self.keep_groups { ordered_alternation } else { merged_alternation };
         let node = join(done, NodeKind::Alternation, make);
         self.check_height(&node)?;
         Ok(node)

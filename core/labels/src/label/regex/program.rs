@@ -8,6 +8,8 @@ use alloc::{boxed::Box, collections::BTreeMap, vec, vec::Vec};
 
 use regex_syntax::hir::{Class, ClassUnicodeRange, Hir, HirKind, Look, Repetition};
 
+pub(super) mod backtrack;
+
 /// A compiled expression.
 pub(super) struct Program {
     steps: Box<[Step]>,
@@ -23,7 +25,10 @@ enum Step {
     /// Consumes one character of these `ranges`.
     One(Span),
     /// Consumes any number of such characters.
-    Many(Span),
+    Many {
+        class: Span,
+        greedy: bool,
+    },
     /// `.*$` at the end of the expression, which needs no step per character.
     RestOfLine,
     Assert(Look),
@@ -45,6 +50,7 @@ impl Span {
         Self { start: (all.len() - items.len()) as u32, end: all.len() as u32 }
     }
 
+    #[inline]
     fn of<T>(self, all: &[T]) -> &[T] {
         &all[self.start as usize..self.end as usize]
     }
@@ -56,7 +62,7 @@ impl Program {
         let mut it = Compiler { bytes_max, ..Compiler::default() };
         if !hir.properties().look_set_prefix().contains(Look::Start) {
             let any = Span::append(&mut it.ranges, &[ClassUnicodeRange::new('\0', char::MAX)]);
-            it.push(Step::Many(any))?;
+            it.push(Step::Many { class: any, greedy: false })?;
         }
         it.add(hir)?;
         it.push(Step::Match)?;
@@ -64,16 +70,23 @@ impl Program {
         Some(Self { steps: it.steps.into(), text: it.text.into(), ranges: it.ranges.into() })
     }
 
+    pub(super) fn is_match(&self, value: &str) -> bool {
+        if backtrack::suits(self, value) {
+            return backtrack::is_match(self, value);
+        }
+        self.follow_all_paths(value)
+    }
+
     /// Follows all paths together from left to right. No step runs twice at one position, so the
     /// time is at most the product of both lengths.
-    pub(super) fn is_match(&self, value: &str) -> bool {
+    fn follow_all_paths(&self, value: &str) -> bool {
         const NEVER: usize = usize::MAX;
         let (bytes, mut short, mut long) = (value.as_bytes(), [NEVER; 32], Vec::new());
         let last_run_at = short.get_mut(..self.steps.len()).unwrap_or_else(|| {
             long = vec![NEVER; self.steps.len()];
             &mut long
         });
-        let last_line = memchr::memrchr(b'\n', bytes).map_or(0, |it| it + 1);
+        let last_line = last_line(bytes);
         // The other paths, each with its position and its next step. None is behind `at`.
         let mut paths: Vec<(usize, usize)> = Vec::new();
         let (mut at, mut step) = (0, 0);
@@ -84,14 +97,10 @@ impl Program {
                 last_run_at[step] = at;
                 // The position after the step's input, if the value has that input.
                 let (after, next) = match self.steps[step] {
-                    Step::Text(span) => {
-                        let (text, rest) = (span.of(&self.text), &bytes[at..]);
-                        let fits = rest.first() == text.first() && rest.starts_with(text);
-                        (fits.then_some(at + text.len()), step + 1)
-                    }
+                    Step::Text(span) => (self.after_text(span, bytes, at), step + 1),
                     Step::One(span) => (self.after_one(span, value, at), step + 1),
-                    Step::Many(span) => {
-                        paths.extend(self.after_one(span, value, at).map(|it| (it, step)));
+                    Step::Many { class, .. } => {
+                        paths.extend(self.after_one(class, value, at).map(|it| (it, step)));
                         (Some(at), step + 1)
                     }
                     Step::RestOfLine if at >= last_line => return true,
@@ -125,6 +134,13 @@ impl Program {
         }
     }
 
+    #[inline]
+    fn after_text(&self, text: Span, value: &[u8], at: usize) -> Option<usize> {
+        let (text, rest) = (text.of(&self.text), &value[at..]);
+        (rest.first() == text.first() && rest.starts_with(text)).then_some(at + text.len())
+    }
+
+    #[inline]
     fn after_one(&self, ranges: Span, value: &str, at: usize) -> Option<usize> {
         let (c, ranges) = (value[at..].chars().next()?, ranges.of(&self.ranges));
         let range = ranges.get(ranges.partition_point(|it| it.end() < c))?;
@@ -135,6 +151,11 @@ impl Program {
     pub(super) fn bytes(&self) -> usize {
         size_of_val(&*self.steps) + self.text.len() + size_of_val(&*self.ranges)
     }
+}
+
+/// Returns the position at which the last line starts.
+fn last_line(value: &[u8]) -> usize {
+    memchr::memrchr(b'\n', value).map_or(0, |it| it + 1)
 }
 
 fn holds(look: Look, value: &[u8], at: usize) -> bool {
@@ -212,14 +233,17 @@ impl<'a> Compiler<'a> {
         Some(())
     }
 
-    fn add_repetition(&mut self, Repetition { min, max, sub, .. }: &'a Repetition) -> Option<()> {
+    fn add_repetition(
+        &mut self,
+        Repetition { min, max, sub, greedy }: &'a Repetition,
+    ) -> Option<()> {
         let class = if let HirKind::Class(it) = sub.kind() { Some(self.class(it)) } else { None };
         // A loop serves as the last required copy, so that nested `+` do not double the program.
         let is_loop = max.is_none() && class.is_none();
         (u32::from(is_loop)..*min).try_for_each(|_| self.add(sub))?;
         let mut skips = Vec::new();
         match (max, class) {
-            (None, Some(class)) => _ = self.push(Step::Many(class))?,
+            (None, Some(class)) => _ = self.push(Step::Many { class, greedy: *greedy })?,
             (None, None) => {
                 if *min == 0 {
                     skips.push(self.push(Step::Fork(0))?);
@@ -245,7 +269,7 @@ impl<'a> Compiler<'a> {
         let dot = [('\0', '\t'), ('\u{b}', char::MAX)].map(|(a, b)| ClassUnicodeRange::new(a, b));
         let Some(&dot) = self.classes.get(&dot[..]) else { return };
         for index in 0..self.steps.len() {
-            if self.steps[index] != Step::Many(dot) {
+            if !matches!(self.steps[index], Step::Many { class, .. } if class == dot) {
                 continue;
             }
             let mut next = index + 1;

@@ -12,7 +12,9 @@ use super::{
     Engine, Matching, REGEX_LITERALS_MAX, Regex, RegexErrorKind as Kind, anchor,
     literal::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX},
     parse::{self, REGEX_BYTES_MAX},
-    program, search_engine,
+    program,
+    program::backtrack,
+    search_engine,
 };
 
 /// Alertmanager's recorded result for an expression against the values in the first line.
@@ -131,7 +133,7 @@ fn a_size_error_names_its_limit() {
 
 /// Compiles the pattern with the library's engine, which shares only the parser with `anchored`.
 fn slow(pattern: &str) -> Engine {
-    search_engine(&parse::parse(&anchor(pattern), false).unwrap()).unwrap()
+    search_engine(&parse::parse(&anchor(pattern), true).unwrap()).unwrap()
 }
 
 #[test]
@@ -164,6 +166,23 @@ fn ambiguous_patterns_take_linear_time() {
         let regex = Regex::anchored(pattern).unwrap();
         assert!(!regex.is_match(value.as_bytes()), "{pattern}");
         assert!(regex.is_match(format!("{value}b").as_bytes()), "{pattern}");
+        let program = program(&parse::parse(&anchor(pattern), false).unwrap()).unwrap();
+        assert!(!backtrack::is_match(&program, &value), "{pattern}");
+    }
+}
+
+#[test]
+fn long_runs_are_backtracked_within_the_memory_limit() {
+    for (pattern, bytes, expected) in [
+        (".*error.*refused.*end", 3000, true),
+        ("(?i).+?(error|fatal).*", 3000, true),
+        (r"(.|\n)*error", 3000, true),
+        (".*error.*refused.*end", 60, false),
+        (".*error.*refused.*end", 100_000, false),
+        ("(error|fatal).*", 3000, false),
+    ] {
+        let program = program(&parse::parse(&anchor(pattern), false).unwrap()).unwrap();
+        assert_eq!(backtrack::suits(&program, &"x".repeat(bytes)), expected, "{pattern} {bytes}");
     }
 }
 
@@ -378,6 +397,32 @@ proptest! {
         let engine = slow(&pattern);
         for value in values {
             prop_assert_eq!(program.is_match(&value), engine.is_match(&value), "{:?}", value);
+            let backtracked = backtrack::is_match(&program, &value);
+            prop_assert_eq!(backtracked, engine.is_match(&value), "{:?}", value);
+        }
+    }
+
+    // `é` and `i` are equal modulo 128, and the Kelvin sign is an upper case of `k`.
+    #[test]
+    fn long_values_agree_with_the_engine(
+        flags in r"(\(\?(i|s|is|U)\))?",
+        parts in prop::collection::vec(
+            (
+                r"(\.|\.|\[\^b\]|\\w|\\pL|\[x-é\]|\(\.\|\\n\))[*+]\??",
+                prop_oneof!["[abéik]{0,2}", nested_pattern()],
+            ),
+            1..4,
+        ),
+        values in prop::collection::vec(
+            "((x{40,70}|é{30}|a{50})[abéÉi\u{212a}🔥\n ]{0,2}){3,5}",
+            20,
+        ),
+    ) {
+        let pattern = parts.iter().fold(flags, |all, (run, next)| all + run + next);
+        let (regex, engine) = (Regex::anchored(&pattern).unwrap(), slow(&pattern));
+        for value in values {
+            let expected = engine.is_match(&value);
+            prop_assert_eq!(regex.is_match(value.as_bytes()), expected, "{} {:?}", pattern, value);
         }
     }
 
