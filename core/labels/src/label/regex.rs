@@ -19,7 +19,7 @@ use regex_automata::{
 };
 
 mod class;
-pub(crate) mod error;
+mod error;
 mod escape;
 pub(crate) mod literal;
 mod names;
@@ -250,7 +250,7 @@ impl Compiled {
     fn anchored(pattern: &str) -> Result<Self, RegexError> {
         if pattern.len() > REGEX_BYTES_MAX
             && pattern.len() <= REGEX_NAMES_BYTES_MAX
-            && let Some(names) = Names::read(pattern)
+            && let Some(names) = Names::read(unanchor(pattern))
         {
             let (matching, required) = (Matching::Names(names), Box::default());
             return Ok(Self {
@@ -296,6 +296,11 @@ fn anchor(pattern: &str) -> String {
     format!("^(?:{pattern})$")
 }
 
+/// Removes the anchors that the matchers of `match_re` have in their text.
+fn unanchor(pattern: &str) -> &str {
+    pattern.strip_prefix("^(?:").and_then(|it| it.strip_suffix(")$")).unwrap_or(pattern)
+}
+
 /// Compiles `parsed`, the parse result of `whole`, within the limits of depth and size.
 fn build<T>(
     whole: &str,
@@ -305,7 +310,8 @@ fn build<T>(
     if parsed.height > REGEX_ENGINE_DEPTH_MAX {
         return Err(RegexError::new(RegexErrorKind::NestingDepth, whole));
     }
-    compile(parsed).ok_or_else(|| RegexError::new(RegexErrorKind::TooLarge, whole))
+    let limit = &(REGEX_NFA_BYTES_MAX, "bytes after compilation");
+    compile(parsed).ok_or_else(|| RegexError::too_large(whole, limit))
 }
 
 fn program(parsed: &Parsed) -> Option<Program> {

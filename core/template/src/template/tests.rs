@@ -267,6 +267,25 @@ fn strings_are_truncated_as_recorded() {
     }
 }
 
+/// The results are those of `amtool template render` 0.33.1.
+#[test]
+fn alternatives_with_a_common_start_keep_their_priority() {
+    for (pattern, subject, expected) in [
+        ("(.*a|.*b)", "xaxb", "<xa><xb>"),
+        ("^(.*:|.*/)", "host:80/path", "<host:>80/path"),
+        ("(.*?b|.*?a)", "xaxb", "<xaxb>"),
+        ("(a?ab|a?b+)", "abb", "<ab><b>"),
+        ("(x.+a|x.+b)", "x-a-b", "<x-a>-b"),
+        ("((?:a|ab)c|(?:a|ab)b)", "abc", "<abc>"),
+        ("((?:.*a|.*b)|.*c)", "abc", "<a><b><c>"),
+        ("(a{1,2}ab|a{1,2}b+)", "aabb", "<aab>b"),
+    ] {
+        let text = format!("{{{{ reReplaceAll `{pattern}` `<$1>` `{subject}` }}}}");
+        let result = Set::new().render(&text, &Value::Nil, &Env::default());
+        assert_eq!(result.as_deref(), Ok(expected), "{pattern}");
+    }
+}
+
 #[test]
 fn the_deepest_template_fits_a_small_stack() {
     let deep = format!("{{{{ {}1{} }}}}", "print (".repeat(190), ")".repeat(190));
@@ -297,4 +316,11 @@ fn structures_are_rendered_and_retyped() {
     let broken = serde_json::json!(["{{"]);
     let error = Set::new().render_structure(&broken, &data, &env, &retype).unwrap_err();
     assert_eq!(error.to_string(), "template: :1: unclosed action");
+}
+
+#[test]
+fn an_error_abbreviates_a_huge_expression() {
+    let text = format!(r#"{{{{ match "{}" "" }}}}"#, "a+".repeat(140_000));
+    let error = Set::new().render(&text, &Value::Nil, &Env::default()).unwrap_err().to_string();
+    assert!(error.len() < 1300 && error.contains("…>: error calling match: "), "{}", error.len());
 }

@@ -2,7 +2,9 @@
 
 use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
-use regex_syntax::hir::{Capture, Class, Dot, Hir, Look, Repetition};
+use regex_syntax::hir::{
+    Capture, Class, ClassUnicode, ClassUnicodeRange, Dot, Hir, HirKind, Look, Repetition,
+};
 
 use super::{
     class,
@@ -33,8 +35,7 @@ pub(super) struct Parsed {
 /// Parses `whole`. Groups are kept in the result only if `groups`; matching needs none.
 pub(super) fn parse(whole: &str, groups: bool) -> Result<Parsed, RegexError> {
     if whole.len() > REGEX_BYTES_MAX {
-        let start = &whole[..whole.floor_char_boundary(64)];
-        return Err(RegexError::new(Kind::TooLarge, start));
+        return Err(RegexError::too_large(whole, &(REGEX_BYTES_MAX, "bytes")));
     }
     let mut parser = Parser {
         whole,
@@ -138,6 +139,34 @@ fn join(mut nodes: Vec<Node>, kind: NodeKind, make: fn(Vec<Hir>) -> Hir) -> Node
             let hir = make(nodes.into_iter().map(|n| n.hir).collect());
             Node { hir, height, copies, kind }
         }
+    }
+}
+
+/// Returns an alternation that tries every way to match a branch before the next branch.
+///
+/// If all branches are sequences, [`Hir::alternation`] factors out their common start: `.*a|.*b`
+/// becomes `.*[ab]`, which prefers a later `b` to an `a`. A branch that always fails prevents that.
+fn ordered_alternation(mut branches: Vec<Hir>) -> Hir {
+    if branches.iter().all(|it| matches!(it.kind(), HirKind::Concat(_))) {
+        branches.push(Hir::fail());
+    }
+    Hir::alternation(branches)
+}
+
+/// Returns an alternation, as one class if possible: `(.|\n)*` then costs as little as `.*`.
+/// [`Hir::alternation`] merges only classes with classes, and characters with characters.
+fn merged_alternation(branches: Vec<Hir>) -> Hir {
+    let ranges = branches.iter().map(|branch| match branch.kind() {
+        HirKind::Class(Class::Unicode(it)) => Some(it.ranges().to_vec()),
+        HirKind::Literal(it) => {
+            let c: char = core::str::from_utf8(&it.0).ok()?.parse().ok()?;
+            Some(vec![ClassUnicodeRange::new(c, c)])
+        }
+        _ => None,
+    });
+    match ranges.collect::<Option<Vec<_>>>() {
+        Some(ranges) => Hir::class(Class::Unicode(ClassUnicode::new(ranges.concat()))),
+        None => Hir::alternation(branches),
     }
 }
 
@@ -291,7 +320,9 @@ impl<'a> Parser<'a> {
     fn close_frame(&mut self) -> Result<Node, RegexError> {
         self.frame().end_alternative();
         let done = self.frames.pop().map(|frame| frame.done).unwrap_or_default();
-        let node = join(done, NodeKind::Alternation, Hir::alternation);
+        // Priority does not affect whether a value matches.
+        let make = if self.keep_groups { ordered_alternation } else { merged_alternation };
+        let node = join(done, NodeKind::Alternation, make);
         self.check_height(&node)?;
         Ok(node)
     }
