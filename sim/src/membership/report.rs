@@ -92,7 +92,6 @@ pub(crate) fn report(
     clock: impl Fn() -> Duration + Sync,
 ) -> Result<String, Unfinished> {
     let mut lives = Vec::new();
-    let mut speeds = Vec::new();
     for &n in &plan.sizes {
         let crashes = if n < 100 { 3 } else { 5 };
         let run = |lifeguard| {
@@ -106,7 +105,6 @@ pub(crate) fn report(
             let all = all?;
             let took: Duration = all.iter().map(|life| life.took).sum();
             progress(&format!("{n} members, {arm}: {took:.0?} virtual in {real:.1?}"));
-            speeds.push((n, arm, took, real));
             lives.push((n, lifeguard, all));
         }
     }
@@ -136,7 +134,6 @@ pub(crate) fn report(
     convergence(&mut out, &lives);
     at_rest(&mut out, &lives);
     mistakes(&mut out, plan, &errors);
-    speed(&mut out, &speeds);
     Ok(out)
 }
 
@@ -286,25 +283,6 @@ fn mistakes(out: &mut String, plan: &Plan, errors: &[(usize, &str, &str, Errors)
     }
 }
 
-fn speed(out: &mut String, speeds: &[(usize, &str, Duration, Duration)]) {
-    out.push_str(SPEED);
-    for (n, arm, took, real) in speeds {
-        let factor = took.as_secs_f64() / real.as_secs_f64().max(1e-9);
-        let took = took.as_secs_f64();
-        let real = real.as_secs_f64();
-        line(
-            out,
-            &[
-                n.to_string(),
-                (*arm).into(),
-                format!("{took:.0} s"),
-                format!("{real:.1} s"),
-                format!("{factor:.0}"),
-            ],
-        );
-    }
-}
-
 fn line(out: &mut String, cells: &[String]) {
     let _ = writeln!(out, "| {} |", cells.join(" | "));
 }
@@ -351,7 +329,7 @@ impl Errors {
 const HEAD: &str = "# Membership: measured against SWIM and Lifeguard
 
 Written by `cargo run --release -p campana-sim -- membership{options} --write`.
-All tables but the last are deterministic. Members use Alertmanager's defaults: one probe per second, a
+All tables are deterministic. Members use Alertmanager's defaults: one probe per second, a
 500 ms probe timeout, three indirect probes, and gossip to three members every 200 ms. One-way latency
 is 0.2 to 2 ms. *SWIM* is the same code without Lifeguard: no health score, nacks or buddy system, and
 the minimum suspicion timeout. Both variants have memberlist's gossip ticks and TCP probe, and use the
@@ -422,12 +400,3 @@ The Lifeguard paper reports 50 to 100 times fewer false positives. Three members
 a suspicion, and memberlist waits for two confirmations instead of the paper's three. Here Lifeguard
 reduces false positives at healthy members by these factors (a fault that caused
 none is left out):";
-
-const SPEED: &str = "
-## Simulation speed
-
-The runs of the first three tables, one core for each detector.
-
-| Members | Detector | Virtual | Real | Times faster |
-|--:|---|--:|--:|--:|
-";

@@ -397,10 +397,9 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
     )
     .expect("writing to a string cannot fail");
     out.push_str("\n## Intended differences\n\n");
-    for (op, tally) in tallies {
-        for (reason, count) in &tally.intended {
-            writeln!(out, "- {op} ({count}): {reason}").expect("writing to a string cannot fail");
-        }
+    let reasons: BTreeSet<_> = tallies.values().flat_map(|it| it.intended.keys()).collect();
+    for reason in reasons {
+        writeln!(out, "- {reason}").expect("writing to a string cannot fail");
     }
     out.push_str(TAIL);
     out.push_str("\n## Not compared\n\n");
