@@ -23,6 +23,7 @@ use campana_tests::{
 mod senders;
 mod served;
 mod timelines;
+mod tutorial;
 
 /// The timeout for an alert to appear in the history on disk.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -541,15 +542,4 @@ time_intervals: [{name: backup-night, time_intervals: [{weekdays: [sunday]}]}]
     }
     check("extensions files of the manual do not load", &problems);
     assert!(count >= 5, "only {count} were found");
-}
-
-#[test]
-fn the_rotation_of_the_tutorial_passes_its_test() {
-    let directory = campana_tests::tempdir();
-    let page = pages().into_iter().find(|it| it.name.ends_with("ON-CALL-TUTORIAL.md"));
-    for block in page.expect("the tutorial").blocks(&["yaml"]) {
-        let name = block.lines().next().and_then(|it| it.strip_prefix("# ")).expect("a file name");
-        fs::write(directory.path().join(name), block).expect("the directory is writable");
-    }
-    ctl(&directory, &["test", "team.test.yml"]).success();
 }
