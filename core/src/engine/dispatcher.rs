@@ -370,7 +370,8 @@ impl Dispatcher {
 }
 
 /// Closes the entries from before this process for a new group, if their alerts have expired: every
-/// member that knew those alerts may have lost them.
+/// member that knew those alerts may have lost them. That takes a whole validity period since the
+/// start. A peer that does still have such an alert sends it once more.
 pub(super) fn close_forgotten(state: &StateRef<'_>, log: &mut NotificationLog, id: GroupId) {
     let Some(group) = state.groups.get(id).filter(|it| it.flushes == 1) else { return };
     let (now, since) = (state.now.wall, state.downtime.resumed_at());

@@ -264,6 +264,9 @@ impl Rules<'_> {
     }
 
     /// Returns whether the receiver has firing alerts that may not have been posted here yet.
+    ///
+    /// "All resolved" then waits if a resolved alert began before the start: until the last firing
+    /// post of each such alert has expired, or for the whole warm-up if this process has seen none.
     fn awaits_unknown(&self, plan: &Plan, draft: &mut Draft) -> bool {
         let state = &self.cx.state;
         let may_wait = self.peers.is_some() && state.now.instant < state.downtime.warm_up_ends();

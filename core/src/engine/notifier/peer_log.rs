@@ -263,6 +263,7 @@ impl<'a> PeerLog<'a> {
 
     /// Returns whether an alert is still being repeated. A peer can lose it in a restart that is
     /// too short to notice, and an entry that seems a peer's can be from this member's last run.
+    /// Without a time of its own in the entry, the alert counts from the entry's expiry.
     fn is_renewed(&self, hash: u64) -> bool {
         let at = self.entry.kept(hash).unwrap_or(self.entry.expires_at);
         self.now.wall.since(at) <= self.renewed_within

@@ -52,6 +52,7 @@ pub(in crate::engine) fn resolved_at(
 }
 
 /// Returns whether some log entries show that the whole firing of a stale alert was delivered.
+/// Such an alert starts no count.
 pub(super) fn is_obsolete(now: Timestamp, alert: &alert::Entry, entries: &[&Notified]) -> bool {
     let (hash, start) = (alert.nflog_hash, earliest_start(&alert.alert));
     alert.is_stale(now) && entries.iter().any(|it| it.has_delivered_resolution_since(hash, start))

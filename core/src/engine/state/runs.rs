@@ -2,6 +2,7 @@
 //!
 //! A wait of some period ends once the runs since its subject began have lasted that long together.
 //! A run that outlasts the period has served the wait, so the next start has a whole one again.
+//! A kill loses up to 3 s of a run's length. After 31 restarts the wait is over in any case.
 
 use alloc::vec::Vec;
 use core::{cmp::Reverse, time::Duration};

@@ -204,6 +204,7 @@ impl Notifier {
 }
 
 /// Estimates how many calls had gone before an integration's restored pages, by their age.
+/// Each [`EVIDENCE_LIFE`] for which a page has been pending counts as one call.
 fn passed_before_start(cx: &Context<'_>, key: &Key) -> u8 {
     let own = cx.log.all_pending().filter(|it| is_same_integration(it.0, key));
     let age = own.map(|it| cx.state.downtime.started_at().since(it.1.since)).max();

@@ -249,6 +249,7 @@ impl Notifier {
                     self.deliveries.conclude(now, id, End::Delivered(reason), Some(store), false);
                 }
                 // One that has joined late goes on in the next summary, until its own deadline.
+                // After a permanent error or a request that was cut off, it fails with the others.
                 End::Failed { is_final: false, .. }
                     if now + RETRY_WAIT_MAX < plan.deadline
                         && !it.is_unsure
