@@ -42,6 +42,7 @@ pub mod compare;
 mod error;
 pub mod excerpt;
 pub mod forecast;
+mod inhibitors;
 pub mod past;
 pub mod pending;
 pub mod reload;

@@ -9,6 +9,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
+    inhibitors::Inhibitors,
     past::Slot,
     tally::{ByBytes, Episode, Tally},
 };
@@ -76,6 +77,7 @@ pub(super) fn compare_tallies(
         }
     }
     comparison.alerts = episodes.len();
+    let (mut inhibitors, mut inhibited) = (Inhibitors::new(tallies[1], &new.inhibit_rules), 0);
     for ((ByBytes(labels), starts_at), sides) in episodes {
         let received = |times: fn(&Episode) -> &[(usize, i64)]| -> [Received<'_>; 2] {
             [0, 1].map(|side| {
@@ -85,7 +87,15 @@ pub(super) fn compare_tallies(
         };
         let [was, is] = received(|it| &it.received);
         let (difference, why) = if let Some(difference) = differ(&was, &is) {
-            (difference, explain(new, labels, Timestamp::from_micros(starts_at), &is, unsendable))
+            let (at, mut is_inhibited) = (Timestamp::from_micros(starts_at), false);
+            let inhibitor = |wait: Duration| {
+                let due = (Timestamp::from_micros(sides[1]?.seen_at) + wait).as_micros();
+                sides[1].filter(|it| it.ended_at.is_none_or(|end| due < end))?;
+                inhibitors.find(labels, due).inspect(|_| is_inhibited = true)
+            };
+            let why = explain(new, (labels, at), &is, unsendable, inhibitor);
+            inhibited += usize::from(is_inhibited && difference == Difference::Lost);
+            (difference, why)
         } else if let Some(delay) = resolution_delay(received(|it| &it.resolved)) {
             (delay, "its resolved notification is delayed".into())
         } else {
@@ -99,6 +109,13 @@ pub(super) fn compare_tallies(
             before: names(&was, &is),
             after: names(&is, &was),
         });
+    }
+    if inhibited > 0 {
+        let lost = comparison.lost();
+        comparison.notes.push(format!(
+            "inhibition rules mute {inhibited} of the {lost} that would reach nobody, which may \
+             be intended"
+        ));
     }
     let rank = |it: &Changed| match it.difference {
         Difference::Lost => 0,
@@ -154,13 +171,14 @@ fn resolution_delay([mut was, is]: [Received<'_>; 2]) -> Option<Difference> {
     differ(&was, &is).filter(|it| matches!(it, Difference::Later(_)))
 }
 
-/// Explains where `config` routes an alert, or why the alert is not delivered.
-fn explain(
+/// Explains where `config` routes an alert, or why the alert is not delivered. `inhibitor` returns
+/// the rule and the alert that inhibit it some time after its arrival.
+fn explain<'a>(
     config: &Config,
-    labels: &Labels,
-    at: Timestamp,
+    (labels, at): (&Labels, Timestamp),
     received: &Received<'_>,
     unsendable: &BTreeMap<Slot, String>,
+    mut inhibitor: impl FnMut(Duration) -> Option<(usize, &'a Labels)>,
 ) -> String {
     let mut ids = Vec::new();
     config.tree.matches(labels, &mut ids);
@@ -185,21 +203,24 @@ fn explain(
             format!("the maintenance window {} mutes it", window.name)
         } else if let Some((receiver, integration)) = failed {
             format!("{receiver} {integration} cannot render or address a notification")
-        } else if !received.keys().any(|slot| is_its(slot)) {
+        } else if received.keys().any(|slot| is_its(slot)) {
+            let wait = format_prometheus(route.group_wait);
+            format!("{} notifies {} after {wait}", route.key, route.receiver)
+        } else if let Some((rule, source)) = inhibitor(route.group_wait) {
+            format!("it is inhibited by {source} (inhibit_rules[{rule}])")
+        } else {
             let rule = config.inhibit_rules.iter().position(|rule| rule.target.matches(labels));
             let rule = rule.map(|index| format!(" (inhibit_rules[{index}] targets it)"));
             let (rule, receiver) = (rule.unwrap_or_default(), &route.receiver);
             let is_for_person = config.extensions().schedules.target(receiver).is_some();
             let other = if is_for_person { "is acknowledged or resolves" } else { "resolves" };
             format!("it is muted{rule}, or {other} before {receiver} would be notified")
-        } else {
-            let wait = format_prometheus(route.group_wait);
-            format!("{} notifies {} after {wait}", route.key, route.receiver)
         };
         reasons.push(reason);
-        let steps =
-            config.extensions().steps.matching(&route.receiver, labels).flat_map(|it| &it.steps);
-        reasons.extend(steps.map(|it| {
+        let policies = config.extensions().steps.matching(&route.receiver, labels);
+        let mut steps = Vec::from_iter(policies.flat_map(|it| &it.steps));
+        steps.sort_by_key(|it| it.after);
+        reasons.extend(steps.iter().map(|it| {
             format!("it escalates to {} after {}", it.receiver, format_prometheus(it.after))
         }));
     }

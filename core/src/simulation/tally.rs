@@ -33,7 +33,9 @@ pub(super) struct Tally {
 #[derive(Debug)]
 pub(super) struct Episode {
     pub(super) starts_at: i64,
-    ended_at: Option<i64>,
+    /// When the run first had the alert. The sender chooses `starts_at`.
+    pub(super) seen_at: i64,
+    pub(super) ended_at: Option<i64>,
     /// The indexes of the integrations that received it as firing, each with the first time.
     pub(super) received: Vec<(usize, i64)>,
     /// The same for its resolved notifications.
@@ -88,8 +90,9 @@ impl Tally {
                         .schedules
                         .leads_to(&config.tree.route(*id).receiver, &key.receiver)
                 }) {
-                    let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
-                    episode.receive(slot, replay_input.begins.as_micros(), false);
+                    let at = replay_input.begins.as_micros();
+                    let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros(), at);
+                    episode.receive(slot, at, false);
                 }
             }
         }
@@ -101,7 +104,7 @@ impl Tally {
         for event in &history.events {
             match event.what {
                 EventKind::Fires { alert, starts_at, .. } => {
-                    self.fires(labels(alert), starts_at).ended_at = None;
+                    self.fires(labels(alert), starts_at, event.at).ended_at = None;
                 }
                 EventKind::Ends { alert, ended_at, .. } => {
                     if let Some(episode) = self.latest(labels(alert)) {
@@ -192,7 +195,7 @@ impl Tally {
         })
     }
 
-    fn fires(&mut self, labels: &Labels, starts_at: i64) -> &mut Episode {
+    fn fires(&mut self, labels: &Labels, starts_at: i64, seen_at: i64) -> &mut Episode {
         let episodes = self.alerts.entry(ByBytes(labels.clone())).or_default();
         if episodes.last().is_none_or(|last| last.starts_at < starts_at) {
             if let Some(last) = episodes.last_mut() {
@@ -200,6 +203,7 @@ impl Tally {
             }
             episodes.push(Episode {
                 starts_at,
+                seen_at,
                 ended_at: None,
                 received: Vec::new(),
                 resolved: Vec::new(),

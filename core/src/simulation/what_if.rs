@@ -170,7 +170,7 @@ impl Job {
     fn report(&self, mut comparison: Comparison) -> Report {
         let findings = self.sides[1].0.findings();
         let notes = &mut comparison.notes;
-        notes.clone_from(&self.notes);
+        notes.extend_from_slice(&self.notes);
         if !self.config.extensions().schedules.is_empty() {
             let (view, end) = (self.sides[0].0.view(), self.script.replay_input.ends);
             notes.extend(view.roster().describe_changes(self.config.roster(view.overrides()), end));

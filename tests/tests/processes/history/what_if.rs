@@ -118,7 +118,7 @@ fn a_loss_names_the_inhibit_rule_that_may_cause_it() {
   - {source_matchers: [alertname=Down], target_matchers: [severity=page]}
 receivers:";
     let Output { out, .. } = what_if(recording.stop().path(), ["receivers:", rules], &[]);
-    assert!(out.contains("it is muted (inhibit_rules[1] targets it)"), "{out}");
+    assert!(out.contains("inhibited by {alertname=\"Down\"} (inhibit_rules[1])"), "{out}");
 }
 
 /// A server checks the budget and the time limit between two steps.
@@ -275,4 +275,29 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     let (state, error) = (with_interval("1h"), with_interval("1ms"));
     assert!(state.contains("\"state\":\"done\""), "{state}");
     assert!(error.contains("replay's notifications exceed the budget"), "{error}");
+}
+
+#[test]
+fn an_inhibited_alert_is_listed_with_its_source() {
+    let alert = |name, node| [("alertname", name), ("node", node)];
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.at(60).fire(&alert("Down", "a")).fire(&alert("Down", "b"));
+    recording.at(300).resolve(&alert("Down", "b"));
+    recording.at(600).fire(&alert("Slow", "a")).fire(&alert("Slow", "b"));
+    // The longer `group_wait` loses this one, whose source has resolved.
+    recording.at(660).resolve(&alert("Slow", "b")).at(3600);
+    let new = "inhibit_rules:
+- {source_matchers: [alertname=Down], target_matchers: [alertname=Slow], equal: [node]}
+route:
+  group_wait: 2m";
+    let Output { code, out, err } =
+        what_if(recording.stop().path(), ["route:", new], &["--fail-if=lost"]);
+    assert_eq!(code, 1, "{out}{err}");
+    for part in [
+        "Note: inhibition rules mute 1 of the 2 that would reach nobody",
+        "it is inhibited by {alertname=\"Down\", node=\"a\"} (inhibit_rules[0])",
+        "it is muted (inhibit_rules[0] targets it), or resolves before",
+    ] {
+        assert_eq!(out.matches(part).count(), 1, "{part}: {out}");
+    }
 }
