@@ -8,6 +8,7 @@ use std::{
 
 use campana_core::{
     cli::Settings,
+    event::{Event, Part},
     persist::{self, LazyFile, Recovery},
 };
 
@@ -23,6 +24,29 @@ pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
         Some(*settings.alerts_gc_interval()),
     )
     .map_err(|text| format!("{directory}/{text}"))
+}
+
+/// Reports the files that Alertmanager has written since campana last used a data directory.
+/// Only the first start imports them.
+pub(crate) fn skipped_imports(directory: &Path) -> Vec<Event> {
+    const FILES: [(&str, Part); 2] = [("silences", Part::Silences), ("nflog", Part::Nflog)];
+    let modified = |name: &str| {
+        fs::metadata(directory.join(name)).ok().filter(|it| it.len() > 0)?.modified().ok()
+    };
+    let entries = fs::read_dir(directory).into_iter().flatten();
+    let names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
+    let own = names.filter(|name| persist::is_state(name) && FILES.iter().all(|it| it.0 != name));
+    let Some(last_used) = own.filter_map(|it| modified(&it)).max() else { return Vec::new() };
+    let report = |(name, part): (&str, Part)| Event::RestoreFailed {
+        part,
+        err: format!(
+            "{}: Alertmanager's file is newer than campana's state, but only the first start \
+             imports it; continuing with campana's state. To replace that with Alertmanager's, \
+             stop campana and move campana.* out of the directory",
+            directory.join(name).display()
+        ),
+    };
+    FILES.into_iter().filter(|it| modified(it.0) > Some(last_used)).map(report).collect()
 }
 
 /// Copies a file within a directory, atomically and durably, without holding it in memory.

@@ -42,6 +42,7 @@ pub fn open(log: &Log, settings: &Settings) -> Result<(Saved, Lock), Event> {
     let lock = lock(Path::new(directory)).map_err(failed)?;
     let Recovery { mut saved, events, steps } = recovery::recover(settings).map_err(failed)?;
     events.iter().for_each(|event| log.write(event));
+    recovery::skipped_imports(Path::new(directory)).iter().for_each(|event| log.write(event));
     for step in steps {
         apply_step(Path::new(directory), &step).map_err(failed)?;
     }

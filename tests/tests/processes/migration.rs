@@ -5,7 +5,7 @@ use std::{
     path::Path,
     process::Command,
     thread,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use campana_tests::{
@@ -30,6 +30,24 @@ fn campana_migrates_from_alertmanager_and_back() {
 #[ignore = "needs Alertmanager"]
 fn campana_std_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana-std"));
+}
+
+#[test]
+fn a_second_migration_reports_the_newer_files_that_it_skips() {
+    let (directory, campana) = (campana_tests::tempdir(), built_program("campana"));
+    let config = "{route: {receiver: r}, receivers: [{name: r}]}";
+    let launcher = Launcher::new(&campana, &directory).config(config);
+    assert_eq!(launcher.start().stop(), Ok(0));
+    let later = SystemTime::now() + Duration::from_secs(3600);
+    for (newer, older) in [("silences", "nflog"), ("nflog", "silences")] {
+        for (name, at) in [(newer, later), (older, SystemTime::UNIX_EPOCH)] {
+            let file = fs::File::create(directory.path().join("data").join(name));
+            file.and_then(|it| it.set_len(1).and(it.set_modified(at))).expect("it is writable");
+        }
+        let log = launcher.start().log().join("\n");
+        let has = |name| log.contains(&format!("data/{name}: Alertmanager's file is newer"));
+        assert!(has(newer) && !has(older), "{log}");
+    }
 }
 
 fn moves(campana: &Path) {
@@ -80,6 +98,7 @@ fn moves(campana: &Path) {
     assert_eq!(files(), originals, "the originals are left alone");
     let mut program = launcher.start();
     assert!(!program.log().join("\n").contains("Imported"), "they are read once");
+    assert!(!program.log().join("\n").contains("is newer"));
     assert_eq!(silences(&program), after);
     program.kill();
 
