@@ -36,13 +36,17 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
     }
     let mut failed = 0;
     for file in &files {
-        let mut check =
-            Check { session, file, out: format!("Checking '{file}'"), has_failed: false };
+        let mut check = Check { session, file, summary: String::new(), failures: String::new() };
         if let Err(error) = check.run(&settings.clone().with_config_file(file)) {
             check.fail(&error);
         }
-        failed += u32::from(check.has_failed);
-        print(&(check.out + "\n"))?;
+        let Check { mut summary, failures, .. } = check;
+        failed += u32::from(!failures.is_empty());
+        // amtool's output, which is kept, has one verdict for the file and one for its templates.
+        if !failures.is_empty() && (session.switch("alertmanager") || session.switch("strict")) {
+            summary.clear();
+        }
+        print(&format!("Checking '{file}'{summary}{failures}\n"))?;
     }
     if failed > 0 { Err(format!("failed to validate {failed} file(s)")) } else { Ok(()) }
 }
@@ -51,8 +55,9 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
 struct Check<'a> {
     session: &'a Session,
     file: &'a str,
-    out: String,
-    has_failed: bool,
+    /// The output of the steps that have passed.
+    summary: String,
+    failures: String,
 }
 
 impl Check<'_> {
@@ -66,7 +71,7 @@ impl Check<'_> {
         let templates = files::glob(&config.template_globs)?;
         let mut config = config.complete(&templates).map_err(|e| e.to_string())?;
         if !config.template_globs.is_empty() {
-            self.out += "  SUCCESS\n";
+            self.summary += "  SUCCESS\n";
         }
         if session.switch("alertmanager") {
             let version = session.text("rollback-version");
@@ -85,12 +90,11 @@ impl Check<'_> {
     }
 
     fn fail(&mut self, error: &str) {
-        self.has_failed = true;
-        self.out += &format!("  FAILED: {error}\n");
+        self.failures += &format!("  FAILED: {error}\n");
     }
 
     fn summarize(&mut self, config: &Config) {
-        self.out += &format!(
+        self.summary += &format!(
             "  SUCCESS\nFound:\n - global config\n - route\n - {} inhibit rules\n - {} \
              receivers\n - {} templates\n",
             config.inhibit_rules.len(),
@@ -98,7 +102,7 @@ impl Check<'_> {
             config.template_globs.len(),
         );
         if let Some(name) = &config.extensions().file {
-            self.out += &format!(" - extensions file '{name}'\n");
+            self.summary += &format!(" - extensions file '{name}'\n");
         }
     }
 

@@ -134,3 +134,16 @@ fn the_rollback_check_agrees_with_amtool() {
         }
     }
 }
+
+#[test]
+fn a_stricter_check_has_one_verdict() {
+    let directory = campana_tests::tempdir();
+    let ntfy = json!([{"topic": "t", "http_config": {"tls_config": {"ca_file": "none.pem"}}}]);
+    fs::write(directory.path().join("c.yml"), config("ntfy_configs", &ntfy)).expect("writable");
+    assert!(ctl(&directory, &["check-config", "c.yml"]).success().contains("  SUCCESS\nFound:"));
+    for flag in ["--alertmanager", "--strict"] {
+        let Output { code, out, .. } = ctl(&directory, &["check-config", flag, "c.yml"]);
+        assert!(out.starts_with("Checking 'c.yml'  FAILED: ") && !out.contains("SUCCESS"), "{out}");
+        assert_eq!(code, 1);
+    }
+}
