@@ -123,7 +123,8 @@ impl Report {
             .map(|(name, row)| format!("{}\t{}", for_terminal(name), row.cells().join("\t")));
         list(&format!("Person\t{}", PersonRow::HEADINGS.join("\t")), people.collect());
         let silence = |it: &Silence| {
-            let text = format!("{}: {}", Self::describe_silence(it), it.comment);
+            let colon = if it.comment.is_empty() { "" } else { ": " };
+            let text = format!("{}{colon}{}", Self::describe_silence(it), it.comment);
             format!("{}\t{}", for_terminal(&it.id.0), for_terminal(&text))
         };
         list("Silences that matched no alert", self.unused_silences.iter().map(silence).collect());

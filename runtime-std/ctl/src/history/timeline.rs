@@ -138,7 +138,7 @@ impl Timeline<'_> {
             AnyEvent::Escalation(event) => {
                 let alerts = Vec::from_iter(event.alerts.iter().map(|it| self.alert(*it)));
                 let ManualEscalation { created_by, comment, .. } = &*event.escalation;
-                ("escalated", format!("{} by {created_by}: {comment}", alerts.join("; ")))
+                ("escalated", format!("{} {}", alerts.join("; "), byline(created_by, comment)))
             }
             AnyEvent::Override(event) => {
                 let Override { person, schedule, starts_at, ends_at, created_by, .. } =
@@ -160,11 +160,11 @@ impl Timeline<'_> {
         let it = &event.acknowledgement;
         let matchers = it.matcher_sets.iter().flatten().map(ToString::to_string);
         let matchers = matchers.collect::<Vec<_>>().join(" ");
-        let (author, comment) = (&it.created_by, &it.comment);
+        let byline = byline(&it.created_by, &it.comment);
         if event.is_expiry {
-            return format!("ended: {matchers}, created by {author}: {comment}");
+            return format!("ended: {matchers}, created {byline}");
         }
-        format!("created: {matchers} until {} by {author}: {comment}", self.time(it.ends_at))
+        format!("created: {matchers} until {} {byline}", self.time(it.ends_at))
     }
 
     fn describe(&self, event: &Event) -> (&'static str, String) {
@@ -236,11 +236,16 @@ impl Timeline<'_> {
     fn silence(&self, index: u32, silence: &Silence) -> String {
         let matchers = silence.matcher_sets.iter().flatten().map(ToString::to_string);
         let matchers = matchers.collect::<Vec<_>>().join(" ");
-        let (author, comment) = (&silence.created_by, &silence.comment);
+        let byline = byline(&silence.created_by, &silence.comment);
         if silence.ends_at <= silence.updated_at {
-            return format!("expired: {matchers}, created by {author}: {comment}");
+            return format!("expired: {matchers}, created {byline}");
         }
         let verb = if self.first_versions[&*silence.id.0] == index { "created" } else { "changed" };
-        format!("{verb}: {matchers} until {} by {author}: {comment}", self.time(silence.ends_at))
+        format!("{verb}: {matchers} until {} {byline}", self.time(silence.ends_at))
     }
+}
+
+/// Names an author, with the comment if there is one.
+fn byline(author: &str, comment: &str) -> String {
+    if comment.is_empty() { format!("by {author}") } else { format!("by {author}: {comment}") }
 }
