@@ -69,7 +69,7 @@ export const flows = {
     await see(page, "database-night muted");
     await inspect(page);
     await page.goto(`${url}/?filter=${encode('alertname="NodeDown"')}&state=muted`);
-    await see(page, "No alerts match the search.");
+    await see(page, "Only alerts on other tabs match.");
     await inspect(page);
     // Other state combinations, as in older URLs, become a filter that can be removed.
     await page.goto(`${url}/?silenced=true&inhibited=true&filter=${encode('alertname!~"Hostile|AAA|Form.*"')}`);
@@ -110,7 +110,8 @@ export const flows = {
     await until(page, () => document.querySelector("#filter")?.value === 'team!="web"');
     for (const [typed, name] of [
       ["receiver=platform state=active clock", null],
-      ["@state=inhibited", null],
+      ["@state=inhibited port 42", null],
+      ["state = silenced BackupMissing", "BackupMissing"],
       ["web.shop", null],
       ["port 42", "LinkFlapping"],
     ]) {

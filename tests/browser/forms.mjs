@@ -192,6 +192,46 @@ export const forms = {
 };
 
 export const scriptedForms = {
+  "Escape returns to the list, and collapses a row": async ({ browser, url }) => {
+    await fire(url, "enter-back");
+    const { page, close } = await open(browser);
+    const list = `${url}/?q=enter-back`;
+    await page.goto(list);
+    await page.focus("[data-alert] a");
+    await page.keyboard.press("Escape");
+    await page.locator("details:not([open]) > summary:focus").waitFor();
+    await page.keyboard.press("o");
+    await page.waitForURL(/alerts\/[0-9a-f]{16}$/);
+    const details = page.url();
+    await page.keyboard.press("Escape");
+    await page.waitForURL(list);
+    await page.goto(details);
+    await page.keyboard.press("Escape");
+    await page.waitForURL(`${url}/`);
+    await close();
+  },
+
+  "the keyboard focus survives an action": async ({ browser, url }) => {
+    for (const name of ["a", "b", "c"]) await fire(url, `enter-focus-${name}`);
+    const { page, close } = await open(browser, { memory: { defaultCreator: "ann" } });
+    await page.goto(`${url}/?q=enter-focus&rows=alert`);
+    const next = await page.locator("li.row").nth(2).getAttribute("data-key");
+    await page.keyboard.type("jjs");
+    await page.locator(`[data-key="${next}"] summary:focus`).waitFor();
+    await page.press("#notice >> text=Undo", "Enter");
+    await see(page, "Undone.");
+    await page.locator("#main:focus").waitFor();
+    await page.keyboard.type("jo");
+    await page.waitForURL(/alerts\/[0-9a-f]{16}$/);
+    await page.press("[data-take]", "Enter");
+    await page.press("[data-leave]:focus", "Enter");
+    await page.locator("[data-take]:focus").waitFor();
+    await page.locator("#back").press("i");
+    await see(page, "Acknowledged. ");
+    await page.locator("#back:focus").waitFor();
+    await close();
+  },
+
   "neither a held Enter nor a mistyped shortcut acts, and Undo reports its result": async ({ browser, url }) => {
     await fire(url, "enter-keys");
     const { page, close } = await open(browser);

@@ -245,15 +245,22 @@ fn actions(
 }
 
 /// Returns the receivers of an alert's groups, including those of steps, each with its group and
-/// the intervals that mute that.
+/// the intervals that mute that. Those of routes come first, and then the steps in order of time.
 fn receivers<'a>(
     cx: Context<'a>,
     why: &'a Explanation<'a>,
+    id: AlertId,
 ) -> impl Iterator<Item = (&'a Group, &'a [String], &'a Arc<str>)> {
-    why.groups.iter().flat_map(move |(group, muted)| {
+    let mut all = Vec::from_iter(why.groups.iter().flat_map(move |(group, muted)| {
         let receivers = cx.view.group_receivers(group, cx.now).into_iter();
         receivers.map(move |receiver| (*group, &**muted, receiver))
-    })
+    }));
+    all.sort_by_cached_key(|&(group, _, receiver)| {
+        let is_step = *receiver != cx.view.config.tree.route(group.route).receiver;
+        let steps = cx.view.steps_to(receiver, (id, why.entry), cx.now);
+        steps.first().filter(|_| is_step).map(|it| it.due_at)
+    });
+    all.into_iter()
 }
 
 /// Says when an alert escalates to a receiver, if it will.
@@ -275,7 +282,7 @@ fn receiver_list(
     forecast: Option<&Forecast>,
 ) -> Markup {
     let mut lines = Vec::new();
-    for (group, muted, receiver) in receivers(cx, why) {
+    for (group, muted, receiver) in receivers(cx, why, id) {
         let duty = cx.view.duty((group, receiver), why.entry, cx.now);
         let Some(status) = notified::delivery_status(cx, (group, receiver), &[id]) else {
             if *receiver == cx.view.config.tree.route(group.route).receiver
@@ -421,7 +428,7 @@ fn steps(
     forecast: Option<&Forecast>,
 ) -> Vec<Step> {
     let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
-    let involved = receivers(cx, why).filter_map(|(group, _, receiver)| {
+    let involved = receivers(cx, why, id).filter_map(|(group, _, receiver)| {
         Some((group, receiver, notified::delivery_status(cx, (group, receiver), &[id])?))
     });
     let involved: Vec<_> = involved.collect();

@@ -68,7 +68,7 @@ pub(super) fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
     let subject = subjects::subject(labels);
     html! {
         p.soft {
-            a href=(cx.link("/", &[])) { "Alerts" } " / "
+            a #back href=(cx.link("/", &[])) { "Alerts" } " / "
             @if filter.len() <= CHIP_LINK_MAX {
                 a href=(cx.link("/", &[("filter", &filter), ("state", "all")])) {
                     bdi { (short(name, CHIP_TEXT_MAX)) }

@@ -48,6 +48,9 @@ pub const PAGE_GROUPS_MAX: usize = 30;
 /// Groups are always shown, and their alerts as long as there is room.
 pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
 
+/// The part of [`PAGE_LIST_BYTES_MAX`] that stays free, as the layout and assets exceed 90 kB.
+const RESERVED_BYTES: usize = 3_000;
+
 /// Maximum alerts of a collapsed group on a page with several groups.
 pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
 
@@ -61,6 +64,8 @@ pub struct Choice {
     edit: String,
     receiver: String,
     states: States,
+    /// Whether the tab *Firing* was chosen, and is not just the default.
+    is_firing_chosen: bool,
     rows: Rows,
     order: Order,
     /// The ID of the problem to show on its own, with all its alerts.
@@ -137,6 +142,7 @@ impl Choice {
             edit: last("edit").unwrap_or_default(),
             receiver: last("receiver").unwrap_or_default(),
             states,
+            is_firing_chosen: state.as_deref() == Some("firing"),
             rows,
             order,
             open: last("open").filter(|open| open != "all").unwrap_or_default(),
@@ -150,6 +156,12 @@ impl Choice {
     /// Selects the acknowledge page instead of the list.
     pub(super) fn to_acknowledge(&self, query: &[(String, String)]) -> Self {
         Self { acknowledge: Some(query.to_vec()), ..self.clone() }
+    }
+
+    /// Returns the tab to show. The default gives way to a filter for the alerts that it hides.
+    fn tab(&self, filters: &Filters) -> States {
+        let is_default = self.states == States::Firing && !self.is_firing_chosen;
+        if is_default && filters.selects_suppressed() { States::All } else { self.states }
     }
 
     /// Returns the query parameters of the *View* menu.
@@ -275,8 +287,8 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     }
     let filter =
         AlertFilter { matchers: filters.matchers.clone(), receiver, ..AlertFilter::default() };
-    let query =
-        ListQuery { filter: &filter, filters: &filters, states: choice.states, rows: &choice.rows };
+    let states = choice.tab(&filters);
+    let query = ListQuery { filter: &filter, filters: &filters, states, rows: &choice.rows };
     let mut gathered = gather(cx, &query);
     if let Some(query) = &choice.acknowledge {
         // Without one of its filters, the row could have alerts that the user has not seen.
@@ -425,11 +437,12 @@ fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
         nav.tabs #tabs aria-label="State" {
             @for ((states, word, name), count) in TABS.iter().zip(gathered.tabs) {
                 @let pairs = data.choice.view_pairs();
-                @let more = if word.is_empty() { Vec::new() } else {
-                    Vec::from([("state", *word)])
+                @let word = match *word {
+                    "" => data.filters.selects_suppressed().then_some("firing"),
+                    word => Some(word),
                 };
-                a href=(data.link_of(&pairs, None, &more))
-                    aria-current=[(*states == data.choice.states).then_some("page")] {
+                a href=(data.link_of(&pairs, None, word.map(|it| ("state", it)).as_slice()))
+                    aria-current=[(*states == data.choice.tab(&data.filters)).then_some("page")] {
                     (name) " " b { (count) }
                 }
             }
@@ -554,7 +567,7 @@ fn rows_of(
     let taken: usize = (heads.iter().zip(&controls))
         .map(|(head, it)| head.0.len() + it.checkbox.0.len() + it.buttons.0.len() + frame_bytes)
         .sum();
-    let mut bytes_left = PAGE_LIST_BYTES_MAX.saturating_sub(taken);
+    let mut bytes_left = PAGE_LIST_BYTES_MAX.saturating_sub(RESERVED_BYTES + taken);
     let mut alerts_left = 2 * PAGE_ALERTS_MAX;
     let mut rows = Vec::new();
     for (((problem, head), shared), controls) in
@@ -842,10 +855,11 @@ fn empty_state(data: &ListData<'_>, tabs: [usize; 5]) -> Markup {
                     @if !cx.about.prefix.is_empty() { "\n    path_prefix: " (cx.about.prefix) }
                 } }
             } @else if is_searched {
-                p { b { @match (&choice.states, words.is_empty()) {
+                p { b { @match (choice.tab(filters), words.is_empty()) {
                     (States::Firing, false) => {
                         "No firing alert matches “" (short(words, 80)) "”."
                     },
+                    _ if tabs.iter().any(|it| *it > 0) => "Only alerts on other tabs match.",
                     _ => "No alerts match the search.",
                 } } }
             } @else {

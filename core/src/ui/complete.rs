@@ -9,7 +9,10 @@ use alloc::{
 };
 use core::cmp::Reverse;
 
-use super::{filter::Filters, formatting::CHIP_LINK_MAX};
+use super::{
+    filter::{Filters, terms},
+    formatting::CHIP_LINK_MAX,
+};
 use crate::{
     label::{Mode, Regex, contains_ignore_case},
     notify::data::quote_meta,
@@ -114,7 +117,7 @@ fn receivers(view: &View, text: &str) -> Vec<String> {
 fn matchers(view: &View, head: &str, last: &str, allows_at: bool) -> Vec<String> {
     if last.starts_with('@') {
         let fitting = AT_FILTERS.iter().filter(|at_filter| allows_at && begins(at_filter, last));
-        return fitting.map(|at_filter| (*at_filter).to_owned()).collect();
+        return fitting.map(|at_filter| format!("{head}{at_filter}")).collect();
     }
     let last = last.strip_prefix('{').unwrap_or(last);
     let Some(at) = last.find(['=', '!']) else {
@@ -132,10 +135,10 @@ fn matchers(view: &View, head: &str, last: &str, allows_at: bool) -> Vec<String>
     values(view, name, value).map_words(|value| format!("{head}{name}{op}{value:?}"))
 }
 
-/// Completes the last word of a search to a label name, or to a label whose value contains it.
+/// Completes the last term of a search to a label name, or to a label whose value contains it.
 fn search(view: &View, text: &str) -> Vec<String> {
-    let begin = text.rfind(char::is_whitespace).map_or(0, |at| at + 1);
-    let (head, last) = text.split_at(begin);
+    let term = terms::split(text).pop().filter(|it| text.ends_with(it)).unwrap_or_default();
+    let (head, last) = text.split_at(text.len() - split(term).1.len());
     if last.starts_with('@') || last.contains(['=', '!']) {
         return matchers(view, head, last, true);
     }

@@ -2,6 +2,7 @@
 //!
 //! A page applies each filter or refuses it with an error. None is shown as active and ignored.
 
+pub(super) mod terms;
 mod unknown;
 
 use alloc::{
@@ -119,8 +120,8 @@ impl Filters {
     /// filters, and all others are search words. Returns the search words as typed.
     pub(super) fn search(&mut self, mode: Mode, view: &View, typed: &str) -> String {
         let mut left: Vec<&str> = Vec::new();
-        let tokens = tokens(typed);
-        let mut rest = &tokens[..];
+        let terms = terms::split(typed);
+        let mut rest = &terms[..];
         while let Some((first, others)) = rest.split_first() {
             if let [word, "than", span, others @ ..] = rest
                 && let Some(sign) = match *word {
@@ -134,14 +135,9 @@ impl Filters {
                 continue;
             }
             rest = others;
-            let is_condition = first.starts_with(['@', '{'])
-                || first.find(['=', '!']).is_some_and(|at| {
-                    at > 0
-                        && !first[..at].contains(['"', '\''])
-                        && ["=", "!=", "!~"].iter().any(|op| first[at..].starts_with(op))
-                });
-            if is_condition {
-                self.add(mode, &as_at_filter(view, first).unwrap_or_else(|| (*first).to_owned()));
+            if terms::is_filter(first) {
+                let filter = as_at_filter(view, first).or_else(|| as_api_filter(mode, first));
+                self.add(mode, filter.as_deref().unwrap_or(first));
             } else {
                 let plain = first.trim_end_matches(',');
                 self.words.extend(
@@ -193,6 +189,17 @@ impl Filters {
         let is_applied =
             |it: &AtFilter| it.is_about_recipient() || matches!(it, AtFilter::Fingerprint(_));
         self.refuse(|it| !is_applied(it), &FilterError::NotInHistory);
+    }
+
+    /// Returns whether a filter selects only alerts that the default tab hides.
+    pub(super) fn selects_suppressed(&self) -> bool {
+        self.at_filters.iter().any(|(_, filter)| match filter {
+            AtFilter::State { is: true, state } => {
+                matches!(&**state, "suppressed" | "silenced" | "inhibited" | "muted")
+            }
+            AtFilter::State { is: false, state } => state == "active",
+            _ => false,
+        })
     }
 
     /// Returns whether a filter selects people or receivers.
@@ -312,34 +319,19 @@ fn is_person(view: &View, name: &str) -> bool {
     view.config.extensions().schedules.people().any(|it| it.name.eq_ignore_ascii_case(name))
 }
 
-/// Splits the input at whitespace outside quotes and braces.
-fn tokens(typed: &str) -> Vec<&str> {
-    let (mut all, mut from) = (Vec::new(), None);
-    let (mut is_quoted, mut is_escaped, mut depth) = (false, false, 0usize);
-    for (at, c) in typed.char_indices() {
-        if c.is_whitespace() && !is_quoted && depth == 0 {
-            all.extend(from.take().map(|from| &typed[from..at]));
-            continue;
-        }
-        from.get_or_insert(at);
-        match c {
-            '"' if !is_escaped => is_quoted = !is_quoted,
-            '{' if !is_quoted => depth += 1,
-            '}' if !is_quoted => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        is_escaped = c == '\\' && !is_escaped;
+/// Quotes the value of a matcher that is valid only outside of a list, such as `code=~5.{1,2}x`.
+fn as_api_filter(mode: Mode, text: &str) -> Option<String> {
+    if !matches!(read_matchers(mode, text), Err(FilterError::Matchers(_))) {
+        return None;
     }
-    all.extend(from.map(|from| &typed[from..]));
-    all
+    Some(parse::matcher(mode, text).ok()?.0.to_string())
 }
 
 /// Converts `state=silenced`, `person=eli` or `receiver=team` to an `@` filter if the value is
 /// known. Otherwise it is a label matcher.
 fn as_at_filter(view: &View, text: &str) -> Option<String> {
-    let at = text.find(['=', '!'])?;
-    let (name, rest) = text.split_at(at);
-    let value = rest.trim_start_matches(['=', '!', '~']).trim_end_matches(',').trim_matches('"');
+    let (name, value) = terms::operands(text)?;
+    let value = value.trim_start().trim_end_matches(',').trim_matches('"');
     let is_known = match name {
         "state" => STATES.contains(&value),
         "person" => is_person(view, value),

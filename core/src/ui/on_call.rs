@@ -181,11 +181,15 @@ pub(super) fn escalate_link(cx: Context<'_>, alerts: &[AlertId], link: &str) -> 
     } }
 }
 
-/// Returns the steps that follow a notification to `source` of an alert with these labels.
+/// Returns the steps that follow a notification to `source` of an alert with these labels, the
+/// earliest first.
 pub(super) fn configured_steps<'a>(
     cx: Context<'a>,
     source: &'a str,
     labels: &'a Labels,
 ) -> impl Iterator<Item = &'a EscalationStep> {
-    cx.view.config.extensions().steps.matching(source, labels).flat_map(|it| &it.steps)
+    let policies = cx.view.config.extensions().steps.matching(source, labels);
+    let mut steps = Vec::from_iter(policies.flat_map(|it| &it.steps));
+    steps.sort_by_key(|it| it.after);
+    steps.into_iter()
 }

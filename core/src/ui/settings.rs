@@ -34,7 +34,7 @@ const KEYS: [(&str, &str); 15] = [
     ("s", "Silence for an hour"),
     ("Shift s", "Silence…"),
     ("c", "Copy"),
-    ("Esc", "Back"),
+    ("Esc", "Collapse the row, or go back to the list"),
     ("g a", "Go to Alerts; g s: Silences; g h: History"),
     ("g t", "Go to Status; g w: What if; g o: On-call"),
     ("?", "Show keyboard shortcuts"),

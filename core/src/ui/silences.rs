@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     access::Permission,
-    label::Matchers,
+    label::{Matcher, Matchers},
     on_call::MaintenanceWindow,
     silence::{Silence, State, States},
     view::View,
@@ -63,18 +63,29 @@ impl Choice {
         plain(text).contains(&plain(&self.search))
     }
 
-    fn finds(&self, silence: &Silence) -> bool {
+    /// Returns whether a matcher set contains the search, as text or as the `typed` matchers.
+    fn is_in_set(&self, set: &Matchers, typed: &[Matcher]) -> bool {
+        self.is_in(&set_text(set))
+            || !typed.is_empty() && typed.iter().all(|it| set.as_slice().contains(it))
+    }
+
+    fn finds(&self, silence: &Silence, typed: &[Matcher]) -> bool {
         let has = |text: &str| self.is_in(text);
         self.search.is_empty()
             || has(&silence.created_by)
             || has(&silence.comment)
             || has(&silence.id.0)
-            || silence.matcher_sets.iter().any(|set| has(&set_text(set)))
+            || silence.matcher_sets.iter().any(|set| self.is_in_set(set, typed))
     }
 
-    fn finds_window(&self, window: &MaintenanceWindow, filters: &Filters) -> bool {
-        let texts = [&*window.name, &window.comment, &set_text(&window.matchers)];
-        texts.iter().any(|text| self.is_in(text))
+    fn finds_window(
+        &self,
+        window: &MaintenanceWindow,
+        filters: &Filters,
+        typed: &[Matcher],
+    ) -> bool {
+        let has_text = self.is_in(&window.name) || self.is_in(&window.comment);
+        (has_text || self.is_in_set(&window.matchers, typed))
             && filters.matchers.iter().all(|it| window.matchers.as_slice().contains(it))
     }
 }
@@ -102,13 +113,14 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
     filters.errors.extend(choice.unknown_state.iter().map(|it| {
         (format!("state={it}"), "the states of silences are active, pending and expired".into())
     }));
+    let typed = Filters::parse(cx.about.mode, core::slice::from_ref(&choice.search)).matchers;
     let all = States { active: true, pending: true, expired: true };
     let mut found: Vec<Arc<Silence>> = cx
         .view
         .silences
         .list(cx.now, all, &filters.matchers)
         .into_iter()
-        .filter(|silence| !notified::is_ack(silence) && choice.finds(silence))
+        .filter(|silence| !notified::is_ack(silence) && choice.finds(silence, &typed))
         .collect();
     found.sort_by(|a, b| a.ends_at.cmp(&b.ends_at).then_with(|| a.id.cmp(&b.id)));
     let of = |state: State| found.iter().filter(move |silence| silence.state(cx.now) == state);
@@ -158,7 +170,8 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
                 @if choice.search.is_empty() && filters.shown.is_empty() {
                     "No " (choice.state.as_str()) " silences."
                 }
-                @else { "No silences match the search." }
+                @else if found.is_empty() { "No silences match the search." }
+                @else { "Only silences on other tabs match." }
             } } }
         } @else {
             div.pickable #chosen {
@@ -183,7 +196,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
             }
         }
         (part.nav(&to(choice.state)))
-        (maintenance::section(cx, |window| choice.finds_window(window, &filters)))
+        (maintenance::section(cx, |window| choice.finds_window(window, &filters, &typed)))
     };
     let head = Head {
         count: Some(of(State::Active).count()),
@@ -328,7 +341,8 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     let affected = cx.view.alerts_where(cx.now, |labels| silence.matches(labels));
     let main = html! {
         p.soft {
-            a href=(cx.link("/silences", &[])) { "Silences" } " / " bdi { (short(&title, 80)) }
+            a #back href=(cx.link("/silences", &[])) { "Silences" }
+            " / " bdi { (short(&title, 80)) }
         }
         div.lead {
             h1 { bdi { (title) } }

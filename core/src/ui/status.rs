@@ -264,8 +264,7 @@ fn pages(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
         html! { b { bdi { (who) } } @if who != **receiver { " through " bdi { (short(receiver, 60)) } } }
     };
     html! { @for source in sources {
-        @let mut steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
-        @let () = steps.sort_by_key(|it| it.after);
+        @let steps = Vec::from_iter(on_call::configured_steps(cx, source, labels));
         @if !steps.is_empty() || people::paged_by(cx, source, cx.now) != **source {
             dl.facts.pages-of {
                 dt { "At once" } dd { (named(source, cx.now)) }

@@ -138,6 +138,10 @@ fn a_search_is_split_into_words_and_filters() {
         ("{a=\"b c\", d!=e} 50 %", &["a=\"b c\"", "d!=\"e\""], "50 %"),
         ("http://x/?a \"two words\"", &[], "http://x/?a \"two words\""),
         ("=5", &[], "=5"),
+        ("\"a = b\" help ! now", &[], "\"a = b\" help ! now"),
+        ("a = b,c != d , e =~ f ,g= h", &["a=\"b\"", "c!=\"d\"", "e=~\"f\"", "g=\"h\""], ""),
+        ("a= b = c d=e= word f =", &["a=\"\"", "b=\"c\"", "d=\"e=\"", "f=\"\""], "word"),
+        ("state = muted @age > 1h x", &["@state = muted", "@age > 1h"], "x"),
     ] {
         let (found, rest) = read(text);
         assert_eq!(
@@ -145,6 +149,46 @@ fn a_search_is_split_into_words_and_filters() {
             (&shown.iter().map(|it| String::from(*it)).collect::<Vec<_>>()[..], words),
             "{text}"
         );
+    }
+}
+
+#[test]
+fn a_search_reads_a_matcher_as_the_api_does() {
+    let view = view(&[], Vec::new());
+    let quoted = [r#""""#, r#""a, b = }""#, r#""\" \\""#, r#""\u00e9\n""#];
+    let values =
+        [&quoted[..], &["db", "größe", "a,b", "5.{1,2}x", r"\d+", "it's", "h:80/a"]].concat();
+    let spaced = |op| [("", ""), (" ", ""), ("", " "), ("  ", "\t")].map(|it| [it.0, op, it.1]);
+    let operators = ["=", "!=", "=~", "!~"].map(spaced).concat();
+    for mode in [Mode::Classic, Mode::Fallback, Mode::Utf8] {
+        for name in ["team", "größe", "k8s.pod", r#""a b""#, r#""a=\",b""#] {
+            let texts = operators.iter().flat_map(|op| {
+                values.iter().map(move |value| alloc::format!("{name}{}{value}", op.concat()))
+            });
+            for text in texts {
+                let Ok((matcher, _)) = crate::label::parse::matcher(mode, &text) else { continue };
+                let mut filters = Filters::default();
+                let words = filters.search(mode, &view, &alloc::format!("disk {text} full"));
+                assert_eq!((filters.matchers, &*words), (vec![matcher], "disk full"), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_last_term_of_a_search_is_completed() {
+    let view = view(&[(&[("team", "db")], "")], Vec::new());
+    for (text, word) in [
+        ("x team = d", "x team=\"db\""),
+        ("team != ", "team!=\"db\""),
+        ("a=b ", "a=b team="),
+        ("a=b,te", "a=b,team="),
+        ("x\u{3000}te", "x\u{3000}team="),
+        ("x @rec", "x @receiver="),
+    ] {
+        let json = complete::complete(Mode::Fallback, &view, "search", text);
+        let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+        assert_eq!(json["words"], serde_json::json!([word]), "{text}");
     }
 }
 

@@ -235,11 +235,13 @@ const ACTIONS = {
 function act(button) {
   for (const [name, action] of Object.entries(ACTIONS)) {
     if (name in button.dataset) {
+      const restoreFocus = keepFocus();
       button.disabled = true;
       action(button, button.dataset[name])
         .catch((error) => notice(`Action failed. ${error.message}.`))
         .finally(() => {
           button.disabled = false;
+          restoreFocus();
         });
       return true;
     }

@@ -13,11 +13,32 @@ function make(tag, properties = {}, ...children) {
   return element;
 }
 
+const rowHeads = () => every("li.row").map((row) => one("summary, .name", row));
+
+// Returns a function that restores a lost keyboard focus: to the same control, its row, or the row in that place.
+function keepFocus() {
+  const old = one(":focus-visible");
+  if (!old) return () => {};
+  const identify = (it) => it.id || it.cloneNode().outerHTML;
+  const [identity, row] = [identify(old), old.closest("li.row")];
+  const peers = () => (row ? every("li.row") : every(old.tagName).filter((it) => identify(it) === identity));
+  const at = peers().indexOf(row ?? old);
+  return () => {
+    const same = row ? peers().findIndex((it) => it.dataset.key === row.dataset.key) : -1;
+    const near = row ? [rowHeads()[same < 0 ? at : same], rowHeads().pop()] : [peers()[at]];
+    const toggle = "[data-take], [data-leave]";
+    if (old.matches(toggle)) near.push(one(`.acts :is(${toggle})`));
+    for (const it of [old, ...near, one("#main")])
+      if (document.activeElement === document.body) it?.focus({ preventScroll: !row });
+  };
+}
+
 let shutting;
 // Shows a notice with an optional action button. Undo notices close automatically.
 function notice(text, label = "", action = null) {
   clearTimeout(shutting);
   const place = one("#notice");
+  if (one(":focus-visible", place)) one("#main").focus({ preventScroll: true });
   if (!text) return place.replaceChildren();
   const shut = make("button", { type: "button", textContent: "×", onclick: () => notice("") });
   shut.setAttribute("aria-label", "Close");

@@ -94,6 +94,7 @@ function replace(news) {
   const field = one("#filter");
   const typed = field && field.value !== field.defaultValue ? field.value : null;
   const top = scrollY;
+  const restoreFocus = keepFocus();
   main.replaceChildren(...news.childNodes);
   dress(main);
   for (const row of every("li.row[data-key]", main)) {
@@ -106,6 +107,7 @@ function replace(news) {
   if (typed !== null && one("#filter")) one("#filter").value = typed;
   if (focus) one(`[data-key="${CSS.escape(focus.dataset.key)}"] summary`)?.focus({ preventScroll: true });
   scrollTo({ top, behavior: "instant" });
+  restoreFocus();
 }
 
 function stamp() {

@@ -28,10 +28,22 @@ function choose(row, isRange) {
   lastChosen = box;
 }
 
+// Closes the menu or the row, or else returns from a detail page to the list, with its search.
+function back(row) {
+  const open = one("details.menu[open]") ?? (row && one("details[open]", row));
+  if (open) {
+    open.open = false;
+    one("summary", open).focus();
+  } else if (one("#back")) {
+    const lists = ["/", "/silences", "/history"].map((it) => location.origin + prefix + it);
+    location.assign(lists.includes(document.referrer.split("?")[0]) ? document.referrer : one("#back").href);
+  }
+}
+
 function onKey(event) {
   const target = event.target;
-  // The Enter that has opened a dialog must not confirm it by being held down.
-  if (event.key === "Enter" && event.repeat && one("dialog[open]")) event.preventDefault();
+  // A held Enter must not confirm the dialog that it has opened, or press the next button that gets the focus.
+  if (event.key === "Enter" && event.repeat && one("dialog[open], button:focus")) event.preventDefault();
   if (event.ctrlKey || event.metaKey || event.altKey || one("dialog[open]")) return;
   if (/^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName) && target.type !== "checkbox") {
     // In an empty field, Backspace reopens the last filter for editing, unless the key is held down.
@@ -39,7 +51,7 @@ function onKey(event) {
       every("#search .chip .edit").pop()?.click();
     return;
   }
-  const rows = every("li.row").map((row) => one("summary, .name", row));
+  const rows = rowHeads();
   const row = target.closest("li.row");
   const at = rows.indexOf(row && one("summary, .name", row));
   const line = target.closest("[data-alert]");
@@ -60,7 +72,7 @@ function onKey(event) {
     g: () => {
       began = "g";
     },
-    Escape: () => (row ? one("details", row)?.removeAttribute("open") : undefined),
+    Escape: () => back(row),
   };
   // A mistyped destination must not become an action, such as `i`.
   const isGoing = began === "g" && /^[a-z]$/i.test(event.key);
@@ -71,7 +83,7 @@ function onKey(event) {
     return;
   }
   const key = keys[event.key];
-  if (key && !(event.repeat && "is".includes(event.key))) {
+  if (key && !(event.repeat && ["i", "s", "Escape"].includes(event.key))) {
     if (event.key !== "Escape") event.preventDefault();
     key();
   }

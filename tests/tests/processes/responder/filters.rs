@@ -28,6 +28,8 @@ fn the_alert_list_and_history_apply_the_same_filters() {
     for page in ["/history?", "/history?view=firings&", "/?"] {
         for (query, alerts, error) in [
             ("q=person=ann", "DiskFull", ""),
+            ("q=person+=+ann", "DiskFull", ""),
+            ("q=%22team%22+!=+web+disk", "DiskFull", ""),
             ("q=person=Ann", "DiskFull", ""),
             ("q=person=bob", "", ""),
             ("q=person!=ann", "Slow", ""),
@@ -72,6 +74,8 @@ fn other_pages_refuse_the_filters_of_alerts() {
         ("/silences?state=zed", "Slow", REFUSED),
         ("/silences?q=person=ann", "", "do not apply to silences"),
         ("/silences?q=alertname=Slow", "Slow", ""),
+        ("/silences?q=alertname+=+%22Slow%22", "Slow", ""),
+        ("/silences?q=alertname+!=+Slow", "", "do not apply to silences"),
         ("/on-call?person=bob", "", REFUSED),
         ("/acknowledge?q=Slow", "", "only in the alert list"),
         ("/acknowledge?open=1&filter=@mine", "", "not signed in"),
@@ -114,5 +118,26 @@ fn campanactl_explains_a_filter_that_cannot_match() {
         if ["alert", "silence"].contains(&words[0]) {
             assert_eq!(amtool.run(&words).text(), out, "{line}");
         }
+    }
+}
+
+#[test]
+fn a_state_filter_finds_the_alerts_that_the_default_tab_hides() {
+    let team = Team::start();
+    team.ctl().run(&["silence", "add", "Slow", "--comment=work"]).success();
+    for (query, alerts, tab) in [
+        ("q=state=silenced", "Slow", "All"),
+        ("q=state!=active", "Slow", "All"),
+        ("state=suppressed", "Slow", "All"),
+        ("q=state=unacknowledged", "DiskFull", "Firing"),
+        ("q=state=silenced&state=firing", "", "Firing"),
+    ] {
+        let path = format!("/?{query}");
+        assert_page(&team, "ann", &path, alerts, "");
+        assert!(team.html("ann", &path).contains(&format!("\"page\">{tab} <b>")), "{query}");
+    }
+    assert!(team.html("ann", "/?q=state=silenced").contains("state=firing\">Firing"));
+    for path in ["/?q=team=web", "/?q=state=active&state=muted", "/silences?q=work&state=expired"] {
+        assert!(team.text(path).contains("on other tabs match."), "{path}");
     }
 }

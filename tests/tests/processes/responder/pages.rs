@@ -85,3 +85,30 @@ fn the_person_on_call_is_next_after_an_acknowledgement() {
     let end = between(&row, "by ann until ", "next: ")[0];
     assert!(row.contains(&format!("next: ann (on call) at {end}")), "{row}");
 }
+
+#[test]
+fn steps_are_listed_in_order_of_time() {
+    let team = Team::with_earlier_step();
+    let page = team.html("ann", &format!("/alerts/{}", team.fingerprint("DiskFull")));
+    let notified = between(between(&page, "class=\"know\"", "</ul>")[0], "</svg><bdi>", "<");
+    let names = Vec::from_iter(notified.iter().filter_map(|it| it.split(' ').next()));
+    assert_eq!(names, ["ann", "chat", "bob"]);
+    let routing = between(&page, "id=\"route\"", "</dl>")[0];
+    assert_eq!(between(routing, "<dt><bdi>", "<"), ["duty", "chat", "bob-push"]);
+}
+
+#[test]
+fn no_colon_announces_a_missing_comment() {
+    let team = Team::start();
+    let run = |line: &str| team.ctl().run(&Vec::from_iter(line.split(' '))).success();
+    run("ack add DiskFull --author=eli --no-require-comment");
+    run("alert escalate DiskFull --author=eli");
+    run("silence add Other --author=eli --no-require-comment");
+    run("silence add Another --author=eli --comment=work");
+    team.wait_for("/api/v2/history", "Another");
+    for (command, count) in [("history", 4), ("report", 2)] {
+        let out = run(command);
+        assert!(out.matches("by eli").count() >= count && out.contains(": work"), "{out}");
+        assert!(!out.lines().any(|it| it.contains("eli") && it.trim_end().ends_with(':')), "{out}");
+    }
+}

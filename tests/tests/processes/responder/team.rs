@@ -53,17 +53,24 @@ pub(super) struct Team {
 impl Team {
     /// Starts a server on which `DiskFull` has paged ann, and `Slow` has gone to the chat.
     pub(super) fn start() -> Self {
-        Self::start_with("")
+        Self::start_with(EXTENSIONS)
     }
 
     /// As [`start`](Self::start). Only ann may act, on the alerts of her team.
     pub(super) fn restricted() -> Self {
-        Self::start_with(ACCESS)
+        Self::start_with(&[EXTENSIONS, ACCESS].concat())
     }
 
-    fn start_with(more: &str) -> Self {
+    /// As [`start`](Self::start), with a second escalation whose step is earlier.
+    pub(super) fn with_earlier_step() -> Self {
+        let step =
+            "}]}, {receiver: duty, matchers: [team=db], steps: [{after: 5m, receiver: chat}]}]";
+        Self::start_with(&EXTENSIONS.replace("}]}]", step))
+    }
+
+    fn start_with(extensions: &str) -> Self {
         let directory = campana_tests::tempdir();
-        fs::write(directory.path().join("e.yml"), [EXTENSIONS, more].concat()).expect("it is ours");
+        fs::write(directory.path().join("e.yml"), extensions).expect("it is ours");
         let flags = ["--config.extensions-file=e.yml", "--dispatch.warm-up=0s"];
         let launcher = Launcher::new(&built_program("campana"), directory.path());
         let team = Self { server: launcher.config(CONFIG).flags(flags).start(), directory };
