@@ -27,7 +27,8 @@ use campana_core::{
 use campana_host::{
     clock::Clock,
     listen::{
-        ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, REFUSED_BODY_WAIT,
+        ACCEPT_PAUSE, BODY_WAIT, HEADER_BYTES_MAX, HEADER_WAIT, IDLE_WAIT, LARGE_BODY_BYTES,
+        REFUSED_BODY_WAIT,
     },
     log::Log,
     response::{RESPONSE_CHUNK_BYTES, Rest},
@@ -44,6 +45,9 @@ use crate::{
 
 /// The minimum size of a read.
 const FILL: usize = 4096;
+
+/// The maximum size of a read.
+const READ_BYTES_MAX: usize = 64 << 10;
 
 /// How long a new client waits for an evicted connection to close.
 const ROOM_WAIT: Duration = Duration::from_secs(1);
@@ -327,7 +331,8 @@ impl FrontEnd {
         } else {
             let take = |client: &mut Client<'_>, length| {
                 let length = bounded(body_max - body.len(), length)?;
-                client.take_into(&mut body, length, &mut held)
+                let capacity_max = if frame.body == Body::Chunked { body_max } else { length };
+                client.take_into(&mut body, length, capacity_max, &mut held)
             };
             client.body(&frame, take).inspect_err(|end| {
                 if matches!(end, CloseReason::TooLarge) {
@@ -524,7 +529,7 @@ impl Client<'_> {
         let buffered = left.min(self.read.len() as u64);
         ends.push(self.read.drain(..buffered as usize).as_slice());
         left -= buffered;
-        let mut buffer = vec![0; 16 * FILL];
+        let mut buffer = vec![0; READ_BYTES_MAX];
         while left > 0 {
             let room = left.min(buffer.len() as u64) as usize;
             self.line.set_due(self.deadline);
@@ -545,33 +550,38 @@ impl Client<'_> {
         Ok(())
     }
 
+    /// Appends `n` bytes to a body, and charges `held` with the body's capacity before it grows.
     fn take_into(
         &mut self,
         out: &mut Vec<u8>,
         n: usize,
+        capacity_max: usize,
         held: &mut Share,
     ) -> Result<(), CloseReason> {
         let end = out.len() + n;
-        let mut arrived = self.read.len().min(n);
-        out.extend_from_slice(&self.read[..arrived]);
-        self.read.drain(..arrived);
-        loop {
-            // Charge the budget for received bytes, not for announced ones.
-            if !held.grow(arrived) {
-                return Err(CloseReason::Refused((503, "too many large requests")));
-            }
+        while out.len() < end {
             let used = out.len();
-            if used == end {
-                return Ok(());
+            if used == out.capacity() {
+                // Grow with the received bytes, so that an announced length reserves nothing.
+                let more = used.max(LARGE_BODY_BYTES).min(capacity_max - used);
+                if !held.grow(more) {
+                    return Err(CloseReason::Refused((503, "too many large requests")));
+                }
+                out.reserve_exact(more);
             }
-            // Grow in proportion to the received bytes, so that a client who sends little costs
-            // little.
-            out.resize(end.min(used + FILL.max(4 * used)), 0);
-            self.line.set_due(self.deadline);
-            let read = self.line.read(&mut out[used..]);
-            out.truncate(used + read.as_ref().map_or(0, |n| *n));
-            arrived = require_data(read)?;
+            let room = end.min(out.capacity()) - used;
+            if self.read.is_empty() {
+                // Zeroing makes pages resident, and is repeated after every short read.
+                out.resize(used + room.min((4 * used).clamp(FILL, READ_BYTES_MAX)), 0);
+                self.line.set_due(self.deadline);
+                let arrived = require_data(self.line.read(&mut out[used..]))?;
+                out.truncate(used + arrived);
+            } else {
+                let buffered = room.min(self.read.len());
+                out.extend_from_slice(self.read.drain(..buffered).as_slice());
+            }
         }
+        Ok(())
     }
 
     /// Reads a line of a chunked body, without its CRLF.
@@ -641,7 +651,6 @@ mod tests {
         cli::{ExternalUrl, Settings},
         event::{Format, Level},
     };
-    use campana_host::listen::LARGE_BODY_BYTES;
 
     use super::*;
     use crate::{inner::INNER_MAX, mailbox::Mailbox};
@@ -725,13 +734,20 @@ mod tests {
         }
         // The API refuses these bodies with status 400 once it has them.
         for (length, status) in [(LARGE_BODY_BYTES, 400), (LARGE_BODY_BYTES + 1, 503)] {
-            let request = format!(
-                "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\
-                 Content-Length: {length}\r\n\r\n{}",
-                "x".repeat(length)
-            );
-            let response = send(address, request.as_bytes());
-            assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{response}");
+            let body = "x".repeat(length);
+            let (first, second) = body.split_at(40_000);
+            let chunks = [first, second, ""].map(|it| format!("{:x}\r\n{it}\r\n", it.len()));
+            for rest in [
+                format!("Content-Length: {length}\r\n\r\n{body}"),
+                format!("Transfer-Encoding: chunked\r\n\r\n{}", chunks.concat()),
+            ] {
+                let request = format!(
+                    "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\n\
+                     Content-Type: application/json\r\n{rest}"
+                );
+                let response = send(address, request.as_bytes());
+                assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{response}");
+            }
         }
     }
 

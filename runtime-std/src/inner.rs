@@ -28,8 +28,8 @@ use tiny_http::{Response, Server};
 
 use crate::{line::ClientStream, streaming::StreamingResponse};
 
-/// Maximum total bytes of large bodies that the threaded runtime buffers. Further large requests
-/// get status 503, and further responses are streamed.
+/// Maximum total bytes that the threaded runtime allocates for large bodies. Further large
+/// requests get status 503, and further responses are streamed.
 const BODIES_BYTES_MAX: usize = 64 << 20;
 
 /// The number of requests served concurrently; further ones wait. This is enough to keep the cores

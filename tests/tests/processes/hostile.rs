@@ -24,6 +24,7 @@ campana_tests::on_both! {
     invalid_alert_bodies_are_rejected,
     unusual_but_valid_bodies_are_accepted,
     large_bodies_are_refused,
+    unfinished_uploads_take_no_memory_for_their_missing_parts,
     heads_that_are_too_large_or_ambiguous_are_refused,
     slow_and_broken_clients_are_disconnected,
     long_responses_arrive_complete_at_the_clients_pace,
@@ -198,6 +199,40 @@ fn large_bodies_are_refused(executable: &Path) {
     let response = test.program.request("POST", "/api/v2/silences", &silence).expect("a response");
     assert_eq!(response.status, 413);
     test.assert_healthy();
+}
+
+fn unfinished_uploads_take_no_memory_for_their_missing_parts(executable: &Path) {
+    // Both announce 32 MiB.
+    for framing in ["Content-Length: 33554432\r\n", "Transfer-Encoding: chunked\r\n\r\n2000000"] {
+        let test = Test::start(executable, &[]);
+        let peak_mib = || {
+            let path = format!("/proc/{}/status", test.program.pid());
+            let status = fs::read_to_string(path).expect("the server runs");
+            let kib = status.split_whitespace().skip_while(|it| *it != "VmHWM:").nth(1);
+            kib.and_then(|it| it.parse::<u64>().ok()).expect("a size") >> 10
+        };
+        let before = peak_mib();
+        let request = format!(
+            "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\
+             {framing}\r\n{}",
+            " ".repeat(7 << 20)
+        );
+        let uploads = [(); 8].map(|()| {
+            let mut stream = TcpStream::connect(test.program.address()).expect("it listens");
+            stream.write_all(request.as_bytes()).expect("it reads");
+            stream
+        });
+        test.assert_healthy();
+        for mut stream in uploads {
+            // The server closes the connection once it has read everything.
+            stream.shutdown(Shutdown::Write).expect("a socket");
+            let mut response = String::new();
+            let _ = stream.read_to_string(&mut response);
+            assert!(!response.contains(" 503 "), "the uploads fit into the budget");
+        }
+        let growth = peak_mib().saturating_sub(before);
+        assert!(growth < 128, "56 MiB of bodies took {growth} MiB with {framing:?}");
+    }
 }
 
 fn heads_that_are_too_large_or_ambiguous_are_refused(executable: &Path) {
