@@ -12,7 +12,7 @@ use super::{
     effects::Effects,
     history,
     naming::integration_name,
-    notification_log::NotificationLog,
+    notification_log::{NotificationLog, ReturnedEntries},
     notifier::{Abandoned, Notifier},
     observation::Observation,
     observers::Observers,
@@ -266,6 +266,8 @@ impl Engine {
         if let Some((before, routes)) = before {
             let has_peers = self.replication.has_peers();
             self.state.inherit(now, &routes, &mut self.nflog, has_peers, &mut self.effects);
+            let (state, log) = (self.state.lend(now), &mut self.nflog);
+            ReturnedEntries::find(&state, log, &old).distrust(&state, log, usize::MAX);
             self.continue_notifications(now, &old, true);
             for id in self.state.groups_not_in(now, &before) {
                 self.note_group(now, id);
@@ -316,7 +318,6 @@ impl Engine {
         notifier.reconfigure(&mut cx);
         let place = cx.cluster.filter(|_| cx.has_peers()).map(|it| it.position());
         cx.log.follow_integrations(now.wall, (old, cx.state.config), place);
-        cx.log.distrust_returned(&cx.state, old);
         self.move_pending(now, is_regrouped)
             .iter()
             .for_each(|it| self.report(now, &Observation::Abandoned(it)));

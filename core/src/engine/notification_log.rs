@@ -23,6 +23,7 @@ use core::{cell::Cell, time::Duration};
 pub(super) use self::{
     inherit::{EntryGroups, OldRoutes, group_key, is_outside, is_same_integration, keys_like},
     ledger::Cause,
+    returned::ReturnedEntries,
 };
 use self::{ledger::Ledger, refired::Refired, successor::Successor};
 use crate::{

@@ -331,6 +331,12 @@ impl LargeNode {
         drop(view);
     }
 
+    /// Notifies all groups, and then measures a change of `group_by` that keeps their keys.
+    pub fn regroup_under_same_keys(&mut self, meter: Meter<'_>) {
+        self.pass(ROUND, &mut |step| step());
+        self.reload(&CONFIG.replace("[alertname]", "[alertname, absent]"), false, meter);
+    }
+
     fn reload(&mut self, config: &str, dry_run: bool, meter: Meter<'_>) {
         self.config = config.into();
         self.inputs.push_back(Input::request(CallId(1), Request::Reload { dry_run }));

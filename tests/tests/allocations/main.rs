@@ -11,7 +11,10 @@ use campana_core::{
     engine::{Input, Request},
     id::CallId,
 };
-use campana_counts::load::{self, CONFIG, FLUSH_ONCE, Host};
+use campana_counts::{
+    load::{self, CONFIG, FLUSH_ONCE, Host},
+    pauses::{LargeNode, Size, Worker},
+};
 use libtest_mimic::{Arguments, Trial};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
@@ -19,7 +22,7 @@ use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 fn main() {
-    let checks: [(&str, fn()); 8] = [
+    let checks: [(&str, fn()); 9] = [
         (
             "a_refresh_that_moves_the_end_allocates_nothing",
             a_refresh_that_moves_the_end_allocates_nothing,
@@ -36,6 +39,10 @@ fn main() {
         (
             "a_flush_allocates_per_group_and_not_per_alert",
             a_flush_allocates_per_group_and_not_per_alert,
+        ),
+        (
+            "no_step_of_a_regrouping_grows_with_the_alerts",
+            no_step_of_a_regrouping_grows_with_the_alerts,
         ),
         ("memory_is_proportional_to_alert_strings", memory_is_proportional_to_alert_strings),
         ("a_notified_group_costs_one_nflog_entry", a_notified_group_costs_one_nflog_entry),
@@ -64,6 +71,22 @@ fn allocations(run: impl FnOnce()) -> u64 {
     run();
     let stats = region.change();
     (stats.allocations + stats.reallocations) as u64
+}
+
+/// An index of all alerts must be built on a worker, because posts wait for the event loop.
+fn no_step_of_a_regrouping_grows_with_the_alerts() {
+    let [small, large] = [10_000, 40_000].map(|alerts| {
+        let size = Size { alerts, groups: alerts / 50, ..Size::of(0) };
+        let mut bytes_max = 0;
+        LargeNode::new(size, Worker::EventLoop).regroup_under_same_keys(&mut |step| {
+            let region = Region::new(ALLOCATOR);
+            step();
+            bytes_max = region.change().bytes_allocated.max(bytes_max);
+        });
+        bytes_max
+    });
+    say(&format!("largest step: {small} bytes, and {large} with four times the alerts"));
+    assert!(large < 2 * small);
 }
 
 fn a_refresh_allocates_nothing() {

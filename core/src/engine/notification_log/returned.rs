@@ -1,19 +1,34 @@
 //! The entries of a receiver or a grouping that a reload brings back.
 
 use alloc::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     vec::Vec,
 };
 
 use super::NotificationLog;
-use crate::{alert::firing, config::Config, engine::state::StateRef, route::Route};
+use crate::{
+    alert::firing, config::Config, engine::state::StateRef, id::AlertId, map::Map, nflog::Key,
+    route::Route, time::Timestamp,
+};
 
-impl NotificationLog {
-    /// Marks the alerts of such entries as unconfirmed, unless they are still in the same firing.
-    /// The service may have got their resolutions under the other name or group, and the old entry
-    /// would then suppress the next firing.
-    pub(in crate::engine) fn distrust_returned(&mut self, state: &StateRef<'_>, old: &Config) {
-        let (now, mut groupings) = (state.now.wall, BTreeMap::<_, Vec<_>>::new());
+/// The returned entries that are still to be checked, with indexes by alert hash.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct ReturnedEntries {
+    keys: VecDeque<Key>,
+    alerts: Map<u64, AlertId>,
+    /// The time of the latest entry that has an alert as resolved.
+    resolved_at: BTreeMap<u64, Timestamp>,
+}
+
+impl ReturnedEntries {
+    /// Finds the entries of the receivers and groupings that the `old` configuration lacks. This
+    /// scans the log and all alerts.
+    pub(in crate::engine) fn find(
+        state: &StateRef<'_>,
+        log: &NotificationLog,
+        old: &Config,
+    ) -> Self {
+        let mut groupings = BTreeMap::<_, Vec<_>>::new();
         old.tree
             .iter()
             .for_each(|it| groupings.entry(&it.receiver).or_default().push(&it.group_by));
@@ -22,33 +37,63 @@ impl NotificationLog {
         };
         let receivers =
             BTreeSet::from_iter(state.config.tree.iter().filter(is_new).map(|it| &it.receiver));
-        let all = self.entries.all().take_while(|_| !receivers.is_empty());
+        let all = log.entries.all().take_while(|_| !receivers.is_empty());
         let own = all.filter(|(key, entry)| {
             !entry.firing.is_empty()
                 && receivers.contains(&key.receiver)
                 && state.config.tree.routes_of(&key.group_key).any(|it| is_new(&it))
         });
-        let keys = Vec::from_iter(own.map(|it| it.0.clone()));
-        let alerts = state.alerts.iter().take_while(|_| !keys.is_empty());
-        let alerts = BTreeMap::from_iter(alerts.map(|(_, it)| (it.nflog_hash, &it.alert)));
+        let keys = VecDeque::from_iter(own.map(|it| it.0.clone()));
+        if keys.is_empty() {
+            return Self::default();
+        }
+        let mut alerts = Map::new();
+        alerts.reserve(state.alerts.len());
+        for (id, entry) in state.alerts.iter() {
+            alerts.insert(entry.nflog_hash, id);
+        }
         // An alert that has expired can return with its old start.
         let mut resolved_at = BTreeMap::new();
-        for (_, entry) in self.entries.all().take_while(|_| !keys.is_empty()) {
+        for (_, entry) in log.entries.all() {
             for &hash in &*entry.resolved {
                 let at = resolved_at.entry(hash).or_insert(entry.timestamp);
                 *at = entry.timestamp.max(*at);
             }
         }
-        for key in keys {
-            let Some(entry) = self.get(&key) else { continue };
+        Self { keys, alerts, resolved_at }
+    }
+
+    pub(in crate::engine) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Marks the alerts of the next entries as unconfirmed, unless they are still in the same
+    /// firing. The service may have got their resolutions under the other name or group, and the
+    /// old entry would then suppress the next firing. Stops after the entry that reaches `count`
+    /// alerts.
+    pub(in crate::engine) fn distrust(
+        &mut self,
+        state: &StateRef<'_>,
+        log: &mut NotificationLog,
+        count: usize,
+    ) {
+        let (now, mut checked) = (state.now.wall, 0);
+        while checked < count
+            && let Some(key) = self.keys.pop_front()
+        {
+            let Some(entry) = log.get(&key) else { continue };
             let has_ended = |hash: &u64| {
-                resolved_at.get(hash) > Some(&entry.timestamp)
-                    || alerts.get(hash).is_none_or(|it| {
-                        it.is_resolved(now) || firing::started_after(it, entry.timestamp)
+                // The alert may have changed since the index was built.
+                let current = self.alerts.get(hash).and_then(|id| state.alerts.get(*id));
+                self.resolved_at.get(hash) > Some(&entry.timestamp)
+                    || current.filter(|it| it.nflog_hash == *hash).is_none_or(|it| {
+                        it.alert.is_resolved(now)
+                            || firing::started_after(&it.alert, entry.timestamp)
                     })
             };
+            checked += entry.firing.len();
             let ended = Vec::from_iter(entry.firing.iter().copied().filter(has_ended));
-            self.mark_unconfirmed(now, &key, &ended);
+            log.mark_unconfirmed(now, &key, &ended);
         }
     }
 }

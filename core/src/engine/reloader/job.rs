@@ -3,8 +3,15 @@
 use alloc::{sync::Arc, vec::Vec};
 
 use crate::{
-    cli::Settings, config::Config, engine::notification_log::NotificationLog, event::Event,
-    group::Groups, id::GroupId, inhibit::Inhibitor, nflog, view::View,
+    cli::Settings,
+    config::Config,
+    engine::notification_log::{NotificationLog, ReturnedEntries},
+    event::Event,
+    group::Groups,
+    id::GroupId,
+    inhibit::Inhibitor,
+    nflog,
+    view::View,
 };
 
 /// A job that rebuilds the groups and the inhibition index for a new configuration.
@@ -38,6 +45,7 @@ pub(super) struct NewGroups {
     pub(super) changed: Vec<GroupId>,
     /// The entries to add to the notification log.
     pub(super) log: Vec<(nflog::Key, nflog::Notified)>,
+    pub(super) returned: ReturnedEntries,
     /// The log events about new groups.
     pub(super) events: Vec<Event>,
 }

@@ -19,7 +19,7 @@ use crate::{
     engine::{
         Input, Output, Work,
         effects::Effects,
-        notification_log::{Change, NotificationLog, OldRoutes},
+        notification_log::{Change, NotificationLog, OldRoutes, ReturnedEntries},
         scheduler::BatchSize,
         state::State,
     },
@@ -78,6 +78,7 @@ pub(in crate::engine) struct RemainingWork {
     /// The index of the first alert whose routes are not recomputed yet.
     routed: u32,
     log: VecDeque<(nflog::Key, nflog::Notified)>,
+    returned: Box<ReturnedEntries>,
     changed: VecDeque<GroupId>,
 }
 
@@ -119,17 +120,17 @@ impl Regroup {
             changed.extend(&ended);
             changed.sort_unstable();
             changed.dedup();
-            (ended, changed)
+            (ended, changed, ReturnedEntries::find(&state.lend(now), &log, &old))
         });
         let (table, inhibitor) = state.into_tables();
-        let groups = changes.map(|(ended, changed)| {
+        let groups = changes.map(|(ended, changed, returned)| {
             let log = log.entries().changed_since(&view.nflog);
             let events = fx.outputs().drain(..).map(|output| match output {
                 Output::Log(event) => event,
                 _ => unreachable!("placing alerts in groups only logs"),
             });
             let events = events.collect();
-            NewGroups { table, ended, changed, log, events }
+            NewGroups { table, ended, changed, log, returned, events }
         });
         let has_rules = config.inhibit_rules != old.inhibit_rules;
         Regrouped { config, inhibitor: has_rules.then_some(inhibitor), groups }
@@ -303,6 +304,7 @@ impl Regrouping {
             is_regrouped: groups.is_some(),
             routed: u32::MAX,
             log: VecDeque::new(),
+            returned: Box::default(),
             changed: VecDeque::new(),
         };
         if let Some(mut groups) = groups {
@@ -310,6 +312,7 @@ impl Regrouping {
             fx.free((groups.table, groups.ended));
             fx.extend(groups.events.into_iter().map(Output::Log));
             (rest.routed, rest.log, rest.changed) = (0, groups.log.into(), groups.changed.into());
+            *rest.returned = groups.returned;
         }
         self.stage = Stage::Applied(rest);
         Progress::Switched(old)
@@ -335,6 +338,10 @@ impl RemainingWork {
             for (key, entry) in self.log.drain(..count.min(self.log.len())) {
                 log.put(now.wall, &key, entry, Change::Shared);
             }
+            Progress::Nothing
+        } else if !self.returned.is_empty() {
+            self.routed = u32::MAX;
+            self.returned.distrust(&state.lend(now), log, count);
             Progress::Nothing
         } else if !self.changed.is_empty() {
             self.routed = u32::MAX;

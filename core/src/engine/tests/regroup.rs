@@ -169,6 +169,30 @@ fn posts_and_readers_are_served_during_a_regrouping() {
 }
 
 #[test]
+fn the_entries_of_a_returned_receiver_suppress_no_new_firing() {
+    let post = |name, ends| Action::Post(name, 0, ends);
+    let wait = || [Action::Wait(9000)];
+    // The receiver `db` gets three alerts. Two resolve and fire again while it has no route.
+    let actions = [
+        &[Action::Reload(2), post(0, false), post(1, false), post(2, false)][..],
+        &wait(),
+        &[Action::Reload(0), post(0, true), post(2, true)],
+        &wait(),
+        &[post(0, false), post(2, false)],
+        &wait(),
+        &[Action::Reload(2)],
+    ]
+    .concat();
+    for batch_size in [1, 1024] {
+        let mut sent = notified(&actions, batch_size);
+        sent.retain(|(at, body)| *at >= 27_000 && body.contains(r#""receiver":"db""#));
+        let count = |name| sent.iter().filter(|(_, body)| body.contains(name)).count();
+        // Each alert also resolves after `resolve_timeout`.
+        assert_eq!(["A0", "A1", "A2"].map(count), [2, 1, 2], "in batches of {batch_size}");
+    }
+}
+
+#[test]
 fn a_shutdown_works_at_any_point_of_a_regrouping() {
     for turns in 0..40 {
         let mut rig = regrouping_rig(1);
