@@ -181,8 +181,11 @@ fn words(labels: &Kv, data: Option<&Data>, omitted: &dyn Fn(&str) -> bool) -> Ve
     let is_grouped = |name: &str| data.is_some_and(|it| it.group_labels.value_of(name).is_some());
     let is_common = |name: &str| data.is_none_or(|it| it.common_labels.value_of(name).is_some());
     let mut details: Vec<&str> = labels.pairs().iter().map(|it| &*it.name).collect();
+    // The name of a receiver test already says what its label `test=true` does.
+    let is_test = || present(labels, "alertname") == Some("CampanaTest");
     details.retain(|it| {
         !["alertname", "severity", FALLBACK_LABEL].contains(it)
+            && (*it != "test" || !is_test())
             && !PLACES.contains(it)
             && (is_grouped(it) || !OBJECTS.contains(it) && !IGNORED.contains(it))
     });
@@ -233,6 +236,16 @@ mod tests {
         let all = [job("backup", "db"), job("mail", "db"), job("mail", "web")];
         let subjects = subjects_of(&all.each_ref(), &|it| ["alertname", "cluster"].contains(&it));
         assert_eq!(subjects, ["backup", "mail team=db", "mail team=web"]);
+    }
+
+    #[test]
+    fn only_a_receiver_test_omits_the_label_test() {
+        let of =
+            |name, test| subject_of(&Labels::from_pairs([("alertname", name), ("test", test)]));
+        assert_eq!(
+            [of("CampanaTest", "true"), of("Flaky", "login")],
+            ["CampanaTest", "Flaky login"]
+        );
     }
 
     proptest! {
