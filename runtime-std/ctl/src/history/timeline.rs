@@ -9,6 +9,7 @@ use campana_core::{
         audit::{AuditRecord, Outcome},
         on_call::{AcknowledgementEvent, AnyEvent},
     },
+    label::Severity,
     limits::HISTORY_WAIT,
     on_call::{ManualEscalation, Override},
     silence::Silence,
@@ -196,7 +197,7 @@ impl Timeline<'_> {
         }
     }
 
-    /// Describes a notification by one alert that the query selects, preferably a firing one.
+    /// Describes a notification by one alert that the query selects, the most severe firing one.
     fn notification(&self, notification: &NotificationRecord) -> (&'static str, String) {
         let (history, alerts) = (self.history, self.history.notified_alerts(notification));
         let is_selected =
@@ -206,8 +207,10 @@ impl Timeline<'_> {
             history.text(notification.receiver),
             history.text(notification.integration)
         );
-        text += &match alerts.iter().filter(is_selected).min_by_key(|(_, is_resolved)| *is_resolved)
-        {
+        let rank = |(alert, is_resolved): &&(u32, bool)| {
+            (*is_resolved, Severity::of(&history.alerts[*alert as usize].0))
+        };
+        text += &match alerts.iter().filter(is_selected).min_by_key(rank) {
             Some((alert, false)) => format!("firing {}", self.alert(*alert)),
             Some((alert, true)) => format!("resolved {}", self.alert(*alert)),
             None => format!("group {}", history.text(notification.group_key)),

@@ -44,6 +44,21 @@ fn each_line_is_one_event_about_the_alert_that_was_asked_for() {
 }
 
 #[test]
+fn a_notification_is_named_after_its_most_severe_alert() {
+    for critical in ["a", "b", "c"] {
+        let mut recording = Recording::begin(CONFIG, 3600);
+        for host in ["a", "b", "c"] {
+            let severity = if host == critical { "critical" } else { "info" };
+            recording.fire(&[("alertname", "Disk"), ("host", host), ("severity", severity)]);
+        }
+        recording.at(20);
+        let lines = events(recording.stop().path(), &["Disk"]);
+        let expected = format!(": firing Disk host={critical} severity=critical, with 2 other");
+        assert!(lines[3].contains(&expected), "{lines:#?}");
+    }
+}
+
+#[test]
 fn an_alert_that_is_renewed_without_a_start_fires_once() {
     let mut recording = Recording::begin(CONFIG, 3600);
     for minute in 0..5 {
