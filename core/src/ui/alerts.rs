@@ -8,6 +8,7 @@ use alloc::{
     vec::Vec,
 };
 
+use campana_labels::echo::abbreviate;
 use maud::{Markup, html};
 
 use super::{
@@ -308,7 +309,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         (layout::filter_warnings(&unknown))
         @if let Some(why) = receiver_error {
             p.error role="alert" {
-                code { (choice.receiver) } " is not a valid receiver regex: " (why)
+                code { (abbreviate(&choice.receiver)) } " is not a valid receiver regex: " (why)
             }
         }
         (tabs(&data, &gathered))

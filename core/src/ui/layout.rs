@@ -6,6 +6,7 @@ use alloc::{
     string::{String, ToString as _},
 };
 
+use campana_labels::echo::abbreviate;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{access, context::Context, formatting::grouped};
@@ -208,7 +209,8 @@ pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     html! {
         @for (text, why) in errors {
             p.error role="alert" {
-                code { (text) } " is not a valid matcher here, and was not applied: " (why)
+                code { (abbreviate(text)) }
+                " is not a valid matcher here, and was not applied: " (why)
             }
         }
     }

@@ -12,6 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
+use campana_labels::echo::abbreviate;
 use maud::{Markup, html};
 use thiserror::Error;
 
@@ -160,9 +161,9 @@ fn sync_status(cluster: &ClusterView) -> String {
 /// Why a label that the user typed is invalid.
 #[derive(Debug, Error)]
 enum LabelError {
-    #[error("{label} is not a valid label: {error}")]
+    #[error("{} is not a valid label: {error}", abbreviate(label))]
     Syntax { label: String, error: ParseError },
-    #[error("{0} is not a valid label; use name=value")]
+    #[error("{} is not a valid label; use name=value", abbreviate(&_0.to_string()))]
     Operator(Matcher),
 }
 
