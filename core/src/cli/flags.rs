@@ -325,7 +325,7 @@ table! {
         set!(dispatch_warm_up, Value::duration),
         Recorded(|it| format_go_duration(it.dispatch_warm_up)),
         "How long after startup an older alert that an inhibit rule could mute waits for the \
-         inhibiting alert, and a restored alert that was muted waits to be posted again.",
+         inhibiting alert, and a restored alert that was inhibited waits to be posted again.",
     ),
     @egress: Egress = flag(
         "notify.deny-egress",

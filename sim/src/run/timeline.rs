@@ -85,7 +85,10 @@ impl Run<'_> {
                 lines.push((it.at, format!("    a correct duplicate: {cause}")));
             }
         }
-        lines.push((self.schedule.end, "the run ends".into()));
+        lines.push((
+            self.schedule.end,
+            "the run ends, and is checked against the delivery rules".into(),
+        ));
         lines
     }
 

@@ -164,8 +164,8 @@ pub(in crate::engine) fn on_entry(
         // With the time of the entry, all members write the same records.
         let at = if now.since(entry.timestamp) < POST_SPREAD { entry.timestamp } else { now };
         let evidence = Evidence::ResolutionSent(entry.timestamp);
-        // A count starts with its first receiver, so only a resolution to that one ends it for good.
-        // A step can get a false one from a member that no sender reaches.
+        // A count starts with its first receiver, so only a resolution to that one is final. A step
+        // can get a false one from a member that no sender reaches.
         let is_first = |records: &OnCallStore, source: &Arc<str>, _| {
             let people = config.roster(records.overrides()).selected(source, at);
             people.chain([source]).any(|it| *it == key.receiver)
