@@ -104,7 +104,7 @@ pub fn empty(seed: u64, members: usize) -> Schedule {
 }
 
 /// Returns the server's default flags and route timers.
-pub(crate) fn default_settings(is_clustered: bool) -> Settings {
+pub fn default_settings(is_clustered: bool) -> Settings {
     let flags = cli::Settings::default();
     let (cluster, dispatch_start_delay, dispatch_warm_up) =
         (flags.cluster(), *flags.dispatch_start_delay(), *flags.dispatch_warm_up());

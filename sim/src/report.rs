@@ -9,6 +9,7 @@ use std::{
 
 use campana_sim::{
     check::{Findings, Violation, check},
+    generate::default_settings,
     parallel::{attempt, for_each},
     play::{play, play_on_fleet},
     schedule::Schedule,
@@ -35,7 +36,7 @@ pub(crate) fn one(arguments: &Arguments, mut schedule: Schedule) -> Result<(Stri
     if let Ok((run, fleet)) = attempt(|| play_on_fleet(&schedule, arguments.traces)) {
         digest = run.digest;
         if arguments.timeline {
-            text += &run.setup();
+            text += &run.setup(default_settings(schedule.settings.is_clustered));
             lines.splice(..0, run.timeline(&duplicates));
         }
         for (at, line) in fleet.world.trace().lines() {

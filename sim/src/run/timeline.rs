@@ -6,12 +6,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{Reply, Run};
-use crate::{
-    generate::default_settings,
-    schedule::{
-        Attempt, ClockError, Config, Cut, Event, Form, Layout, Link, OutageKind, Post, Response,
-        Role, Schedule, Selector, Settings, Span, Timestamps, Webhook, receiver_name,
-    },
+use crate::schedule::{
+    Attempt, ClockError, Config, Cut, Event, Form, Layout, Link, OutageKind, Post, Response, Role,
+    Schedule, Selector, Settings, Span, Timestamps, Webhook, receiver_name,
 };
 
 /// A time, and what happens then.
@@ -28,15 +25,10 @@ struct Posted {
 
 impl Run<'_> {
     /// Describes the members, the timers and the integrations, and all that differs from a default.
-    pub fn setup(&self) -> String {
+    pub fn setup(&self, defaults: Settings) -> String {
         let Schedule { settings, config, link, clocks, rota, webhooks, .. } = self.schedule;
-        let Settings { group_wait, group_interval, repeat_interval, is_clustered, .. } = *settings;
-        let usual = Settings {
-            group_wait,
-            group_interval,
-            repeat_interval,
-            ..default_settings(is_clustered)
-        };
+        let Settings { group_wait, group_interval, repeat_interval, .. } = *settings;
+        let usual = Settings { group_wait, group_interval, repeat_interval, ..defaults };
         let mut text = format!(
             "Members: {}. Alerts are named ALERTNAME/INSTANCE, and times are in seconds.\n\
              Route: group_wait {group_wait}, group_interval {group_interval}, \
