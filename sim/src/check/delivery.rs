@@ -36,12 +36,17 @@ fn siblings(facts: &Facts<'_>, found: &mut Findings) {
             .all(|old| old.at >= it.at || facts.is_confirmed(old));
         // One that has waited for its service has the alerts that arrived since its flush.
         let has_waited = path.may_wait_for_service(decided.widened(facts.lateness(), 0.0));
-        if !is_current || !is_first || has_waited || it.is_good_news() {
+        if !is_first || has_waited || it.is_good_news() {
             continue;
         }
         let others = facts.schedule.webhooks_of(facts.role(it.webhook));
         for other in others.map(|webhook| Path { webhook, ..path }) {
-            if other.webhook != it.webhook && other.is_open() {
+            // An integration that has got no request for the group cannot have had the page.
+            let is_new = || {
+                path.state.notifiable.may.covers(decided)
+                    && facts.attempts(other.webhook, path.alert).all(|old| old.at >= decided.from)
+            };
+            if other.webhook != it.webhook && other.is_open() && (is_current || is_new()) {
                 expect_shown(&other, "delivery: all integrations get a page", decided, found);
             }
         }
