@@ -219,7 +219,7 @@ impl Notifier {
                 if copy.receipt == Receipt::Awaited {
                     let own = Subject::new(integration, Query::Receipt(reference()));
                     let is_slow = now.since(message.as_of) > RECEIPT_SLOW_AFTER
-                        && !self.limits.calls.answered.contains_key(&id)
+                        && !self.limits.calls.in_progress.contains_key(&id)
                         && own.is_some_and(|it| self.following.polls.backoff.failures(&it) == 0);
                     let priority = match is_slow {
                         false => Priority::Recent,
@@ -334,7 +334,7 @@ impl Notifier {
             match (&subject.query, &findings.status) {
                 // Under a limit, the next call waits for the end of this one.
                 (Query::Receipt(_), Status::Answered) if !cx.state.config.limits.is_empty() => {
-                    self.limits.calls.answered.insert(id, cx.state.now.instant);
+                    self.limits.calls.in_progress.insert(id, cx.state.now.instant);
                 }
                 (Query::Receipt(it), Status::Answered | Status::Delivered) => {
                     self.set_receipt(cx, id, Some(it), &Receipt::Delivered);

@@ -42,7 +42,7 @@ const PASSED_MAX: u8 = 2;
 pub(in crate::engine::notifier) struct Calls {
     turns: BTreeMap<DeliveryId, Turn>,
     /// When calls were last found in progress.
-    pub(in crate::engine::notifier) answered: BTreeMap<MessageId, Instant>,
+    pub(in crate::engine::notifier) in_progress: BTreeMap<MessageId, Instant>,
     /// When the receipt of the last call to each number arrived.
     pub(in crate::engine::notifier) ended: BTreeMap<String, Instant>,
 }
@@ -81,9 +81,26 @@ impl Turn {
             && now < self.last_asked + 2 * RECHECK
     }
 
+    /// Lets another call go first. Each call counts once, however often the turn finds it running.
     fn pass(&mut self) {
         let was_free = !matches!(self.state, State::New | State::Busy);
         (self.passed, self.state) = (self.passed.saturating_add(was_free.into()), State::Busy);
+    }
+
+    /// Returns the state of a new or passed turn that finds its phone free. `lead` is the head
+    /// start of the members before this one.
+    fn on_free_phone(&self, now: Instant, last_ended: Option<Instant>, lead: Duration) -> State {
+        debug_assert!(matches!(self.state, State::New | State::Busy), "it would wait twice");
+        let pause = last_ended.map(|at| at + PAUSE + lead).filter(|until| *until > now + RECHECK);
+        match (self.state, pause) {
+            (State::New, None) => State::Gathering(now + RECHECK),
+            _ if self.passed >= PASSED_MAX => State::Freed(now),
+            // A call has all alerts that wait at its member, so the earlier members lack this
+            // one's. Without a receipt, it might only waste its turn on the busy tone.
+            (_, Some(_)) if self.passed > 0 && !lead.is_zero() => State::Freed(now),
+            (State::New, Some(until)) => State::Freed(until),
+            _ => State::Freed(now + PAUSE + lead),
+        }
     }
 }
 
@@ -97,8 +114,8 @@ impl Calls {
         summary: Option<Severity>,
     ) -> bool {
         let is_own = |it: &Turn| is_same_integration(&it.key, &plan.log_key);
-        let others = self.turns.iter().filter(|it| *it.0 != id && it.1.is_waiting(now));
-        let mut others = others.map(|it| it.1).filter(|it| shares(it, numbers(&plan.integration)));
+        let others = self.rivals(numbers(&plan.integration)).filter(|(other, _)| *other != id);
+        let mut others = others.map(|(_, it)| it).filter(|it| it.is_waiting(now));
         match self.turns.get(&id).map(|it| (it.state, it.urgency.severity)) {
             // The first of a burst goes alone, unless that delays a more severe or a third call.
             Some((State::Gathering(_), own)) => {
@@ -115,15 +132,72 @@ impl Calls {
     /// Removes the deliveries and the calls that have ended.
     pub(super) fn sweep(&mut self, now: Instant, deliveries: &Deliveries) {
         self.turns.retain(|id, _| deliveries.plan(*id).is_some());
-        self.answered.retain(|_, at| now.since(*at) < EVIDENCE_LIFE);
+        self.in_progress.retain(|_, at| now.since(*at) < EVIDENCE_LIFE);
         self.ended.retain(|_, at| now.since(*at) < CALL_TIME_MAX);
+    }
+
+    /// Takes a delivery's turn out of the line, or creates it. It inherits the place of the calls
+    /// that have joined its integration's summary.
+    fn take_turn(
+        &mut self,
+        cx: &Context<'_>,
+        id: DeliveryId,
+        plan: &Plan,
+        urgency: Urgency,
+        attempts: u32,
+    ) -> Turn {
+        let (now, key) = (cx.state.now.instant, &plan.log_key);
+        let has_joined =
+            |_: &_, it: &mut Turn| it.state == State::Joined && is_same_integration(&it.key, key);
+        let inherited = self.turns.extract_if(.., has_joined).map(|(_, it)| it.passed).max();
+        let (passed, state) = match self.turns.remove(&id) {
+            None => (passed_before_start(cx, key), State::New),
+            // Its request has failed, so the retry goes to the end of the line.
+            Some(Turn { state: State::Granted(before), .. }) if before < attempts => {
+                (0, State::Freed(now))
+            }
+            Some(turn) => (turn.passed, turn.state),
+        };
+        Turn {
+            key: key.clone(),
+            integration: plan.integration.clone(),
+            urgency,
+            last_asked: now,
+            passed: passed.max(inherited.unwrap_or(0)),
+            state,
+        }
+    }
+
+    /// Returns the turns in the line that call one of some numbers.
+    fn rivals(&self, own: &[String]) -> impl Iterator<Item = (DeliveryId, &Turn)> {
+        self.turns.iter().filter(|(_, it)| shares(it, own)).map(|(id, it)| (*id, it))
+    }
+
+    /// Returns whether a turn that is out of the line ranks before all that wait for its phone.
+    fn is_next(&self, now: Instant, id: DeliveryId, turn: &Turn) -> bool {
+        let rank = |id: DeliveryId, it: &Turn| (Reverse(it.passed), it.urgency, id);
+        self.rivals(numbers(&turn.integration))
+            .all(|(other, it)| !it.is_waiting(now) || rank(id, turn) < rank(other, it))
+    }
+
+    /// Gives the phone to a turn that is out of the line. It passes the others once per attempt.
+    fn grant(&mut self, now: Instant, turn: &mut Turn, attempts: u32) {
+        if turn.state != State::Granted(attempts) {
+            let waiting = self.turns.values_mut().filter(|it| it.is_waiting(now));
+            waiting.filter(|it| shares(it, numbers(&turn.integration))).for_each(Turn::pass);
+            turn.state = State::Granted(attempts);
+        }
+    }
+
+    fn last_ended(&self, own: &[String]) -> Option<Instant> {
+        own.iter().filter_map(|it| self.ended.get(it)).max().copied()
     }
 
     /// Returns whether a call to one of some numbers may be in progress.
     fn is_ringing(&self, cx: &Context<'_>, own: &[String]) -> bool {
         cx.records.messages().iter().any(|(id, call)| {
             let age = cx.state.now.wall.since(call.as_of);
-            age < if self.answered.contains_key(&id) { CALL_TIME_MAX } else { EVIDENCE_LIFE }
+            age < if self.in_progress.contains_key(&id) { CALL_TIME_MAX } else { EVIDENCE_LIFE }
                 && call
                     .copies
                     .iter()
@@ -150,53 +224,29 @@ impl Notifier {
         }
         let (lead, calls) = (self.lead(cx), &mut self.limits.calls);
         calls.sweep(now, &self.deliveries);
-        let has_joined = |_: &_, it: &mut Turn| {
-            it.state == State::Joined && is_same_integration(&it.key, &plan.log_key)
-        };
-        let inherited = calls.turns.extract_if(.., has_joined).map(|it| it.1.passed).max();
-        let new = || (passed_before_start(cx, &plan.log_key), State::New);
-        let (passed, state) = calls.turns.remove(&id).map_or_else(new, |it| match it.state {
-            State::Granted(before) if before < attempts => (0, State::Freed(now)),
-            state => (it.passed, state),
-        });
-        let passed = passed.max(inherited.unwrap_or(0));
-        let (key, integration) = (plan.log_key.clone(), plan.integration.clone());
-        let mut turn = Turn { key, integration, urgency, last_asked: now, passed, state };
-        let mut others = calls.turns.iter().filter(|it| shares(it.1, own));
-        let mut gathers_for = None;
-        if calls.is_ringing(cx, own)
-            || others.clone().any(|it| self.deliveries.is_in_attempt(*it.0))
-        {
+        let mut turn = calls.take_turn(cx, id, plan, urgency, attempts);
+        let is_busy = calls.is_ringing(cx, own)
+            || calls.rivals(own).any(|(id, _)| self.deliveries.is_in_attempt(id));
+        let has_become_free = !is_busy && matches!(turn.state, State::New | State::Busy);
+        if is_busy {
             turn.pass();
-        } else if matches!(state, State::New | State::Busy) {
-            let ended = own.iter().filter_map(|it| calls.ended.get(it)).max();
-            let pause = ended.map(|at| *at + PAUSE + lead).filter(|until| *until > now + RECHECK);
-            turn.state = match (state, pause) {
-                (State::New, None) => State::Gathering(now + RECHECK),
-                _ if passed >= PASSED_MAX => State::Freed(now),
-                // A call has all alerts that wait at its member, so the earlier members lack this
-                // one's. Without a receipt, it might only waste its turn on the busy tone.
-                (_, Some(_)) if passed > 0 && !lead.is_zero() => State::Freed(now),
-                (State::New, Some(until)) => State::Freed(until),
-                _ => State::Freed(now + PAUSE + lead),
-            };
-            gathers_for = Some(plan.log_key.clone());
+        } else if has_become_free {
+            turn.state = turn.on_free_phone(now, calls.last_ended(own), lead);
         }
-        let rank = |id: DeliveryId, it: &Turn| (Reverse(it.passed), it.urgency, id);
-        let is_next = others.all(|it| !it.1.is_waiting(now) || rank(id, &turn) < rank(*it.0, it.1));
         let may_call = match turn.state {
-            State::Gathering(at) | State::Freed(at) => at <= now && is_next || self.is_stopping,
+            State::Gathering(at) | State::Freed(at) => {
+                at <= now && calls.is_next(now, id, &turn) || self.is_stopping
+            }
             State::New | State::Busy | State::Joined => false,
             // It has only waited for its lease.
             State::Granted(_) => true,
         };
-        if may_call && state != State::Granted(attempts) {
-            let waiting = calls.turns.values_mut().filter(|it| it.is_waiting(now));
-            waiting.filter(|it| shares(it, own)).for_each(Turn::pass);
-            turn.state = State::Granted(attempts);
+        if may_call {
+            calls.grant(now, &mut turn, attempts);
         }
         calls.turns.insert(id, turn);
-        if let Some(key) = gathers_for {
+        if has_become_free {
+            let key = plan.log_key.clone();
             self.include_unanswered(cx, &key, self.limits.is_summary_to_all(id));
         }
         (!may_call).then_some(now + RECHECK)

@@ -146,7 +146,7 @@ impl Notifier {
             it.awaits_receipt()
                 && !it.is_follow_up
                 && it.copies.iter().all(|it| it.receipt != Receipt::Delivered)
-                && !self.limits.calls.answered.contains_key(id)
+                && !self.limits.calls.in_progress.contains_key(id)
                 && cx.state.now.wall.since(it.as_of) < EVIDENCE_LIFE
                 && config.queues_calls(&it.key)
         });
