@@ -74,6 +74,9 @@ schema! {
         pub voice: String => or_derived("the setting of the account"),
         /// Language of a call, such as `de-DE`.
         pub language: String => or_derived("the setting of the account"),
+        /// Whether a call that a machine answers counts as missed. Twilio charges for the
+        /// detection, which delays the speech and takes a hotline's greeting for voicemail.
+        pub detect_voicemail: bool,
     }
 }
 
@@ -91,6 +94,10 @@ impl TwilioConfig {
                 Ok(())
             })?;
             self.send_resolved &= is_set;
+        } else if self.detect_voicemail {
+            return Err(
+                at.fail("detect_voicemail applies only to calls; set mode: call, or remove it")
+            );
         }
         if self.message.is_empty() {
             self.message = default.into();
@@ -152,9 +159,11 @@ impl TwilioConfig {
         }
 
         let [to, from, content] = [number, &self.from, &content(&message)].map(escape_query);
+        // `DetectMessageEnd` would time out in a long greeting, and report an unknown result.
+        let detection = if self.detect_voicemail { "&MachineDetection=Enable" } else { "" };
         let request = Request {
             content_type: "application/x-www-form-urlencoded",
-            body: format!("To={to}&From={from}&{key}={content}").into(),
+            body: format!("To={to}&From={from}&{key}={content}{detection}").into(),
             reads_answer: true,
             timeout: Some(PHONE_REQUEST_TIMEOUT),
             ..Request::new("POST", self.url(resource))

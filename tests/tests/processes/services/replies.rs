@@ -26,6 +26,7 @@ use super::{
 campana_tests::on_both! {
     an_sms_reply_acknowledges_once_after_a_crash,
     an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged,
+    a_machine_misses_a_call_only_with_detect_voicemail,
     a_slack_reaction_covers_only_the_firing_of_its_message,
     pushover_acknowledges_and_is_canceled,
     a_reply_to_a_summary_covers_its_groups,
@@ -177,6 +178,56 @@ fn an_unanswered_call_fails_and_is_repeated_until_it_is_acknowledged(executable:
     twilio.set(json!(["completed", "completed"]));
     host.post(&[alert("None")]);
     wait_until(&host, || is_every_integration(&host, "works"));
+}
+
+fn a_machine_misses_a_call_only_with_detect_voicemail(executable: &Path) {
+    // The last digit of a number selects its result. The first four are machines.
+    const RESULTS: [Option<&str>; 7] = [
+        Some("machine"),
+        Some("machine_start"),
+        Some("machine_end_beep"),
+        Some("fax"),
+        Some("human"),
+        Some("unknown"),
+        None,
+    ];
+    let twilio = Service::start(Tls::None, |request, has_ended| {
+        let Some(id) = request.line.strip_prefix(&format!("GET {ACCOUNT}/Calls/CA")) else {
+            return json!({"sid": format!("CA{}", &form(&request.body)["To"][11..])});
+        };
+        let result = RESULTS[id[..1].parse::<usize>().expect("a digit")];
+        match has_ended {
+            Value::Null => json!({"status": "in-progress", "answered_by": null}),
+            _ => json!({"status": "completed", "answered_by": result}),
+        }
+    });
+    let numbers = Vec::from_iter((0..RESULTS.len()).map(|it| format!("+1555555011{it}")));
+    let mut settings = twilio.twilio("call");
+    (settings[0]["to"], settings[0]["message"]) = (json!(numbers), json!("Hi"));
+    for (detects, parameter) in [(true, "&MachineDetection=Enable"), (false, "")] {
+        settings[0]["detect_voicemail"] = json!(detects);
+        let host = start(executable, &config(json!({"twilio_configs": settings}), "1h"));
+        let output = thread::scope(|scope| {
+            let test = scope.spawn(|| test_receiver(&host));
+            // The first polls find the detection still running.
+            wait_until(&host, || twilio.requests("GET").len() >= numbers.len());
+            twilio.set(json!(true));
+            test.join().expect("no panic")
+        });
+        let is_reported = |it: &&String| {
+            output.out.contains(&format!("{it}: the call was answered by voicemail"))
+        };
+        let reported = Vec::from_iter(numbers.iter().filter(is_reported).cloned());
+        assert_eq!(reported, numbers[..if detects { 4 } else { 0 }], "{output:?}");
+        assert_eq!(output.code, i32::from(detects));
+        assert_eq!(
+            twilio.requests("POST").last().expect("a call").body,
+            format!(
+                "To=%2B15555550116&From=%2B15555550100&Twiml=%3CResponse%3E%3CSay+loop%3D%222%22\
+                 %3EHi%3C%2FSay%3E%3C%2FResponse%3E{parameter}"
+            )
+        );
+    }
 }
 
 fn a_slack_reaction_covers_only_the_firing_of_its_message(executable: &Path) {
