@@ -5,7 +5,10 @@ use alloc::{sync::Arc, vec::Vec};
 use crate::{
     alert::Alert,
     cluster::Cluster,
-    engine::{notification_log::NotificationLog, state::StateRef},
+    engine::{
+        notification_log::{NotificationLog, is_same_integration},
+        state::StateRef,
+    },
     group::Group,
     health::HealthTracker,
     id::{AlertId, GroupId},
@@ -16,6 +19,7 @@ use crate::{
     on_call::{
         OnCallStore,
         escalation::{DueStep, Recipient, Schedule},
+        message::{Message, MessageId},
     },
     route::Route,
     time::Timestamp,
@@ -41,6 +45,16 @@ impl Context<'_> {
     /// Returns whether an Alertmanager is among the members.
     pub(super) fn is_mixed(&self) -> bool {
         self.cluster.is_some_and(Cluster::is_mixed)
+    }
+
+    /// Returns the messages of an integration that had an alert and have reached nobody.
+    pub(super) fn lost_messages(
+        &self,
+        key: &Key,
+        hash: u64,
+    ) -> impl Iterator<Item = (MessageId, &Arc<Message>)> {
+        let all = self.records.messages().naming(hash);
+        all.filter(move |(_, it)| it.has_reached_nobody() && is_same_integration(&it.key, key))
     }
 
     pub(super) fn schedule(&self) -> Schedule<'_> {

@@ -14,7 +14,10 @@ use core::ops::Range;
 use super::{
     Engine, Handled, Output, Records, Work, access,
     context::Context,
-    dispatcher::{self, Dispatcher, retries::Subject},
+    dispatcher::{
+        self, Dispatcher,
+        retries::{Retry, Subject},
+    },
     exchange::FullState,
     notification_log::{self, is_outside},
     notifier::{self, Report},
@@ -35,7 +38,7 @@ use crate::{
         firing::{self, Evidence, Transition, Update},
     },
     cluster::{Cluster, Source},
-    config::Receiver,
+    config::{Config, Receiver},
     delivery::{DeliveryPurpose, Effect, End, Finished},
     event::{Event, SilenceChange},
     group::FlushResult,
@@ -535,7 +538,10 @@ impl Engine {
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
             Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
-            Report::Retry(key) => self.retry(now, key),
+            Report::Redial(key) => {
+                self.notifier.hasten_digest(now.instant, &key);
+                self.dispatcher.retries.add(now.instant, Subject::Redial(key));
+            }
             Report::RetryStep(key, at) => self.dispatcher.retries.add(at, Subject::Step(key)),
             Report::TestFinished(it) => self.retry_refused(now, &it),
             Report::Checked(it) => self.report(now, &Observation::Checked(&it)),
@@ -697,11 +703,11 @@ impl Engine {
         self.dispatcher.retries.add(now.instant, Subject::Notification(key));
     }
 
-    /// Retries all failed notifications after a reload. Even with the same configuration, the
+    /// Retries all failed requests after a reload. Even with the same configuration, the
     /// correction can be in a template or a secret file.
-    pub(super) fn retry_failed(&mut self, now: Now) {
+    pub(super) fn retry_failed(&mut self, now: Now, old: &Config) {
         let Parts { cx, notifier, .. } = self.parts(now);
-        for key in notifier.retry_failed(&cx) {
+        for key in notifier.retry_failed(&cx, old) {
             self.dispatcher.retries.add(now.instant, Subject::Step(key.clone()));
             self.retry(now, key);
         }
@@ -739,8 +745,11 @@ impl Engine {
     fn retry_due(&mut self, now: Now) {
         let config = self.state.config().clone();
         for _ in 0..FLUSHES_PER_CALL_MAX {
-            let Parts { mut cx, dispatcher, .. } = self.parts(now);
-            let Some((id, key)) = dispatcher.retries.pop_due(&cx.state) else { break };
+            let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
+            let Some(Retry { group: id, key, is_redial }) = dispatcher.retries.pop_due(&cx.state)
+            else {
+                break;
+            };
             // A later group with the same key keeps its `group_wait`.
             let is_due = cx.state.groups.has_flushed(id)
                 || !cx.log.owed(&key).is_empty()
@@ -755,7 +764,11 @@ impl Engine {
             if !alerts.is_empty() {
                 let submission =
                     dispatcher.step_notification(&cx.state, (id, &flush), receiver, &alerts);
-                self.submit(now, &submission, core::slice::from_ref(integration));
+                if is_redial {
+                    notifier.submit_redial(&mut cx, &key, &submission, integration);
+                } else {
+                    notifier.submit(&mut cx, &submission, integration);
+                }
             }
         }
     }

@@ -276,7 +276,7 @@ impl Engine {
             self.continue_notifications(now, &old, false);
         }
         self.announce_config(now);
-        self.retry_failed(now);
+        self.retry_failed(now, &old);
     }
 
     /// Applies the active configuration to all components except alerts and groups.
@@ -383,7 +383,7 @@ impl Engine {
         }
         postponed.into_iter().for_each(|input| self.take(now, input));
         if let Some(result) = result {
-            self.retry_failed(now);
+            self.retry_failed(now, &result.old);
             self.end_reload(Ok(()));
             self.effects.free(result);
         }

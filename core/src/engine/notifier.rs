@@ -104,9 +104,9 @@ pub(super) enum Report {
     ReplyIgnored(Box<IgnoredReply>),
     /// A step of an escalation was delivered.
     Escalated(Key),
-    /// Submit the notification of a key again.
-    Retry(Key),
-    /// The same at this time, for a step of a group that has not flushed yet.
+    /// Submit the unanswered pages of a key again.
+    Redial(Key),
+    /// Submit a step again at this time, for a group that has not flushed yet.
     RetryStep(Key, Instant),
     TestFinished(Box<Finished>),
     /// Gossip a lease.
@@ -186,6 +186,9 @@ struct Open {
     resolution_follows: bool,
     /// Whether it has a step of an escalation that is not delivered yet.
     is_step: bool,
+    /// Whether it only repeats a missed message between two flushes. It then leaves resolved alerts
+    /// alone, because sending or flushing them in a flap would restart their escalations.
+    is_redial: bool,
     /// Why none of its firing alerts causes a repeat, if that is so.
     no_repeat: Option<Note>,
     admission: Admission,
@@ -279,20 +282,21 @@ impl Notifier {
         ids.into_iter().for_each(|id| self.deliveries.decide_now(id));
     }
 
-    /// Ends every backoff, and returns the keys that wait for their next flush after an error or a
-    /// failed receipt. Poll afterwards.
-    pub(super) fn retry_failed(&mut self, cx: &Context<'_>) -> Vec<Key> {
+    /// Ends every backoff, and returns the keys that wait for their next flush after an error. A
+    /// failed receipt counts only if its integration differs from that of the `old` configuration.
+    /// Poll afterwards.
+    pub(super) fn retry_failed(&mut self, cx: &Context<'_>, old: &Config) -> Vec<Key> {
         let retried = self
             .deliveries
             .ids()
             .filter(|id| self.is_own(*id) && self.deliveries.is_in_backoff(*id));
         Vec::from_iter(retried).into_iter().for_each(|id| self.deliveries.decide_now(id));
-        self.lost.clear();
         // Only a message has receipts, so the log is not scanned without one.
         let deferred = cx.records.messages().iter().take(1).flat_map(|_| cx.log.deferred_keys());
         let lost = cx.log.all_pending().map(|it| it.0).chain(deferred).filter(|key| {
             !self.open.contains(key)
                 && follow::receipts::undelivered_pages(cx, key).next().is_some()
+                && old.integration(key) != cx.state.config.integration(key)
         });
         self.failed.keys().chain(lost).cloned().collect()
     }
@@ -365,6 +369,7 @@ impl Notifier {
             flush_again: None,
             resolution_follows: false,
             is_step: false,
+            is_redial: false,
             no_repeat: None,
             admission: failed
                 .map(|it| it.admission)
@@ -373,6 +378,20 @@ impl Notifier {
         };
         self.open.insert(key, open);
         true
+    }
+
+    /// Like [`submit`](Self::submit), for a redial. An open delivery has its pages already.
+    pub(super) fn submit_redial(
+        &mut self,
+        cx: &mut Context<'_>,
+        key: &Key,
+        flush: &Submission,
+        integration: &Arc<Integration>,
+    ) {
+        if !self.open.contains(key) {
+            self.submit(cx, flush, integration);
+            self.open.get_mut(key).expect("just submitted").is_redial = true;
+        }
     }
 
     /// Like [`submit`](Self::submit), for a fork that continues the retries of an earlier flush.
@@ -739,10 +758,11 @@ impl Notifier {
             if open.is_step && (finished.attempts > 0 || open.admission == Admission::Summarized) {
                 self.reports.push_back(Report::Escalated(plan.log_key.clone()));
             }
-            // Other recipients may have their turn now. After the last follow-up, a flush would
-            // only wait for this member's position, and repeat a message whose receipt has failed.
+            // Other recipients may have their turn now, or resolved alerts have waited for them.
+            // Any other flush would only wait for this member's position, and then repeat a
+            // message whose receipt has failed.
             let has_others = self.audiences.get(&open.id).is_some_and(|it| {
-                matches!(it, Audience::AllBut(_))
+                matches!(it, Audience::AllBut(_)) && !plan.hashes.resolved.is_empty()
                     || open.failures > 0
                     || cx.log.get(&plan.log_key).is_some_and(|it| recipients::are_behind(plan, it))
             });

@@ -475,7 +475,14 @@ impl Observers {
             }
             Observation::Undelivered(it) => {
                 let (integration, error) = (integration_id_of(&it.key), it.error.clone());
-                (&it.key.group_key, &it.key.receiver, DecisionKind::Failed { integration, error })
+                let what = DecisionKind::Failed { integration, error };
+                for group_key in it.group_keys.iter().filter(|key| **key != it.key.group_key) {
+                    let (group_key, receiver) = (group_key.clone(), it.key.receiver.clone());
+                    let record =
+                        Record { at: cx.now.wall, group_key, receiver, what: what.clone() };
+                    self.decisions.push(record, None);
+                }
+                (&it.key.group_key, &it.key.receiver, what)
             }
             Observation::Abandoned(it) => {
                 let what = DecisionKind::Failed {

@@ -82,7 +82,7 @@ pub(crate) struct Deferred {
     pub(crate) recipient: String,
     /// The alerts that it still has to get as firing, even if they have resolved.
     pub(crate) pending: Vec<u64>,
-    /// The alerts whose resolution or repeat it has missed.
+    /// The alerts whose resolution or repeat it has missed, or whose page while they were resolved.
     pub(crate) outdated: Vec<u64>,
 }
 

@@ -8,7 +8,7 @@ use alloc::{format, string::String, sync::Arc, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 use super::record::{Content, Id};
-use crate::{cow::Sorted, nflog::Key, time::Timestamp};
+use crate::{cow::Sorted, hash::Fingerprint, nflog::Key, time::Timestamp};
 
 /// The messages of one attempt. It is stored as JSON. Members only ever advance its states.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -124,6 +124,12 @@ impl Message {
             own.receipt = (&own.receipt).max(&theirs.receipt).clone();
         }
         merged
+    }
+
+    /// Returns the fingerprint of the alert with a hash, if the message has it as firing.
+    pub(crate) fn fingerprint(&self, hash: u64) -> Option<Fingerprint> {
+        let index = self.alerts.binary_search_by_key(&hash, |(hash, _)| *hash).ok()?;
+        Some(Fingerprint(self.alerts[index].1))
     }
 
     pub(crate) fn awaits_receipt(&self) -> bool {

@@ -28,6 +28,8 @@ pub(super) struct Fate {
     /// Until when a message rings or a call lasts; `None` if it never did.
     pub(super) rings_until: Option<f64>,
     pub(super) is_lost: bool,
+    /// When the receipt of a lost SMS is final.
+    fails_at: f64,
     /// The request that posted the chat message, and the one with the copy in its thread.
     pub(super) thread: Option<usize>,
     pub(super) copy: Option<usize>,
@@ -153,7 +155,9 @@ impl Phones {
         let code = text.rsplit('=').next().unwrap_or_default().to_owned();
         let phone = self.webhooks.get(webhook);
         let is_lost = phone.is_some_and(|it| it.losses.iter().any(|it| it.contains(at)));
-        let mut fate = Fate { tag, code, webhook, member, is_lost, ..Fate::default() };
+        let fails_after = phone.and_then(|it| it.fails_after);
+        let fails_at = at + fails_after.unwrap_or(0.0);
+        let mut fate = Fate { tag, code, webhook, member, is_lost, fails_at, ..Fate::default() };
         let receipt = (!fate.tag.is_empty()).then(|| index.to_string());
         if receipt.is_some() {
             fate.rings_until = Some(f64::INFINITY);
@@ -161,7 +165,8 @@ impl Phones {
             let busy_until = self.busy_until.entry(webhook).or_default();
             if *busy_until <= at {
                 let length = phone.and_then(|it| it.call_length).unwrap_or(rules::CALL_LENGTH);
-                *busy_until = at + if is_lost { rules::RINGING_TIME } else { length };
+                let ringing_time = fails_after.unwrap_or(rules::RINGING_TIME);
+                *busy_until = at + if is_lost { ringing_time } else { length };
                 fate.rings_until = Some(*busy_until);
             }
         } else if !chat.is_null() {

@@ -25,6 +25,8 @@ pub struct Webhook {
     pub rate_limit: Option<RateLimit>,
     /// The periods in which an SMS or a call is accepted, and then gets a failed receipt.
     pub losses: Vec<Span>,
+    /// How long such a receipt takes. By default a call rings out, and an SMS fails at once.
+    pub fails_after: Option<f64>,
     /// How long an answered call lasts, if not [`CALL_LENGTH`](crate::rules::CALL_LENGTH).
     pub call_length: Option<f64>,
     /// How the person answers. With any, the receiver takes replies and sends notices.

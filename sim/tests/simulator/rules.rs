@@ -15,6 +15,7 @@ mod links;
 mod maintenance;
 mod manual;
 mod messages;
+mod missed_calls;
 mod owed;
 mod polls;
 mod recipients;

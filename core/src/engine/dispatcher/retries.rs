@@ -21,7 +21,7 @@ use crate::{
 pub(in crate::engine) struct Retries {
     requested: BTreeSet<(Instant, Subject)>,
     /// The due ones whose groups were found, and since when they wait.
-    found: (Vec<(GroupId, Key)>, Instant),
+    found: (Vec<Retry>, Instant),
     /// The keys whose last notification got a permanent error.
     refused: BTreeSet<Key>,
     /// Those that have not had their retry, by rate limit scope, which is the account or its
@@ -33,10 +33,20 @@ pub(in crate::engine) struct Retries {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::engine) enum Subject {
     Notification(Key),
+    /// A call that nobody has answered.
+    Redial(Key),
     /// A step that has failed. If that was during `group_wait`, no flush follows soon.
     Step(Key),
     /// The calls that an acknowledgement of the alert with this hash may have suspended.
     Calls(u64),
+}
+
+/// A retry whose group was found.
+#[derive(Debug)]
+pub(in crate::engine) struct Retry {
+    pub(in crate::engine) group: GroupId,
+    pub(in crate::engine) key: Key,
+    pub(in crate::engine) is_redial: bool,
 }
 
 impl Retries {
@@ -72,7 +82,7 @@ impl Retries {
     }
 
     /// Takes the next retry that is due. A reload may have removed its group since.
-    pub(in crate::engine) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<(GroupId, Key)> {
+    pub(in crate::engine) fn pop_due(&mut self, state: &StateRef<'_>) -> Option<Retry> {
         let now = state.now.instant;
         if self.found.0.is_empty() && self.next_at()? <= now {
             let due = self.requested.extract_if(.., |it| it.0 <= now).map(|it| it.1);
@@ -92,13 +102,16 @@ impl Retries {
 }
 
 /// Returns the notifications of some subjects, with one pass over the groups.
-fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<(GroupId, Key)> {
+fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<Retry> {
     let (mut keys, mut alerts) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
     for subject in subjects {
         match subject {
-            Subject::Notification(ref key) | Subject::Step(ref key) => {
+            Subject::Notification(ref key) | Subject::Redial(ref key) | Subject::Step(ref key) => {
+                let is_redial = matches!(subject, Subject::Redial(_));
                 let is_early = matches!(subject, Subject::Step(_));
-                keys.entry((key.group_key.clone(), is_early)).or_default().push(key.clone());
+                keys.entry((key.group_key.clone(), is_early))
+                    .or_default()
+                    .push((key.clone(), is_redial));
             }
             Subject::Calls(hash) => _ = alerts.insert(hash),
         }
@@ -107,10 +120,9 @@ fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<(G
     for (id, group) in state.groups.iter() {
         let is_early = !state.groups.has_flushed(id);
         found.extend(
-            keys.get(&(group.key.clone(), is_early))
-                .into_iter()
-                .flatten()
-                .map(|key| (id, key.clone())),
+            keys.get(&(group.key.clone(), is_early)).into_iter().flatten().map(
+                |(key, is_redial)| Retry { group: id, key: key.clone(), is_redial: *is_redial },
+            ),
         );
         // The receivers of steps get theirs from the count, which starts again.
         let receiver = &config.tree.route(group.route).receiver;
@@ -120,7 +132,7 @@ fn find(state: &StateRef<'_>, subjects: impl Iterator<Item = Subject>) -> Vec<(G
             && let Some(receiver) = config.receiver(receiver)
         {
             let calls = receiver.log_keys(group.key.clone()).filter(|it| config.queues_calls(it));
-            found.extend(calls.map(|key| (id, key)));
+            found.extend(calls.map(|key| Retry { group: id, key, is_redial: false }));
         }
     }
     found

@@ -59,6 +59,8 @@ pub(in crate::engine) enum Cause<'a> {
     Undelivered(&'a [u64], Timestamp),
     /// The alerts have not reached this mailbox or phone number.
     Missed(&'a [u64], &'a str),
+    /// As `Missed`, for resolved alerts. The recipient gets them only if they fire again.
+    Outdated(&'a [u64], &'a str),
     /// An attempt has left these recipients behind.
     Deferred(Vec<Deferred>),
     /// The pages of these alerts have ended, for every recipient.
@@ -124,14 +126,9 @@ impl NotificationLog {
                     self.changes.push_back((key.clone(), Change::Pending(None)));
                 }
             }
-            Cause::Missed(alerts, recipient) => {
-                let mut all = self.deferred(key).to_vec();
-                let old = all.extract_if(.., |it| it.recipient == recipient).next();
-                let Deferred { pending, outdated, .. } = old.unwrap_or_default();
-                let pending = sorted([&pending, alerts].concat());
-                all.push(Deferred { recipient: recipient.into(), pending, outdated });
-                self.set_deferred(now, key, all);
-            }
+            Cause::Missed(alerts, recipient) => self.defer(now, key, recipient, alerts, &[]),
+            Cause::Outdated([], _) => {}
+            Cause::Outdated(alerts, recipient) => self.defer(now, key, recipient, &[], alerts),
             Cause::Deferred(all) => self.set_deferred(now, key, all),
             Cause::Withdrawn(alerts) => {
                 let mut all = self.deferred(key).to_vec();
@@ -223,6 +220,17 @@ impl NotificationLog {
         };
         self.ledger.put(key, new);
         self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
+    }
+
+    fn defer(&mut self, now: Timestamp, key: &Key, to: &str, pending: &[u64], outdated: &[u64]) {
+        let mut all = self.deferred(key).to_vec();
+        let old = all.extract_if(.., |it| it.recipient == to).next().unwrap_or_default();
+        all.push(Deferred {
+            recipient: to.into(),
+            pending: sorted([&old.pending, pending].concat()),
+            outdated: sorted([&old.outdated, outdated].concat()),
+        });
+        self.set_deferred(now, key, all);
     }
 
     fn set_deferred(&mut self, now: Timestamp, key: &Key, mut deferred: Vec<Deferred>) {

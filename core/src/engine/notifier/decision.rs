@@ -179,6 +179,14 @@ impl Notifier {
             Basis { wall: now, entry: entry.map(|it| it.timestamp) },
         );
         let (verdict, need) = self.pass_gates(cx, &mut open, (&plan, draft.as_ref()), need);
+        // A digest's flushes are a minute apart, so it needs only its first redial.
+        if is_fresh
+            && !open.is_redial
+            && open.group.is_some()
+            && matches!(need, Decision::Notify(_))
+        {
+            self.limits.redials.allow(&plan.log_key);
+        }
         self.report(&mut open, basis.entry.is_some(), need, verdict);
         let stored = self.prepare(cx, &open, (&plan, draft.as_ref()), verdict);
         let warms_until = draft.as_ref().and_then(|it| it.warms_until);
@@ -390,7 +398,9 @@ impl Notifier {
         };
         let held = recipients::held(cx, plan, entry).map(|it| it.hash);
         let (held, deferred) = (sorted(held.collect()), &entry.notes().deferred);
-        let mut all = recipients::audiences(plan, (deferred, &held), has_news, draft.may_repeat);
+        let due = deferred.iter().filter(|it| has_news || !self.awaits_other_numbers(cx, plan, it));
+        let due = Vec::from_iter(due.cloned());
+        let mut all = recipients::audiences(plan, (&due, &held), has_news, draft.may_repeat);
         if let Some(lost) = self.lost.get(&open.id) {
             all = lost.postpone(all, Backlog { common: &draft.owed, deferred });
         }
@@ -451,6 +461,7 @@ impl Notifier {
     ) {
         let Some(mut open) = self.open.get(&plan.log_key).copied() else { return };
         self.lost.remove(&open.id);
+        open.is_redial = false;
         let had_failed = open.failed_at.is_some();
         let was_settled = cx.log.owed(&plan.log_key).is_empty();
         let mut flush = Open { group, ..open };
@@ -577,6 +588,7 @@ impl Notifier {
                 self.gives_up_after(cx, plan)
             },
             on_call: &on_call,
+            is_redial: open.is_redial,
         };
         let mut draft = rules.apply(plan);
         let is_behind = entry.is_some_and(|it| !it.notes().deferred.is_empty());

@@ -5,6 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{
+    follow::receipts::has_ended_before_receipt,
     on_call::OnCall,
     page::{Duty, Evidence, Page, Record, Want},
     peer_log::PeerLog,
@@ -45,6 +46,8 @@ pub(super) struct Rules<'a> {
     /// How long after its end an alert stays owed.
     pub(super) gives_up_after: Duration,
     pub(super) on_call: &'a OnCall,
+    /// Whether resolved alerts are left to the next flush, pending or not.
+    pub(super) is_redial: bool,
 }
 
 /// The result of the rules, besides the changes to the notification.
@@ -82,6 +85,11 @@ impl Rules<'_> {
         let (mut owed, mut left_out, mut is_open) = (Vec::new(), Vec::new(), false);
         let (mut mentioned, mut resolved, mut has_good_news) = (Vec::new(), 0, false);
         for (index, copy) in alerts.iter().enumerate() {
+            if self.is_redial && copy.resolved {
+                owed.extend(has(self.owed, copy.hash).then_some(copy.hash));
+                left_out.push(copy.hash);
+                continue;
+            }
             let is_old = copy.alert.updated_at <= state.downtime.period().start;
             let stored = is_old.then(|| state.find(copy)).flatten().map(|id| state.alert(id));
             let restored = stored.filter(|it| it.restored.is_unconfirmed);
@@ -225,6 +233,7 @@ impl Rules<'_> {
         let record = self.record(copy, Duty::Open);
         let is_pending = has(self.owed, copy.hash)
             && record != Record::Delivered
+            && !has_ended_before_receipt(self.cx, key, copy)
             && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)));
         let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.gives_up_after;
         draft.expired.extend((is_pending && !is_missed).then(|| copy.clone()));

@@ -19,7 +19,7 @@ use core::{cmp::Reverse, time::Duration};
 use self::{notices::Notices, polls::Polls};
 use super::Notifier;
 use crate::{
-    alert::firing::{self, POST_SPREAD, Status},
+    alert::firing::{self, End, Evidence, POST_SPREAD, Status},
     config::Config,
     delivery::{DeliveryPurpose, Ids, Plan, SentMessage},
     digest_key::SUMMARY_KEY,
@@ -181,20 +181,23 @@ impl Notifier {
             }
             return;
         }
-        let firing = plan.notification.alerts.iter().filter(|copy| {
+        let sent_as_firing = plan.notification.alerts.iter().filter(|it| !it.resolved);
+        let (firing, mut ended): (Vec<_>, Vec<_>) = sent_as_firing.partition(|copy| {
             let stored = cx.state.alerts.find_hashed(copy.fingerprint, copy.hash);
-            !copy.resolved
-                && stored.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(now.wall))
+            stored.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(now.wall))
         });
-        let alerts = sorted(firing.clone().map(|it| (it.hash, it.fingerprint.0)).collect());
-        let covers_until = firing.map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max);
+        // No reply covers an alert that has ended, but a failed receipt undoes its delivery too.
+        ended.retain(|_| can.receipts && plan.errand != DeliveryPurpose::Test);
+        let alerts = firing.iter().chain(&ended).map(|it| (it.hash, it.fingerprint.0));
+        let alerts = sorted(alerts.collect());
+        let covers_until = firing.iter().map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max);
         // The numbers of an SMS share a code. Other messages are answered one by one, and an edited
         // one may have a reaction already.
         let new = sent.references.chunks(if can.receipts { usize::MAX } else { 1 });
         let edited = sent.edits.chunks(1).map(|it| (it, Replies::Unchecked));
         for (references, awaited) in new.map(|it| (it, Replies::Awaited)).chain(edited) {
             let replies = match takes_replies {
-                _ if alerts.is_empty() => Replies::Closed,
+                _ if firing.is_empty() => Replies::Closed,
                 true => awaited,
                 false if can.cancels => Replies::Ignored,
                 false => Replies::Closed,
@@ -220,6 +223,10 @@ impl Notifier {
             };
             let id = MessageId::new(sent.code.unwrap_or(0), hash);
             cx.records.write_message(now.wall, id, Some(message));
+            let end = Evidence::Ended(End::new(now.wall, now.wall, firing::Cause::Resolved));
+            for copy in &ended {
+                cx.records.update_messages(now.wall, copy.hash, end, |_, it, _| it == id);
+            }
         }
     }
 
@@ -364,6 +371,13 @@ fn still_firing(
                 || firing::started_by(entry, covers_until() + spread))
             && !has_ended(cx, &acknowledgement, entry.nflog_hash)
     })
+}
+
+/// Returns whether one alert of a message fires, and no flush has found it resolved since.
+pub(super) fn fires_still(cx: &Context<'_>, id: MessageId, message: &Message, hash: u64) -> bool {
+    let alert = message.fingerprint(hash).and_then(|it| cx.state.alerts.find_hashed(it, hash));
+    alert.is_some_and(|it| !cx.state.alert(it).alert.is_resolved(cx.state.now.wall))
+        && !has_ended(cx, &id.acknowledgement(), hash)
 }
 
 fn has_ended(cx: &Context<'_>, acknowledgement: &Arc<str>, hash: u64) -> bool {

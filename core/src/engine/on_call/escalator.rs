@@ -205,8 +205,7 @@ impl Escalator {
         }
         for alert in firing(state, flush) {
             for step in cx.schedule().steps(source, alert.nflog_hash, &alert.alert) {
-                let is_missing =
-                    |key: Key| !is_delivered(cx.log.get(&key), alert.nflog_hash, step.due_at);
+                let is_missing = |key: Key| is_unsent(cx, &key, alert.nflog_hash, step.due_at);
                 if step.due_at > now.wall {
                     next = earliest(next, Some(step.due_at));
                 } else if occasion == Occasion::Timer
@@ -308,6 +307,15 @@ impl Escalator {
     }
 }
 
+/// Returns whether a timer is to submit a step. After a failed receipt that is left to the next
+/// flush, or each reload and each later step would ring the phone again.
+fn is_unsent(cx: &Context<'_>, key: &Key, hash: u64, due_at: Timestamp) -> bool {
+    let was_missed = || {
+        has(cx.log.owed(key), hash) && cx.lost_messages(key, hash).any(|(_, it)| it.as_of >= due_at)
+    };
+    !is_delivered(cx.log.get(key), hash, due_at) && !was_missed()
+}
+
 /// Returns the unmuted alerts of a flush that fire.
 fn firing<'a>(
     state: &'a StateRef<'_>,
@@ -347,7 +355,7 @@ fn add_channels(
             schedule.recipient(Some(source), &key.receiver, entry.map(Notified::first_sent_at));
         firing(&cx.state, flush).any(|it| {
             let due = cx.last_due((source, &recipient), it.nflog_hash, &it.alert);
-            due.is_some_and(|(at, _)| !is_delivered(entry, it.nflog_hash, at))
+            due.is_some_and(|(at, _)| is_unsent(cx, &key, it.nflog_hash, at))
         })
     };
     match occasion {

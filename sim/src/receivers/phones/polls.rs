@@ -47,9 +47,11 @@ impl Phones {
                 let end = parameter(exchange, "PageToken").and_then(|it| it.parse().ok());
                 self.inbox(at, account[1..].parse().ok()?, end)
             }
-            [sid, "Messages"] => {
-                json!({"status": if fate(sid)?.is_lost { "undelivered" } else { "delivered" }})
-            }
+            [sid, "Messages"] => json!({"status": match fate(sid)?.is_lost {
+                true if at < fate(sid)?.fails_at => "sent",
+                true => "undelivered",
+                false => "delivered",
+            }}),
             [sid, "Calls"] => json!({"status": match (fate(sid)?.rings_until, fate(sid)?.is_lost) {
                 (Some(until), true) if at < until => "ringing",
                 (Some(until), false) if at < until => "in-progress",

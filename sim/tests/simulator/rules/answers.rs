@@ -214,7 +214,7 @@ fn the_retries_for_a_refused_number_do_not_repeat_the_lost_sms_of_another() {
 }
 
 #[test]
-fn a_reload_repeats_the_lost_sms_of_one_number_at_once() {
+fn only_a_reload_with_other_settings_repeats_the_lost_sms_of_one_number() {
     for is_other_refused in [false, true] {
         let mut schedule = empty(1, 1);
         let number = Webhook { medium: Medium::Sms, ..Webhook::default() };
@@ -231,7 +231,10 @@ fn a_reload_repeats_the_lost_sms_of_one_number_at_once() {
             alerts: vec![(0, firing)],
             timestamps: Timestamps::Both,
         }];
-        (schedule.reloads, schedule.end) = (vec![(150.0, schedule.config.clone())], 300.0);
+        let (same, mut edited) = (schedule.config.clone(), schedule.config.clone());
+        edited.text =
+            Some(schedule.main_file(&same, |_| String::new()).replace("token: t", "token: u"));
+        (schedule.reloads, schedule.end) = (vec![(110.0, same), (150.0, edited)], 300.0);
         let run = play(&schedule).expect("it runs");
         let sent = run.attempts.iter().filter(|it| it.webhook == 0);
         // The numbers take turns, so a refused one can cost one backoff.

@@ -109,23 +109,6 @@ fn a_redial_delays_no_step_and_no_fallback() {
 }
 
 #[test]
-fn a_number_hears_what_it_missed_in_its_next_call_although_another_has_answered() {
-    for members in [1, 3] {
-        let mut schedule = night(members, &[0.0, 180.0], 150.0);
-        schedule.webhooks.push(Webhook { medium: Medium::Call, ..Webhook::default() });
-        // The checker knows only phones with one number.
-        let run = play(&schedule).expect("it can be played");
-        let calls = |webhook| {
-            let own = Vec::from_iter(run.attempts.iter().filter(|it| it.webhook == webhook));
-            let alerts = |call: &[&Attempt]| Vec::from_iter(call.iter().flat_map(|it| it.alerts()));
-            Vec::from_iter(own.chunk_by(|a, b| a.at == b.at).map(alerts))
-        };
-        assert_eq!(calls(0), [vec![0], vec![0], vec![0, 1]], "{members}");
-        assert_eq!(calls(1), [vec![0], vec![0, 1]], "{members}");
-    }
-}
-
-#[test]
 fn a_call_that_is_missed_during_an_acknowledgement_is_due_again_when_that_ends() {
     let (mut schedule, span) = (night(1, &[0.0], 100.0), Span::new(START + 40.0, START + 200.0));
     schedule.acknowledgements.push(Acknowledgement {

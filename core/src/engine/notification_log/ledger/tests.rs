@@ -48,6 +48,7 @@ fn each_cause_makes_its_transition() {
         (Cause::Due(&[4], at(15)), "[2, 3, 4] since 10, [[1]], [1], Some(15)"),
         (Cause::Undelivered(&[1], at(5)), "[1, 2, 3] since 5, [[1]], [], Some(5)"),
         (Cause::Missed(&[4], "+2"), "[2, 3] since 10, [[1, 4]], [1], None"),
+        (Cause::Outdated(&[1], "+3"), "[2, 3] since 10, [[1], []], [1], None"),
         (Cause::Deferred(vec![]), "[2, 3] since 10, [], [1], None"),
         (Cause::Withdrawn(&[1, 2]), "[3] since 10, [], [1], None"),
         (Cause::Moved(&other), "[] since 0, [[1]], [1], None"),

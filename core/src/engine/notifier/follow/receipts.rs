@@ -1,6 +1,22 @@
 //! Receipts: the alerts of a message that did not arrive become pending again.
+//!
+//! | When the receipt fails, the alert | Nobody was reached | Only this number was not |
+//! |---|---|---|
+//! | Fires | Pending | Pending for the number |
+//! | Is acknowledged | Unconfirmed | Delivered |
+//! | Is resolved | Unconfirmed | Outdated at the number |
+//!
+//! An unconfirmed or outdated alert is sent by the next flush that finds it firing. A repeated
+//! message has interrupted the wait for the fallback, so its failure makes even a resolved alert
+//! pending again, but [without a last attempt](has_ended_before_receipt).
 
-use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
 
 use super::{has_ended, integration_of, is_acknowledged, known, still_firing};
 use crate::{
@@ -12,9 +28,13 @@ use crate::{
         notifier::{Notifier, Report, lost::Backlog},
     },
     health::{Check, IntegrationKey},
+    id::AlertId,
     nflog::{Key, hashes::sorted},
     notify::{NotificationAlert, follow::Reference},
-    on_call::message::{Message, MessageId, Receipt},
+    on_call::{
+        message::{Message, MessageId, Receipt},
+        record::Id,
+    },
     time::Timestamp,
 };
 
@@ -22,6 +42,8 @@ use crate::{
 #[derive(Debug)]
 pub(in crate::engine) struct Undelivered {
     pub(in crate::engine) key: Key,
+    /// The groups that have its alerts now. Those of a summary or after a reload are not in `key`.
+    pub(in crate::engine) group_keys: Vec<Arc<str>>,
     pub(in crate::engine) alerts: Arc<[NotificationAlert]>,
     pub(in crate::engine) error: String,
     /// Whether a peer has read the receipt, and has counted the failure.
@@ -67,13 +89,8 @@ impl Notifier {
         let key = Key { index: integration.index, ..old.key.clone() };
         let numbers = integration.kind.follower().into_iter().flat_map(|it| it.called_numbers());
         self.limits.calls.ended.extend(numbers.map(|it| (it.clone(), cx.state.now.instant)));
-        if cx.state.config.queues_calls(&key) {
-            // A message that has ended had no failed receipt that still matters.
-            for (copy, before) in new.unwrap_or(old).copies.iter().zip(&old.copies) {
-                if before.receipt == Receipt::Awaited && (new.is_none() || copy != before) {
-                    self.on_call_ended(cx, &key, (id, old), copy);
-                }
-            }
+        if cx.state.config.queues_calls(&key) && !old.is_follow_up {
+            self.on_call_receipts(cx, &key, id, new);
             self.await_redials();
         }
         let checked = |error| {
@@ -93,58 +110,98 @@ impl Notifier {
             let alerts = cx.state.copy(&Vec::from_iter(known(cx, new)));
             let report = Undelivered {
                 key: key.clone(),
+                group_keys: Vec::from_iter(
+                    self.current_keys(cx, known(cx, new), &key).into_keys().map(|it| it.group_key),
+                ),
                 alerts,
                 error: error.clone(),
                 is_from_peer,
                 lost_at: lost_at.take(),
             };
             self.reports.push_back(Report::Undelivered(Box::new(report)));
-            for (key, hashes) in self.current_keys(cx, id, new, &key) {
-                let (now, hashes) = (cx.state.now.wall, sorted(hashes));
-                // The peer may have tried again already.
-                let is_current =
-                    cx.log.get(&key).is_some_and(|it| it.timestamp <= new.as_of + POST_SPREAD);
-                if is_from_peer && !is_current {
-                    continue;
-                }
-                // An acknowledged alert is not retried, but is due when its acknowledgement ends.
-                let (acknowledged, hashes): (Vec<u64>, Vec<u64>) =
-                    hashes.into_iter().partition(|it| is_acknowledged(cx, *it));
-                if new.has_reached_nobody() {
-                    cx.log.reopen(now, &key, &acknowledged);
-                }
-                if hashes.is_empty() {
-                    continue;
-                }
-                // A peer's digest can have alerts that are not in this member's yet.
-                self.fallbacks.include(cx.state.now.instant, &key, &hashes);
-                if let Some(open) = self.open.get(&key).filter(|it| it.failures > 0) {
-                    let before =
-                        Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
-                    self.lost.entry(open.id).or_default().add(&copy.to, &hashes, before);
-                }
-                if new.has_reached_nobody() {
-                    // They are pending as before the message, so `on_failure` counts from then.
-                    let since = new.pending_since.min(now);
-                    cx.log.apply(now, &key, Cause::Undelivered(&hashes, since));
-                } else {
-                    // A peer may have noted that in the entry from before the message.
-                    cx.log.apply(now, &key, Cause::Missed(&hashes, &copy.to));
-                }
+            self.undo_delivery(cx, &key, (id, new), &copy.to, is_from_peer);
+        }
+    }
+
+    /// Applies the failed receipt of one number to the log, as the table above says.
+    fn undo_delivery(
+        &mut self,
+        cx: &mut Context<'_>,
+        key: &Key,
+        (id, message): (MessageId, &Message),
+        number: &str,
+        is_from_peer: bool,
+    ) {
+        let now = cx.state.now.wall;
+        let hash_of = |it| cx.state.alert(it).nflog_hash;
+        let firing = BTreeSet::from_iter(still_firing(cx, id, message).map(hash_of));
+        let repeated = repeated_pages(cx, message).filter(|_| message.has_reached_nobody());
+        let repeated = BTreeSet::from_iter(repeated.map(hash_of));
+        for (key, hashes) in self.current_keys(cx, known(cx, message), key) {
+            let entry = cx.log.get(&key);
+            let is_last = |sent_at| sent_at <= message.as_of + POST_SPREAD;
+            // The peer may have tried again already.
+            if is_from_peer && !entry.is_some_and(|it| is_last(it.timestamp)) {
+                continue;
+            }
+            let (current, mut ended): (Vec<u64>, Vec<u64>) = sorted(hashes)
+                .into_iter()
+                .partition(|it| firing.contains(it) || repeated.contains(it));
+            // A later message has a receipt of its own.
+            ended.retain(|&hash| {
+                entry.is_some_and(|it| it.fires(hash) && is_last(it.sent_at(hash)))
+            });
+            let (acknowledged, pending): (Vec<u64>, Vec<u64>) =
+                current.into_iter().partition(|it| is_acknowledged(cx, *it));
+            if message.has_reached_nobody() {
+                cx.log.reopen(now, &key, &[acknowledged, ended].concat());
+                end_follow_ups(cx, &key, message);
+            } else {
+                cx.log.apply(now, &key, Cause::Outdated(&ended, number));
+            }
+            self.treat_as_redial(&key, message);
+            if pending.is_empty() {
+                continue;
+            }
+            // A peer's digest can have alerts that are not in this member's yet.
+            self.fallbacks.include(cx.state.now.instant, &key, &pending);
+            if let Some(open) = self.open.get(&key).filter(|it| it.failures > 0) {
+                let before = Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
+                self.lost.entry(open.id).or_default().add(number, &pending, before);
+            }
+            if message.has_reached_nobody() {
+                // They are pending as before the message, so `on_failure` counts from then.
+                let since = message.pending_since.min(now);
+                cx.log.apply(now, &key, Cause::Undelivered(&pending, since));
+            } else {
+                // A peer may have noted that in the entry from before the message.
+                cx.log.apply(now, &key, Cause::Missed(&pending, number));
             }
         }
     }
 
-    /// Returns the firing alerts of a message by the keys that they have after any reloads.
+    /// Makes a redial of a delivery that waits for this member's turn with the alerts of a peer's
+    /// message. Without the failed receipt, it would have sent nothing.
+    fn treat_as_redial(&mut self, key: &Key, message: &Message) {
+        let was_sent =
+            |it: &NotificationAlert| !it.resolved && message.fingerprint(it.hash).is_some();
+        if let Some(open) = self.open.get_mut(key).filter(|it| it.group.is_some())
+            && let Some(plan) = self.deliveries.plan(open.id)
+            && self.deliveries.attempts(open.id) == 0
+        {
+            open.is_redial |= plan.notification.alerts.iter().all(was_sent);
+        }
+    }
+
+    /// Returns alerts of a message under `key` by the keys that they have after any reloads.
     pub(in crate::engine::notifier) fn current_keys(
         &self,
         cx: &Context<'_>,
-        id: MessageId,
-        message: &Message,
+        alerts: impl Iterator<Item = AlertId>,
         key: &Key,
     ) -> BTreeMap<Key, Vec<u64>> {
         let mut found = BTreeMap::<Key, Vec<u64>>::new();
-        for entry in still_firing(cx, id, message).map(|it| cx.state.alert(it)) {
+        for entry in alerts.map(|it| cx.state.alert(it)) {
             let mut keys = Vec::from_iter(keys_like(cx.state.config, entry, key));
             if keys.contains(key) || self.replaced_receiver(key).is_some() {
                 keys = [key.clone()].into();
@@ -153,6 +210,44 @@ impl Notifier {
         }
         found
     }
+}
+
+/// Ends the pages of the numbers whose receipts failed first, once a message has reached nobody.
+/// The integration's own state then covers them.
+fn end_follow_ups(cx: &mut Context<'_>, key: &Key, message: &Message) {
+    let mut all = cx.log.deferred(key).to_vec();
+    for number in all.iter_mut().filter(|it| message.failed().any(|copy| copy.to == it.recipient)) {
+        number.pending.retain(|hash| message.fingerprint(*hash).is_none());
+    }
+    cx.log.apply(cx.state.now.wall, key, Cause::Deferred(all));
+}
+
+/// Returns the alerts that a message has repeated because an earlier one reached nobody. They may
+/// be resolved, but no flush has found that.
+pub(in crate::engine::notifier) fn repeated_pages(
+    cx: &Context<'_>,
+    message: &Message,
+) -> impl Iterator<Item = AlertId> {
+    known(cx, message).filter(move |id| {
+        let entry = cx.state.alert(*id);
+        !entry.is_missing_from_a_group()
+            && cx.lost_messages(&message.key, entry.nflog_hash).any(|(id, earlier)| {
+                (message.pending_since..message.as_of).contains(&earlier.as_of)
+                    && !has_ended(cx, &id.acknowledgement(), entry.nflog_hash)
+            })
+    })
+}
+
+/// Returns whether an alert was already resolved when a message with it turned out to be lost. That
+/// message was its last attempt.
+pub(in crate::engine::notifier) fn has_ended_before_receipt(
+    cx: &Context<'_>,
+    key: &Key,
+    copy: &NotificationAlert,
+) -> bool {
+    cx.lost_messages(key, copy.hash).any(|(id, _)| {
+        cx.records.get(&Id::Message(id)).is_some_and(|it| it.timestamp >= copy.alert.ends_at.at)
+    })
 }
 
 /// Returns the alerts that are pending for any number under a key, and were in a failed message.

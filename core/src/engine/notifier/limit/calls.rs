@@ -211,7 +211,7 @@ impl Notifier {
     /// Returns when a call is to be decided again, if its phone is not free for it.
     pub(super) fn await_phone(
         &mut self,
-        cx: &mut Context<'_>,
+        cx: &Context<'_>,
         id: DeliveryId,
         urgency: Urgency,
     ) -> Option<Instant> {
@@ -247,7 +247,7 @@ impl Notifier {
         calls.turns.insert(id, turn);
         if has_become_free {
             let key = plan.log_key.clone();
-            self.include_unanswered(cx, &key, self.limits.is_summary_to_all(id));
+            self.submit_unanswered(cx, &key);
         }
         (!may_call).then_some(now + RECHECK)
     }

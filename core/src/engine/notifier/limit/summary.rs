@@ -56,11 +56,6 @@ pub(super) struct Summary {
 }
 
 impl Limits {
-    /// Returns whether a delivery is a summary to all recipients of its integration.
-    pub(super) fn is_summary_to_all(&self, id: DeliveryId) -> bool {
-        self.summaries.get(&id).is_some_and(|it| it.scope.audience.is_none())
-    }
-
     /// Returns the severity of a scope's summary, if members wait for its next attempt.
     pub(super) fn waiting(&self, scope: &Scope) -> Option<Severity> {
         let summary = self.summaries.get(self.by_scope.get(scope)?)?;

@@ -1,4 +1,5 @@
-//! Unanswered calls under a limit: the number is redialed once, and its next call has their alerts.
+//! Calls under a limit that nobody has answered: they are redialed once per flush, and the
+//! integration's next call has their alerts.
 //!
 //! Every member sees the receipts and keeps the same redials, and later members wait for their
 //! lead. Redials are not stored, because a start flushes every group. A redial only submits the
@@ -6,7 +7,7 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
-    string::String,
+    vec::Vec,
 };
 use core::time::Duration;
 
@@ -18,34 +19,33 @@ use super::{
 use crate::{
     alert::firing::POST_SPREAD,
     cow::Sorted,
+    delivery::Plan,
     digest_key::is_digest,
     engine::{
         context::Context,
-        notification_log::{Cause, is_same_integration},
+        notification_log::is_same_integration,
         notifier::{
             Notifier, Report,
-            follow::{
-                is_acknowledged,
-                receipts::{failed_at, undelivered_pages},
-                unanswered,
-            },
+            follow::{fires_still, is_acknowledged, receipts::repeated_pages, unanswered},
         },
     },
     nflog::{
         Key, Pending,
         hashes::{sorted, union},
+        notified::Deferred,
     },
-    on_call::message::{Message, MessageCopy, MessageId, Receipt},
+    on_call::message::{Message, MessageId, Receipt},
     time::{Instant, Timestamp},
 };
 
 /// The time from the start of an unanswered call to its redial, which may be a summary.
 const REDIAL_AFTER: Duration = SUMMARY_INTERVAL;
 
-/// The redials, by the summary key of the integration and by number. One ends with an answered
-/// call or with its own receipt, and after [`CALL_TIME_MAX`] in any case.
+/// The redials, by the summary key of the integration. One is *due* until its timer ends or another
+/// call takes its place. It is then *spent*, and prevents a further one until a flush has a call to
+/// place, somebody answers, or [`CALL_TIME_MAX`] has passed.
 #[derive(Debug, Default)]
-pub(in crate::engine::notifier) struct Redials(BTreeMap<(Key, String), Redial>);
+pub(in crate::engine::notifier) struct Redials(BTreeMap<Key, Redial>);
 
 #[derive(Clone, Copy, Debug)]
 struct Redial {
@@ -53,7 +53,7 @@ struct Redial {
     call: MessageId,
     /// The first call from this time on is the redial, whoever places it and for whatever reason.
     due_at: Timestamp,
-    /// When this member submits the pages again; `None` once it has.
+    /// When this member submits the pages again; `None` once the redial is spent.
     timer: Option<Instant>,
 }
 
@@ -62,48 +62,58 @@ impl Redials {
         self.0.values().filter_map(|it| it.timer).min()
     }
 
+    /// Allows a redial of the call that a flush or a step has made due.
+    #[inline]
+    pub(in crate::engine::notifier) fn allow(&mut self, key: &Key) {
+        if !self.0.is_empty() {
+            self.0.retain(|own, it| it.timer.is_some() || !is_same_integration(own, key));
+        }
+    }
+
     pub(super) fn sweep(&mut self, now: Timestamp) {
         self.0.retain(|_, it| it.timer.is_some() || now.since(it.due_at) < CALL_TIME_MAX);
     }
 }
 
 impl Notifier {
-    /// Takes the final receipt of one number of a call. `key` is the call's key after any reloads.
-    pub(in crate::engine::notifier) fn on_call_ended(
+    /// Takes the receipts of a call to all numbers. `key` is its key after any reloads. Without
+    /// `call`, its record has ended, so no failed receipt matters.
+    pub(in crate::engine::notifier) fn on_call_receipts(
         &mut self,
         cx: &Context<'_>,
         key: &Key,
-        (id, call): (MessageId, &Message),
-        copy: &MessageCopy,
+        id: MessageId,
+        call: Option<&Message>,
     ) {
+        if call.is_some_and(Message::awaits_receipt) {
+            return;
+        }
         let (now, lead, redials) = (cx.state.now, self.lead(cx), &mut self.limits.redials);
-        let has_pages = |id| {
-            cx.records.messages().get(id).is_some_and(|it| unanswered(cx, id, it).next().is_some())
-        };
+        let pages =
+            |id| cx.records.messages().get(id).map_or(0, |it| unanswered(cx, id, it).count());
         redials.sweep(now.wall);
-        let number = (summary_key(key), copy.to.clone());
-        let earlier = redials.0.remove(&number).filter(|it| has_pages(it.call));
-        let due_at = match earlier {
-            _ if !matches!(copy.receipt, Receipt::Failed(_)) || !has_pages(id) => return,
-            // This was the redial, so the number waits for the next flush.
-            Some(it) if it.due_at <= call.as_of + POST_SPREAD => return,
-            Some(it) => it.due_at,
-            None => call.as_of + REDIAL_AFTER,
+        let earlier = redials.0.remove(&summary_key(key)).filter(|it| pages(it.call) > 0);
+        let Some(call) = call.filter(|it| it.has_reached_nobody() && pages(id) > 0) else { return };
+        let due = |due_at: Timestamp| {
+            let timer = now.instant + due_at.since(now.wall).min(REDIAL_AFTER) + lead;
+            Redial { call: id, due_at, timer: Some(timer) }
         };
-        let timer = now.instant + due_at.since(now.wall).min(REDIAL_AFTER) + lead;
-        redials.0.insert(number, Redial { call: id, due_at, timer: Some(timer) });
+        let has_new_pages = || repeated_pages(cx, call).count() < call.alerts.len();
+        let redial = match earlier {
+            None => due(call.as_of + REDIAL_AFTER),
+            Some(it) if call.as_of + POST_SPREAD < it.due_at && has_new_pages() => due(it.due_at),
+            // This was the redial, or a later member's turn has taken its place.
+            Some(it) => Redial { timer: None, ..it },
+        };
+        redials.0.insert(summary_key(key), redial);
     }
 
     /// Submits the pages of the redials that are due.
     pub(in crate::engine::notifier) fn redial(&mut self, cx: &Context<'_>) {
-        let all = self.limits.redials.0.iter_mut();
-        let due = all.filter_map(|((key, _), it)| {
+        let due = self.limits.redials.0.iter_mut().filter_map(|(key, it)| {
             it.timer.take_if(|at| *at <= cx.state.now.instant).map(|_| key.clone())
         });
-        for integration in BTreeSet::from_iter(due) {
-            let keys = self.unanswered_keys(cx, &integration);
-            self.reports.extend(keys.into_iter().map(Report::Retry));
-        }
+        Vec::from_iter(due).iter().for_each(|key| self.submit_unanswered(cx, key));
     }
 
     /// Returns whether a call must be a summary, to include the unanswered pages of other groups.
@@ -111,27 +121,20 @@ impl Notifier {
         self.unanswered_keys(cx, key).iter().any(|it| !is_digest(&it.group_key))
     }
 
-    /// Submits an integration's unanswered pages again, for the call that it is about to place.
-    pub(super) fn include_unanswered(&mut self, cx: &mut Context<'_>, key: &Key, is_to_all: bool) {
-        let now = cx.state.now.wall;
-        for key in self.unanswered_keys(cx, key) {
-            // All numbers get the same text, so those that have answered hear the alerts again.
-            if is_to_all && !is_digest(&key.group_key) && !cx.log.deferred(&key).is_empty() {
-                let missed = sorted(undelivered_pages(cx, &key).collect());
-                cx.log.apply(now, &key, Cause::Undelivered(&missed, now));
-            }
-            self.reports.push_back(Report::Retry(key));
-        }
+    /// Submits an integration's unanswered pages again, for its next call.
+    pub(super) fn submit_unanswered(&mut self, cx: &Context<'_>, key: &Key) {
+        self.reports.extend(self.unanswered_keys(cx, key).into_iter().map(Report::Redial));
     }
 
     /// Returns the keys of an integration that have unanswered pages and no open delivery.
     fn unanswered_keys(&self, cx: &Context<'_>, integration: &Key) -> BTreeSet<Key> {
-        let has_several =
-            cx.state.config.integration(integration).is_some_and(|it| numbers(it).len() > 1);
-        let deferred = has_several.then(|| cx.log.deferred_keys()).into_iter().flatten();
-        let all = cx.log.all_pending().map(|it| it.0).chain(deferred);
-        let idle = all.filter(|it| is_same_integration(it, integration) && !self.open.contains(it));
-        idle.filter(|it| undelivered_pages(cx, it).next().is_some()).cloned().collect()
+        let is_own = |key: &Key| is_same_integration(key, integration);
+        let idle = cx.log.all_pending().filter(|(key, _)| is_own(key) && !self.open.contains(key));
+        let is_unanswered = |hash: &u64| {
+            cx.lost_messages(integration, *hash).any(|(id, call)| fires_still(cx, id, call, *hash))
+        };
+        let found = idle.filter(|(_, it)| it.owed.iter().any(is_unanswered));
+        found.map(|(key, _)| key.clone()).collect()
     }
 
     /// Returns the pending pages, including those in a call that is ringing for a second time. The
@@ -142,26 +145,43 @@ impl Notifier {
     ) -> Sorted<Key, Pending> {
         let (config, mut all) = (cx.state.config, cx.log.share_pending());
         let calls = cx.records.messages().iter().take_while(|_| !config.limits.is_empty());
-        let ringing = calls.filter(|(id, it)| {
-            it.awaits_receipt()
-                && !it.is_follow_up
-                && it.copies.iter().all(|it| it.receipt != Receipt::Delivered)
-                && !self.limits.calls.in_progress.contains_key(id)
-                && cx.state.now.wall.since(it.as_of) < EVIDENCE_LIFE
-                && config.queues_calls(&it.key)
-        });
-        for (id, call) in ringing {
-            for (key, mut hashes) in self.current_keys(cx, id, call, &call.key) {
-                hashes.retain(|it| {
-                    !is_acknowledged(cx, *it)
-                        && failed_at(cx, &key, *it) >= Some(call.pending_since)
-                });
-                if !hashes.is_empty() {
-                    let owed = union(cx.log.owed(&key), &sorted(hashes));
-                    all.put(key, Pending::new(call.pending_since, owed), |_, _| true);
-                }
+        for (id, call) in calls {
+            if !self.is_ringing(cx, id, call) || !config.queues_calls(&call.key) {
+                continue;
+            }
+            let pages = repeated_pages(cx, call)
+                .filter(|it| !is_acknowledged(cx, cx.state.alert(*it).nflog_hash));
+            for (key, hashes) in self.current_keys(cx, pages, &call.key) {
+                let owed = union(cx.log.owed(&key), &sorted(hashes));
+                all.put(key, Pending::new(call.pending_since, owed), |_, _| true);
             }
         }
         all
+    }
+
+    /// Returns whether a number has missed a call that still rings at the others. It gets no
+    /// follow-up yet: if it answered that, their receipts would still start the fallback.
+    pub(in crate::engine::notifier) fn awaits_other_numbers(
+        &self,
+        cx: &Context<'_>,
+        plan: &Plan,
+        number: &Deferred,
+    ) -> bool {
+        let mut calls = number.pending.iter().flat_map(|it| cx.records.messages().naming(*it));
+        !numbers(&plan.integration).is_empty()
+            && calls.any(|(id, call)| {
+                is_same_integration(&call.key, &plan.log_key)
+                    && call.failed().any(|it| it.to == number.recipient)
+                    && self.is_ringing(cx, id, call)
+            })
+    }
+
+    /// Returns whether a call to all numbers can still be answered, and has not been.
+    fn is_ringing(&self, cx: &Context<'_>, id: MessageId, call: &Message) -> bool {
+        call.awaits_receipt()
+            && !call.is_follow_up
+            && call.copies.iter().all(|it| it.receipt != Receipt::Delivered)
+            && !self.limits.calls.in_progress.contains_key(&id)
+            && cx.state.now.wall.since(call.as_of) < EVIDENCE_LIFE
     }
 }
