@@ -762,7 +762,8 @@ impl Notifier {
             // Any other flush would only wait for this member's position, and then repeat a
             // message whose receipt has failed.
             let has_others = self.audiences.get(&open.id).is_some_and(|it| {
-                matches!(it, Audience::AllBut(_)) && !plan.hashes.resolved.is_empty()
+                !plan.hashes.resolved.is_empty()
+                    || matches!(it, Audience::Only(_, revived) if !revived.is_empty())
                     || open.failures > 0
                     || cx.log.get(&plan.log_key).is_some_and(|it| recipients::are_behind(plan, it))
             });
@@ -773,6 +774,9 @@ impl Notifier {
         } else {
             cx.log.end_attempts(now.wall, plan, finished.is_unsure, cx.has_peers());
             cx.log.apply(now.wall, &plan.log_key, Cause::Followed(FollowUp::default()));
+        }
+        if open.is_redial && matches!(finished.end, End::Skipped(_)) {
+            self.postpone_redial(cx, &plan.log_key);
         }
         if !self.audiences.is_empty() {
             self.audiences.remove(&open.id);

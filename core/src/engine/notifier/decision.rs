@@ -179,13 +179,8 @@ impl Notifier {
             Basis { wall: now, entry: entry.map(|it| it.timestamp) },
         );
         let (verdict, need) = self.pass_gates(cx, &mut open, (&plan, draft.as_ref()), need);
-        // A digest's flushes are a minute apart, so it needs only its first redial.
-        if is_fresh
-            && !open.is_redial
-            && open.group.is_some()
-            && matches!(need, Decision::Notify(_))
-        {
-            self.limits.redials.allow(&plan.log_key);
+        if is_fresh && !open.is_redial && matches!(need, Decision::Notify(_)) {
+            self.limits.redials.allow(cx, &plan);
         }
         self.report(&mut open, basis.entry.is_some(), need, verdict);
         let stored = self.prepare(cx, &open, (&plan, draft.as_ref()), verdict);

@@ -163,7 +163,7 @@ impl Notifier {
         self.run_round(cx, ids);
     }
 
-    fn await_redials(&mut self) {
+    pub(super) fn await_redials(&mut self) {
         self.following.next_at = earliest(self.following.next_at, self.limits.redials.next_at());
     }
 
@@ -191,6 +191,11 @@ impl Notifier {
         let alerts = firing.iter().chain(&ended).map(|it| (it.hash, it.fingerprint.0));
         let alerts = sorted(alerts.collect());
         let covers_until = firing.iter().map(|it| it.alert.starts_at.at).fold(plan.as_of, Ord::max);
+        // An alert that has resolved during the request ends like any other, with a flush.
+        ended.retain(|copy| {
+            let stored = cx.state.find(copy).map(|it| &cx.state.alert(it).alert);
+            stored.and_then(|it| End::of(it, now.wall)).is_none_or(|it| it.seen_at < plan.as_of)
+        });
         // The numbers of an SMS share a code. Other messages are answered one by one, and an edited
         // one may have a reaction already.
         let new = sent.references.chunks(if can.receipts { usize::MAX } else { 1 });

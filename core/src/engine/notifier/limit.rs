@@ -12,7 +12,7 @@ mod unanswered;
 use alloc::collections::{BTreeMap, VecDeque};
 
 use self::{
-    calls::Calls,
+    calls::{Calls, Priority},
     summary::{SUMMARY_INTERVAL, Summary},
     unanswered::Redials,
 };
@@ -176,6 +176,7 @@ impl Notifier {
             Admission::Undecided => (!self.limits.is_full(now.instant, plan, limit), true),
         };
         let urgency = Urgency::of(plan, open.since);
+        let priority = Priority::new(urgency, audience);
         let scope = || Scope {
             key: key.clone(),
             destination: self.deliveries.job_for(plan).destination(now.wall),
@@ -186,14 +187,14 @@ impl Notifier {
         };
         let joins = || {
             let scope = scope();
-            self.limits.calls.joins(now.instant, open.id, plan, self.limits.waiting(&scope))
+            self.limits.calls.joins(now.instant, open.id, plan, priority, self.limits.waiting(&scope))
                 || self.has_unanswered_groups(cx, &key)
                 // An earlier member may have it in its next summary.
                 || !self.lead(cx).is_zero()
                     && self.left_to_peers(cx, &scope, &plan.log_key, open.since).is_some()
         };
         if is_alone && !(open.group.is_some() && cx.state.config.queues_calls(&key) && joins()) {
-            if let Some(until) = self.await_phone(cx, open.id, urgency) {
+            if let Some(until) = self.await_phone(cx, open.id, priority) {
                 return Verdict::Wait(Wait::Call, Some(until));
             }
             if open.wait == Some(Wait::Call)

@@ -230,8 +230,12 @@ impl Night {
     }
 
     fn a_call_that_nobody_answers_is_redialed(&self) -> bool {
-        !(self.row.is_redialed() && self.row.course == Course::Steady)
-            || self.missed().all(|it| FLUSHES[..2].iter().all(|at| count(&it, *at..at + 75.0) > 1))
+        // The redial waits for the end of a flap.
+        let first_by = if self.row.course == Course::Steady { 105.0 } else { 150.0 };
+        let periods = [FLUSHES[0]..first_by, FLUSHES[1]..FLUSHES[1] + 75.0];
+        !self.row.is_redialed()
+            || self.row.stays_resolved()
+            || self.missed().all(|it| periods.iter().all(|within| count(&it, within.clone()) > 1))
     }
 
     fn the_fallback_keeps_its_time(&self) -> bool {
@@ -239,8 +243,6 @@ impl Night {
         match self.row.course {
             _ if self.row.is_answered() => true,
             Course::EndsDuringRing => first.is_none(),
-            // The page is pending from the flush that finds the alert firing again.
-            Course::FlapsDuringRing => first.is_some_and(|at| at <= FLUSHES[1] + FALLBACK_AFTER),
             _ => first == Some(FLUSHES[0] + FALLBACK_AFTER),
         }
     }
@@ -376,5 +378,21 @@ fn the_explanation_shows_a_missed_call_in_a_flap_or_a_summary() {
         let mut decisions = explained["decisions"].as_array().expect("a list").iter();
         let last = decisions.find(|it| it["receiver"] == "team").expect("a decision");
         assert_eq!(last["detail"], "+15550000000: the call ended with status no-answer");
+    }
+}
+
+#[test]
+fn the_follow_up_to_a_dead_number_delays_no_page_to_a_working_one() {
+    let row = Row { numbers: &[Number::Answers, Number::FailsAtOnce], ..ASLEEP };
+    // Another group is due with the follow-up, or the same one returns after its last attempt.
+    for (course, group, starts) in [(Course::Steady, 1, 300.5), (Course::EndsAfterRedial, 0, 400.0)]
+    {
+        let mut schedule = Row { course, ..row }.schedule();
+        schedule.alerts.push(Alert::new(group, 1, vec![Span::new(START + starts, DAY)]));
+        Sender::prometheus(0..1).post(&mut schedule, 1..2, || 0.001);
+        let night = Night::play(row, &schedule);
+        let heard = night.pages(0, 1);
+        assert!(is_once_at(&heard, starts.floor() + FLUSHES[0]), "{course:?}: {heard:?}");
+        assert!(night.messages.iter().all(|it| !it.is_summary));
     }
 }

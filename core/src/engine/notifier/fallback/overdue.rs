@@ -17,7 +17,10 @@ use crate::{
     digest_key::is_digest,
     engine::{
         context::Context,
-        notifier::{draft::OWED_GRACE, due, peer_log::has_outlasted},
+        notifier::{
+            draft::OWED_GRACE, due, follow::receipts::has_ended_before_first_receipt,
+            peer_log::has_outlasted,
+        },
     },
     nflog::{Key, Notified, Pending, hashes::has},
     time::{Instant, Timestamp},
@@ -105,7 +108,10 @@ impl<'a> Overdue<'a> {
     ) -> bool {
         let (now, hash) = (cx.state.now, entry.nflog_hash);
         let Some(&(due, since)) = self.pages.get(&hash) else { return false };
+        let is_own =
+            |it: &Key| it.receiver == digest.failed || digest.watched.contains(&it.receiver);
         let renewed = match (entry.alert.is_resolved(now.wall), is_open) {
+            (true, false) if has_ended_before_first_receipt(cx, entry, is_own) => None,
             (false, false) => Some(due),
             (false, true) => current.iter().filter_map(|it| self.due_again(cx, it, entry)).min(),
             (true, _) if current.iter().any(|it| is_left_out(cx, (it, current), entry, since)) => {

@@ -4,11 +4,11 @@
 //! |---|---|---|
 //! | Fires | Pending | Pending for the number |
 //! | Is acknowledged | Unconfirmed | Delivered |
-//! | Is resolved | Unconfirmed | Outdated at the number |
+//! | Is resolved, which may be a flap | Pending | Outdated at the number |
+//! | Was found resolved by a flush | Unconfirmed | Outdated at the number |
 //!
-//! An unconfirmed or outdated alert is sent by the next flush that finds it firing. A repeated
-//! message has interrupted the wait for the fallback, so its failure makes even a resolved alert
-//! pending again, but [without a last attempt](has_ended_before_receipt).
+//! An unconfirmed or outdated alert is sent by the next flush that finds it firing. A pending one
+//! that stays resolved gets [no last attempt](has_ended_before_receipt).
 
 use alloc::{
     boxed::Box,
@@ -20,7 +20,10 @@ use alloc::{
 
 use super::{has_ended, integration_of, is_acknowledged, known, still_firing};
 use crate::{
-    alert::firing::POST_SPREAD,
+    alert::{
+        self,
+        firing::{End, POST_SPREAD},
+    },
     engine::{
         context::Context,
         naming::integration_id_of,
@@ -135,8 +138,8 @@ impl Notifier {
         let now = cx.state.now.wall;
         let hash_of = |it| cx.state.alert(it).nflog_hash;
         let firing = BTreeSet::from_iter(still_firing(cx, id, message).map(hash_of));
-        let repeated = repeated_pages(cx, message).filter(|_| message.has_reached_nobody());
-        let repeated = BTreeSet::from_iter(repeated.map(hash_of));
+        let flapping = maybe_flapping(cx, id, message).filter(|_| message.has_reached_nobody());
+        let flapping = BTreeSet::from_iter(flapping.map(hash_of));
         for (key, hashes) in self.current_keys(cx, known(cx, message), key) {
             let entry = cx.log.get(&key);
             let is_last = |sent_at| sent_at <= message.as_of + POST_SPREAD;
@@ -146,7 +149,7 @@ impl Notifier {
             }
             let (current, mut ended): (Vec<u64>, Vec<u64>) = sorted(hashes)
                 .into_iter()
-                .partition(|it| firing.contains(it) || repeated.contains(it));
+                .partition(|it| firing.contains(it) || flapping.contains(it));
             // A later message has a receipt of its own.
             ended.retain(|&hash| {
                 entry.is_some_and(|it| it.fires(hash) && is_last(it.sent_at(hash)))
@@ -222,6 +225,23 @@ fn end_follow_ups(cx: &mut Context<'_>, key: &Key, message: &Message) {
     cx.log.apply(cx.state.now.wall, key, Cause::Deferred(all));
 }
 
+/// Returns the alerts that have resolved since a message, and that no flush has found resolved.
+/// They are still in their groups, which can therefore carry their pages.
+pub(in crate::engine::notifier) fn maybe_flapping(
+    cx: &Context<'_>,
+    id: MessageId,
+    message: &Message,
+) -> impl Iterator<Item = AlertId> {
+    known(cx, message).filter(move |it| {
+        let entry = cx.state.alert(*it);
+        // A flush records no end that is older than the message, or that is a restored alert's.
+        End::of(&entry.alert, cx.state.now.wall).is_some_and(|it| it.seen_at >= message.as_of)
+            && !entry.restored.is_unconfirmed
+            && !entry.is_missing_from_a_group()
+            && !has_ended(cx, &id.acknowledgement(), entry.nflog_hash)
+    })
+}
+
 /// Returns the alerts that a message has repeated because an earlier one reached nobody. They may
 /// be resolved, but no flush has found that.
 pub(in crate::engine::notifier) fn repeated_pages(
@@ -245,9 +265,28 @@ pub(in crate::engine::notifier) fn has_ended_before_receipt(
     key: &Key,
     copy: &NotificationAlert,
 ) -> bool {
-    cx.lost_messages(key, copy.hash).any(|(id, _)| {
-        cx.records.get(&Id::Message(id)).is_some_and(|it| it.timestamp >= copy.alert.ends_at.at)
-    })
+    cx.lost_messages(key, copy.hash).any(|(id, _)| receipt_at(cx, id) >= copy.alert.ends_at.at)
+}
+
+/// Returns whether an alert has been resolved since before the first of its messages turned out to
+/// be lost. Unless it fires again, that is no reason to page a fallback.
+pub(in crate::engine::notifier) fn has_ended_before_first_receipt(
+    cx: &Context<'_>,
+    entry: &alert::Entry,
+    is_own: impl Fn(&Key) -> bool,
+) -> bool {
+    let hash = entry.nflog_hash;
+    let lost = cx.records.messages().naming(hash).filter(|(id, it)| {
+        it.has_reached_nobody() && is_own(&it.key) && !has_ended(cx, &id.acknowledgement(), hash)
+    });
+    entry.alert.is_resolved(cx.state.now.wall)
+        && lost.map(|(id, _)| receipt_at(cx, id)).min() >= Some(entry.alert.ends_at.at)
+}
+
+/// Returns when the last receipt of a lost message was read. Only an acknowledgement changes its
+/// record after that.
+fn receipt_at(cx: &Context<'_>, id: MessageId) -> Timestamp {
+    cx.records.get(&Id::Message(id)).map_or(Timestamp::ZERO, |it| it.timestamp)
 }
 
 /// Returns the alerts that are pending for any number under a key, and were in a failed message.

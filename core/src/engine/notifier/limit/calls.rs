@@ -12,7 +12,7 @@ use crate::{
     engine::{
         context::Context,
         notification_log::is_same_integration,
-        notifier::{Notifier, follow::integration_of, throttle::Urgency},
+        notifier::{Notifier, follow::integration_of, recipients::Audience, throttle::Urgency},
     },
     id::DeliveryId,
     label::Severity,
@@ -47,13 +47,27 @@ pub(in crate::engine::notifier) struct Calls {
     pub(in crate::engine::notifier) ended: BTreeMap<String, Instant>,
 }
 
+/// The importance of a call.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Priority {
+    urgency: Urgency,
+    /// Whether it only goes to numbers that lack what others have heard. It gives way to pages.
+    is_follow_up: bool,
+}
+
+impl Priority {
+    pub(super) const fn new(urgency: Urgency, audience: Option<&Audience>) -> Self {
+        Self { urgency, is_follow_up: matches!(audience, Some(Audience::Only(..))) }
+    }
+}
+
 /// A delivery's wait for its phone.
 #[derive(Debug)]
 struct Turn {
     /// Identifies the integration across reloads.
     key: Key,
     integration: Arc<Integration>,
-    urgency: Urgency,
+    priority: Priority,
     /// One that has stopped asking waits for something else, and holds up no other.
     last_asked: Instant,
     /// How many calls have gone first. The most passed is next, so that none waits for ever.
@@ -111,12 +125,14 @@ impl Calls {
         now: Instant,
         id: DeliveryId,
         plan: &Plan,
+        priority: Priority,
         summary: Option<Severity>,
     ) -> bool {
         let is_own = |it: &Turn| is_same_integration(&it.key, &plan.log_key);
         let others = self.rivals(numbers(&plan.integration)).filter(|(other, _)| *other != id);
-        let mut others = others.map(|(_, it)| it).filter(|it| it.is_waiting(now));
-        match self.turns.get(&id).map(|it| (it.state, it.urgency.severity)) {
+        let others = others.map(|(_, it)| it).filter(|it| it.is_waiting(now));
+        let mut others = others.filter(|it| priority.is_follow_up || !it.priority.is_follow_up);
+        match self.turns.get(&id).map(|it| (it.state, it.priority.urgency.severity)) {
             // The first of a burst goes alone, unless that delays a more severe or a third call.
             Some((State::Gathering(_), own)) => {
                 summary.is_some_and(|it| it < own || !others.all(is_own))
@@ -143,7 +159,7 @@ impl Calls {
         cx: &Context<'_>,
         id: DeliveryId,
         plan: &Plan,
-        urgency: Urgency,
+        priority: Priority,
         attempts: u32,
     ) -> Turn {
         let (now, key) = (cx.state.now.instant, &plan.log_key);
@@ -161,7 +177,7 @@ impl Calls {
         Turn {
             key: key.clone(),
             integration: plan.integration.clone(),
-            urgency,
+            priority,
             last_asked: now,
             passed: passed.max(inherited.unwrap_or(0)),
             state,
@@ -175,7 +191,10 @@ impl Calls {
 
     /// Returns whether a turn that is out of the line ranks before all that wait for its phone.
     fn is_next(&self, now: Instant, id: DeliveryId, turn: &Turn) -> bool {
-        let rank = |id: DeliveryId, it: &Turn| (Reverse(it.passed), it.urgency, id);
+        let rank = |id: DeliveryId, it: &Turn| {
+            let gives_way = it.priority.is_follow_up && it.passed < PASSED_MAX;
+            (gives_way, Reverse(it.passed), it.priority.urgency, id)
+        };
         self.rivals(numbers(&turn.integration))
             .all(|(other, it)| !it.is_waiting(now) || rank(id, turn) < rank(other, it))
     }
@@ -213,7 +232,7 @@ impl Notifier {
         &mut self,
         cx: &Context<'_>,
         id: DeliveryId,
-        urgency: Urgency,
+        priority: Priority,
     ) -> Option<Instant> {
         let (now, plan) = (cx.state.now.instant, self.deliveries.plan(id)?);
         let own = Some(numbers(&plan.integration)).filter(|it| !it.is_empty())?;
@@ -224,7 +243,7 @@ impl Notifier {
         }
         let (lead, calls) = (self.lead(cx), &mut self.limits.calls);
         calls.sweep(now, &self.deliveries);
-        let mut turn = calls.take_turn(cx, id, plan, urgency, attempts);
+        let mut turn = calls.take_turn(cx, id, plan, priority, attempts);
         let is_busy = calls.is_ringing(cx, own)
             || calls.rivals(own).any(|(id, _)| self.deliveries.is_in_attempt(id));
         let has_become_free = !is_busy && matches!(turn.state, State::New | State::Busy);

@@ -13,7 +13,7 @@ use core::{mem::take, time::Duration};
 
 use campana_integrations::nflog::DEFERRED;
 
-use super::{Admission, Limits, Scope, content, peers};
+use super::{Admission, Limits, Scope, calls::Priority, content, peers};
 use crate::{
     delivery::{Basis, End, Failure, Finished, Plan, RETRY_WAIT_MAX},
     engine::{
@@ -117,7 +117,8 @@ impl Notifier {
         if take(&mut summary.is_collecting) || is_empty {
             return self.send_summary(cx, id);
         }
-        let (due, own) = (plan.due, summary.urgency);
+        let (due, own) =
+            (plan.due, Priority::new(summary.urgency, summary.scope.audience.as_ref()));
         if now.instant < due && !self.is_stopping {
             // A call takes its place in the line while it gathers its members.
             let in_line = (due <= now.instant + GATHER_TIME).then(|| self.await_phone(cx, id, own));

@@ -26,7 +26,11 @@ use crate::{
         notification_log::is_same_integration,
         notifier::{
             Notifier, Report,
-            follow::{fires_still, is_acknowledged, receipts::repeated_pages, unanswered},
+            follow::{
+                fires_still, is_acknowledged,
+                receipts::{maybe_flapping, repeated_pages},
+                unanswered,
+            },
         },
     },
     nflog::{
@@ -40,6 +44,9 @@ use crate::{
 
 /// The time from the start of an unanswered call to its redial, which may be a summary.
 const REDIAL_AFTER: Duration = SUMMARY_INTERVAL;
+
+/// How often a redial whose alerts are all resolved checks whether one fires again.
+const FLAP_RECHECK: Duration = Duration::from_secs(5);
 
 /// The redials, by the summary key of the integration. One is *due* until its timer ends or another
 /// call takes its place. It is then *spent*, and prevents a further one until a flush has a call to
@@ -64,8 +71,13 @@ impl Redials {
 
     /// Allows a redial of the call that a flush or a step has made due.
     #[inline]
-    pub(in crate::engine::notifier) fn allow(&mut self, key: &Key) {
-        if !self.0.is_empty() {
+    pub(in crate::engine::notifier) fn allow(&mut self, cx: &Context<'_>, plan: &Plan) {
+        let key = &plan.log_key;
+        let is_new = |hash: &u64| cx.lost_messages(key, *hash).next().is_none();
+        // The redial of a digest is a flush too, so only a new alert counts there.
+        if !self.0.is_empty()
+            && (!is_digest(&key.group_key) || plan.hashes.firing.iter().any(is_new))
+        {
             self.0.retain(|own, it| it.timer.is_some() || !is_same_integration(own, key));
         }
     }
@@ -89,11 +101,15 @@ impl Notifier {
             return;
         }
         let (now, lead, redials) = (cx.state.now, self.lead(cx), &mut self.limits.redials);
-        let pages =
-            |id| cx.records.messages().get(id).map_or(0, |it| unanswered(cx, id, it).count());
+        let has_pages = |id| {
+            let call = cx.records.messages().get(id);
+            call.is_some_and(|it| {
+                unanswered(cx, id, it).chain(maybe_flapping(cx, id, it)).next().is_some()
+            })
+        };
         redials.sweep(now.wall);
-        let earlier = redials.0.remove(&summary_key(key)).filter(|it| pages(it.call) > 0);
-        let Some(call) = call.filter(|it| it.has_reached_nobody() && pages(id) > 0) else { return };
+        let earlier = redials.0.remove(&summary_key(key)).filter(|it| has_pages(it.call));
+        let Some(call) = call.filter(|it| it.has_reached_nobody() && has_pages(id)) else { return };
         let due = |due_at: Timestamp| {
             let timer = now.instant + due_at.since(now.wall).min(REDIAL_AFTER) + lead;
             Redial { call: id, due_at, timer: Some(timer) }
@@ -110,10 +126,29 @@ impl Notifier {
 
     /// Submits the pages of the redials that are due.
     pub(in crate::engine::notifier) fn redial(&mut self, cx: &Context<'_>) {
+        let (now, is_first) = (cx.state.now.instant, self.lead(cx).is_zero());
+        let is_in_gap = |id| {
+            cx.records.messages().get(id).is_some_and(|it| {
+                unanswered(cx, id, it).next().is_none()
+                    && maybe_flapping(cx, id, it).next().is_some()
+            })
+        };
         let due = self.limits.redials.0.iter_mut().filter_map(|(key, it)| {
-            it.timer.take_if(|at| *at <= cx.state.now.instant).map(|_| key.clone())
+            it.timer.take_if(|at| *at <= now)?;
+            // If all members waited for the end of a flap, they would dial at the same moment.
+            it.timer = (is_first && is_in_gap(it.call)).then_some(now + FLAP_RECHECK);
+            Some(key.clone())
         });
         Vec::from_iter(due).iter().for_each(|key| self.submit_unanswered(cx, key));
+    }
+
+    /// Makes a redial due again whose alerts have resolved while it waited for the phone.
+    pub(in crate::engine::notifier) fn postpone_redial(&mut self, cx: &Context<'_>, key: &Key) {
+        let is_wanted = self.lead(cx).is_zero() && !cx.log.owed(key).is_empty();
+        if let Some(it) = self.limits.redials.0.get_mut(&summary_key(key)).filter(|_| is_wanted) {
+            it.timer.get_or_insert(cx.state.now.instant + FLAP_RECHECK);
+            self.await_redials();
+        }
     }
 
     /// Returns whether a call must be a summary, to include the unanswered pages of other groups.
