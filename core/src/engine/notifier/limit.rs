@@ -187,7 +187,8 @@ impl Notifier {
         };
         let joins = || {
             let scope = scope();
-            self.limits.calls.joins(now.instant, open.id, plan, priority, self.limits.waiting(&scope))
+            let summary = self.limits.waiting(&scope);
+            self.limits.calls.joins(now.instant, open.id, plan, priority, summary)
                 || self.has_unanswered_groups(cx, &key)
                 // An earlier member may have it in its next summary.
                 || !self.lead(cx).is_zero()
