@@ -73,8 +73,8 @@ impl Response {
     pub(super) fn redirect(status: u16, location: String, show: bool) -> Self {
         let reason = match status {
             302 => "Found",
-            308 => "Permanent Redirect",
-            _ => "Moved Permanently",
+            303 => "See Other",
+            _ => "Temporary Redirect",
         };
         let response = Self::empty(status);
         let response = if show {

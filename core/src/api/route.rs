@@ -218,7 +218,7 @@ fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Targe
     let clean = clean_path(&path);
     if clean != path {
         let public = strip(prefix, &clean).map(|inside| mount.public(head, inside));
-        return Err(redirect(301, head, public.as_deref().unwrap_or(&clean)));
+        return Err(redirect(head, public.as_deref().unwrap_or(&clean)));
     }
     if !prefix.is_empty() && path == "/" {
         return Err(if head.method == "GET" {
@@ -229,7 +229,7 @@ fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Targe
     }
     let Some(inside) = strip(prefix, &path) else { return Err(not_found()) };
     if inside == "/api/v2" {
-        return Err(redirect(301, head, &mount.public(head, "/api/v2/")));
+        return Err(redirect(head, &mount.public(head, "/api/v2/")));
     }
     if inside.starts_with("/api/v2/") {
         return route_v2(head, inside, raw.strip_prefix(prefix).unwrap_or(raw));
@@ -293,8 +293,7 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
             && plain.methods.contains(&head.method)
     });
     let Some(plain) = meant else { return Err(not_found()) };
-    let status = if head.method == "GET" { 301 } else { 308 };
-    Err(redirect(status, head, &mount.public(head, plain.path)))
+    Err(redirect(head, &mount.public(head, plain.path)))
 }
 
 fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>, Response> {
@@ -408,15 +407,19 @@ fn not_found() -> Response {
     Response::text(404, "404 page not found\n")
 }
 
-fn redirect(status: u16, head: &Head<'_>, path: &str) -> Response {
+fn redirect(head: &Head<'_>, path: &str) -> Response {
     let mut location = String::new();
     escape_path(&mut location, path);
-    // Copy only a printable ASCII query, so that no byte can terminate the header line.
-    if let Some(query) =
-        head.raw_query().filter(|query| query.bytes().all(|b| b > b' ' && b < 0x7f))
-    {
+    if let Some(query) = head.raw_query() {
         location.push('?');
-        location.push_str(query);
+        // No byte may terminate the header line, and a heartbeat's result must not be lost.
+        for byte in query.bytes() {
+            match byte.is_ascii_graphic() {
+                true => location.push(byte.into()),
+                false => location += &format!("%{byte:02X}"),
+            }
+        }
     }
-    Response::redirect(status, location, head.method == "GET")
+    // After status 301, clients would repeat a POST as a GET, which succeeds and stores nothing.
+    Response::redirect(307, location, head.method == "GET")
 }

@@ -389,16 +389,22 @@ fn redirects_lead_to_the_canonical_path() {
     let root = site();
     let am = site_at("http://h/am/");
     for (site, target, status, location) in [
-        (&root, "//metrics?x=1", 301, "/metrics?x=1"),
-        (&root, "/metrics/", 301, "/metrics"),
-        (&root, "/METRICS", 301, "/metrics"),
-        (&root, "/api/v2", 301, "/api/v2/"),
-        (&root, "/a%20b/../-/Ready", 301, "/-/Ready"),
+        (&root, "//metrics?x=1", 307, "/metrics?x=1"),
+        (
+            &root,
+            "//api/v2/heartbeats/a?status=down&msg=ü",
+            307,
+            "/api/v2/heartbeats/a?status=down&msg=%C3%BC",
+        ),
+        (&root, "/metrics/", 307, "/metrics"),
+        (&root, "/METRICS", 307, "/metrics"),
+        (&root, "/api/v2", 307, "/api/v2/"),
+        (&root, "/a%20b/../-/Ready", 307, "/-/Ready"),
         (&am, "/", 302, "/am"),
         (&am, "/am/ui/", 302, "/am/"),
-        (&am, "/am", 301, "/am/"),
-        (&am, "/am/api/v2", 301, "/am/api/v2/"),
-        (&am, "/am/-/healthy/", 301, "/am/-/healthy"),
+        (&am, "/am", 307, "/am/"),
+        (&am, "/am/api/v2", 307, "/am/api/v2/"),
+        (&am, "/am/-/healthy/", 307, "/am/-/healthy"),
     ] {
         let response = send(site, &head("GET", target, &[]), b"");
         assert_eq!((response.status, value(&response, "Location")), (status, Some(location)));
