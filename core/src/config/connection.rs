@@ -7,8 +7,8 @@ use crate::schema::DeclaredKey;
 /// The keys of type `string` that name an account or a recipient in free form.
 const NAMES: &str = "access_key account_sid agent_id auth_identity auth_username channel client_id \
     corp_id device external_id hello mention_mobiles mention_user_ids no_proxy profile project \
-    region role_arn routing_key server_name smtp_auth_identity smtp_auth_username smtp_hello \
-    target_arn to_party to_tag to_user topic_arn username values wechat_api_corp_id";
+    region role_arn routing_key server_name session_name smtp_auth_identity smtp_auth_username \
+    smtp_hello target_arn to_party to_tag to_user topic_arn username values wechat_api_corp_id";
 
 /// The syntax of a connection setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

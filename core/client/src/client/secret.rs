@@ -30,7 +30,8 @@ enum Content {
     Attachment(Box<Attachment>),
 }
 
-/// A value that an empty [`Secret`] carries. `notify/carrier.rs` is its only user, and says why.
+/// A value that a [`Secret`] carries for a released type without room for it. `notify/carrier.rs`
+/// says why.
 #[doc(hidden)]
 #[derive(Clone)]
 #[non_exhaustive]
@@ -39,6 +40,8 @@ pub struct Attachment {
     pub tag: usize,
     pub value: Arc<dyn Any + Send + Sync>,
     is_equal: fn(&dyn Any, &dyn Any) -> bool,
+    /// The secret itself.
+    text: Arc<str>,
 }
 
 // The value is immutable, and `Secret` was released as unwind safe.
@@ -47,7 +50,7 @@ impl RefUnwindSafe for Attachment {}
 
 impl PartialEq for Attachment {
     fn eq(&self, other: &Self) -> bool {
-        (self.is_equal)(&*self.value, &*other.value)
+        self.text == other.text && (self.is_equal)(&*self.value, &*other.value)
     }
 }
 
@@ -72,8 +75,16 @@ impl Secret {
     /// Creates an empty secret with an attachment, which takes part in comparisons.
     #[doc(hidden)]
     pub fn carrying<T: Any + PartialEq + Send + Sync>(tag: usize, value: T) -> Self {
+        Self::default().attach(tag, value)
+    }
+
+    /// Returns the same secret with an attachment.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn attach<T: Any + PartialEq + Send + Sync>(&self, tag: usize, value: T) -> Self {
+        let (text, value) = (self.expose().into(), Arc::new(value));
         let is_equal = |a: &dyn Any, b: &dyn Any| a.downcast_ref::<T>() == b.downcast_ref::<T>();
-        Self(Content::Attachment(Box::new(Attachment { tag, value: Arc::new(value), is_equal })))
+        Self(Content::Attachment(Box::new(Attachment { tag, value, is_equal, text })))
     }
 
     /// Returns the attachment of a secret that [`carrying`](Self::carrying) created.
@@ -89,7 +100,7 @@ impl Secret {
     pub fn expose(&self) -> &str {
         match &self.0 {
             Content::Text(text) => text,
-            Content::Attachment(_) => "",
+            Content::Attachment(it) => &it.text,
         }
     }
 

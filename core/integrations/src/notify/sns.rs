@@ -18,11 +18,12 @@ use alloc::{
     vec::Vec,
 };
 
-pub use self::sigv4::Sigv4;
+pub use self::sigv4::released::Sigv4;
 use self::{
     credentials::{AwsEnvironment, Keys, Source},
     progress::Progress,
     sign::{Canonical, Scope, authorize},
+    sigv4::released::Session,
 };
 use campana_base::wire::url::{escape_query, split_userinfo};
 
@@ -231,7 +232,7 @@ fn keys(
             let name = format!("web identity {role}");
             assume_role(context, sts_endpoint, StsRequest { name, form, keys: None }, progress)
         }
-        Source::Role { role, external_id, session: name, source } => {
+        Source::Role { role, external_id, session: Session { name, tags }, source } => {
             let keys = match keys(context, sts_endpoint, source, progress)? {
                 Ok(keys) => keys,
                 Err(turn) => return Ok(Err(turn)),
@@ -243,7 +244,12 @@ fn keys(
             if !external_id.is_empty() {
                 form.insert("ExternalId".to_string(), external_id.clone());
             }
-            let name = format!("role {role} {external_id} {}", sts_endpoint.region);
+            for (number, (key, value)) in (1..).zip(tags) {
+                form.insert(format!("Tags.member.{number}.Key"), key.clone());
+                form.insert(format!("Tags.member.{number}.Value"), value.clone());
+            }
+            // Policies can depend on the session, so other settings get other credentials.
+            let name = format!("role {role} {external_id} {} {name} {tags:?}", sts_endpoint.region);
             assume_role(
                 context,
                 sts_endpoint,

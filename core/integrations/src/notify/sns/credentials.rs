@@ -11,7 +11,7 @@ use core::{net::IpAddr, time::Duration};
 use serde_json::Value as Json;
 use thiserror::Error;
 
-use super::{profile, sigv4::Sigv4, xml};
+use super::{Sigv4, profile, sigv4::released::Session, xml};
 use crate::{
     client::{Environment, Secret, url},
     time::{Timestamp, rfc3339::parse_rfc3339},
@@ -45,8 +45,7 @@ pub(super) enum Source {
     Role {
         role: String,
         external_id: String,
-        /// The session name; generated if empty.
-        session: String,
+        session: Session,
         source: Box<Self>,
     },
     /// The container credentials endpoint (ECS and EKS).
@@ -179,7 +178,7 @@ impl AwsEnvironment<'_> {
         Ok(Source::Role {
             role: settings.role_arn.clone(),
             external_id: settings.external_id.clone(),
-            session: String::new(),
+            session: settings.session(),
             source: Box::new(source),
         })
     }
@@ -284,7 +283,10 @@ impl AwsEnvironment<'_> {
             role => Ok(Source::Role {
                 role: role.to_string(),
                 external_id: get("external_id").to_string(),
-                session: get("role_session_name").to_string(),
+                session: Session {
+                    name: get("role_session_name").to_string(),
+                    ..Session::default()
+                },
                 source: Box::new(source),
             }),
         }

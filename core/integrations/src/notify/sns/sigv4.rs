@@ -1,6 +1,8 @@
 //! The `sigv4` section of an SNS integration.
 
-use alloc::string::String;
+pub(super) mod released;
+
+use alloc::{collections::BTreeMap, format, string::String};
 
 use crate::{
     client::Secret,
@@ -24,6 +26,10 @@ schema! {
         pub role_arn: String,
         /// External ID that the role's trust policy requires. Requires `role_arn`.
         pub external_id: String,
+        /// Name of the role's session: 2 to 64 letters, digits or `_+=,.@-`. Requires `role_arn`.
+        pub session_name: String => or_derived("generated"),
+        /// Tags of the role's session. Requires `role_arn`, and the permission `sts:TagSession`.
+        pub tags: BTreeMap<String, String>,
         /// Whether the role is assumed through the FIPS endpoint of STS.
         pub use_fips_sts_endpoint: bool,
         /// Accepted, but has no effect.
@@ -39,8 +45,30 @@ impl Sigv4 {
                  in the SigV4 config",
             ));
         }
-        if !self.external_id.is_empty() && self.role_arn.is_empty() {
-            return Err(at.fail("external_id can only be used with role_arn"));
+        for (key, is_empty) in [
+            ("external_id", self.external_id.is_empty()),
+            ("session_name", self.session_name.is_empty()),
+            ("tags", self.tags.is_empty()),
+        ] {
+            if !is_empty && self.role_arn.is_empty() {
+                return Err(at.fail(format!("{key} can only be used with role_arn")));
+            }
+        }
+        let is_allowed = |it: char| it.is_ascii_alphanumeric() || "_+=,.@-".contains(it);
+        if !matches!(self.session_name.len(), 0 | 2..=64)
+            || !self.session_name.chars().all(is_allowed)
+        {
+            return Err(
+                at.fail("session_name must have 2 to 64 letters, digits or characters of _+=,.@-")
+            );
+        }
+        let is_valid = |(key, value): (&String, &String)| {
+            (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256
+        };
+        if !self.tags.iter().all(is_valid) {
+            return Err(at.fail(
+                "each key in tags must have 1 to 128 characters, and each value at most 256",
+            ));
         }
         Ok(())
     }

@@ -1,0 +1,5 @@
+route: {receiver: a}
+receivers:
+- name: a
+  sns_configs:
+  - {topic_arn: t, sigv4: {role_arn: r, session_name: alerts, tags: {team: db}}}
