@@ -1,7 +1,5 @@
 #! answer 200 {"ok":true,"ts":"17.5","channel":"C0FFEE"}
 #! header content-type application/json
-#! answer 200 {"ok":true,"ts":"18.5","channel":"C0FFEE"}
-#! header content-type application/json
 #! after 1
 #! answer 200 {"ok":true,"ts":"17.5","channel":"C0FFEE"}
 #! header content-type application/json

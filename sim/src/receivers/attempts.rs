@@ -120,8 +120,8 @@ impl AttemptLog {
                     firing.iter().chain(&resolved).next().expect("a notification has alerts");
                 let fate = phones.fates.get(&index).cloned().unwrap_or_default();
                 let Fate { rings_until, is_lost, thread, copy, .. } = fate;
-                let is_copied =
-                    thread.is_none() || copy.is_some_and(|it| self.requests[it].is_answered);
+                let is_copied = thread.is_none_or(|it| it == index)
+                    || copy.is_some_and(|it| self.requests[it].is_answered);
                 // A lost SMS, or a call that gets the busy tone, is repeated like a request without
                 // a response.
                 let is_busy =

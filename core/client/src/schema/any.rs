@@ -138,17 +138,19 @@ fn number(value: i128) -> Json {
 }
 
 /// Reinterprets a rendered string as YAML, for fields that accept structured values: a number, a
-/// list, a quoted string and so on. `None` means that the string is kept.
+/// list, a JSON string and so on. `None` means that the string is kept.
 ///
 /// # Errors
 /// Go's error message for a number that JSON cannot represent.
 pub fn retype(text: &str) -> Result<Option<Json>, String> {
-    // A string that is blank, invalid YAML or over the document limits stays a string.
+    if text.trim_ascii().is_empty() {
+        return Ok(Some(Json::Null));
+    }
+    // Invalid or oversized YAML stays a string. So does a comment such as `#channel`, which
+    // Alertmanager would lose.
     let Ok(Some(node)) = load(text) else { return Ok(None) };
     match Any::of(&node) {
-        Any::Text(inner) if text.trim_start().starts_with(['"', '\'']) => {
-            Ok(Some(Json::String(inner.into())))
-        }
+        Any::Text(_) if text.trim_start().starts_with('"') => Ok(serde_json::from_str(text).ok()),
         Any::Text(_) => Ok(None),
         value => value.to_json().map(Some),
     }
@@ -218,10 +220,11 @@ mod tests {
     fn rendered_strings_are_retyped_as_yaml() {
         for (text, want) in [
             ("~", "null"),
-            ("'q'", "\"q\""),
             (" \"123\"", "\"123\""),
             ("5", "5"),
             ("+1", "1"),
+            ("", "null"),
+            (" \n", "null"),
             ("010", "8"),
             ("0x10", "16"),
             ("1_000", "1000"),
@@ -242,8 +245,7 @@ mod tests {
             assert_eq!(got.to_string(), want, "{text:?}");
         }
         for text in [
-            "",
-            "  ",
+            "'q'",
             "# Alerts firing",
             "2026-01-01",
             "12:30:45",

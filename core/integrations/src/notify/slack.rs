@@ -72,7 +72,6 @@ impl SlackConfig {
     /// Returns the steps of a notification. `is_known` is whether the group already has a message.
     const fn steps(&self, is_known: bool) -> &'static [Step] {
         match (is_known, self.update_message, self.post_updates_to_thread) {
-            (false, true, true) => &[Step::Post, Step::Reply],
             (false, _, _) | (true, false, false) => &[Step::Post],
             (true, true, false) => &[Step::Edit],
             (true, false, true) => &[Step::Reply],
@@ -345,8 +344,7 @@ impl Service for SlackConfig {
             (Some(_), [response, responses @ ..]) if is_gone(response) => (None, responses),
             (known, responses) => (known, responses),
         };
-        let is_new = known.is_none();
-        let steps = self.steps(!is_new);
+        let steps = self.steps(known.is_some());
         let channel = match &known {
             Some(known) => known.channel.clone(),
             None if is_authorized(&context.job.integration.http) => {
@@ -354,27 +352,21 @@ impl Service for SlackConfig {
             }
             None => render.webhook_channel(&self.channel),
         };
-        let mut message = known;
         let mut keep = SavedState::default();
         for (step, response) in steps.iter().zip(responses) {
             let (outcome, posted) = self.classify(context, response);
-            // A new message counts as delivered even if the copy in its thread failed.
-            if outcome != Outcome::Delivered && !(is_new && *step == Step::Reply) {
+            if outcome != Outcome::Delivered {
                 let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
                 return Ok(NextAction::Done(outcome, keep));
             }
-            if *step == Step::Reply || !self.reuses_message() {
-                continue;
-            }
-            keep.store = posted.as_ref().map(PostedMessage::store);
-            if *step == Step::Post {
-                message = posted;
+            if *step != Step::Reply && self.reuses_message() {
+                keep.store = posted.as_ref().map(PostedMessage::store);
             }
         }
-        let next =
-            steps.get(responses.len()).filter(|step| **step == Step::Post || message.is_some());
-        let Some(&step) = next else { return Ok(NextAction::Done(Outcome::Delivered, keep)) };
-        let (ts, target_channel) = match &message {
+        let Some(&step) = steps.get(responses.len()) else {
+            return Ok(NextAction::Done(Outcome::Delivered, keep));
+        };
+        let (ts, target_channel) = match &known {
             Some(message) => (&*message.ts, &message.channel),
             None => ("", &channel),
         };

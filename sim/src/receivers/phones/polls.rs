@@ -80,6 +80,8 @@ impl Phones {
         let is_marked = self.fates.iter().any(|(index, fate)| {
             fate.answers().filter(|it| it.0 <= at).any(|(_, form)| match form {
                 Form::OnFirst => fate.thread == id.parse().ok(),
+                // The first message has no copy.
+                _ if fate.thread == Some(*index) => fate.thread == id.parse().ok(),
                 _ => id == format!("copy{index}"),
             })
         });

@@ -1,7 +1,0 @@
-#! answer 200 {"ok":true,"ts":"17.5","channel":"C0FFEE"}
-#! header content-type application/json
-#! answer 503 down
-route: {receiver: x}
-receivers:
-- name: x
-  slack_configs: [{app_token: xoxb-s3cret, channel: "#c", update_message: true, post_updates_to_thread: true, title: '{{ .Status }}', username: u, title_link: '', fallback: '', color: ''}]
