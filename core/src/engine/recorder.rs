@@ -23,7 +23,7 @@ use core::time::Duration;
 
 use self::{
     json::{Format, Json},
-    line::{Kind, Line},
+    line::{BURST_BYTES_MAX, Kind, Line},
     sink::File,
     webhook::{Context, State, Webhook},
 };
@@ -36,11 +36,13 @@ use crate::{
     event::Event,
     id::{Counter, FlushId, GroupId, ReadId, RecordId, SendId},
     metrics::Recorder as Counts,
+    notify::NotificationAlert,
     rng::Rng,
     time::{self, Deadline, Instant, Now, earliest},
 };
 
-/// Maximum events queued for the outputs; further ones are dropped and counted.
+/// Maximum events queued for the outputs, unless they take less than 64 MiB. Further ones are
+/// dropped and counted.
 pub const EVENTS_WAITING_MAX: usize = 8192;
 
 /// Maximum events passed to the outputs at once.
@@ -56,6 +58,7 @@ pub(super) struct Recorder {
     user_agent: String,
     format: Format,
     waiting: VecDeque<Arc<Line>>,
+    waiting_bytes: usize,
     files: Vec<File>,
     webhooks: Vec<Webhook>,
     /// Webhooks that a reload removed and that still have events, each with its drain deadline.
@@ -64,8 +67,8 @@ pub(super) struct Recorder {
     nonces: Rng,
     /// The UUID of each group in events, with the group's key because group ids are reused.
     names: BTreeMap<GroupId, (Arc<str>, uuid::Uuid)>,
-    /// The notification log hashes of the muted alerts of each flush in progress.
-    muted: BTreeMap<FlushId, Arc<[u64]>>,
+    /// The muted alerts of each flush in progress.
+    muted: BTreeMap<FlushId, Arc<[NotificationAlert]>>,
     is_shutting_down: bool,
     counts: Counts,
 }
@@ -77,6 +80,7 @@ impl Recorder {
             user_agent,
             format: Format::V1,
             waiting: VecDeque::new(),
+            waiting_bytes: 0,
             files: Vec::new(),
             webhooks: Vec::new(),
             leaving: Vec::new(),
@@ -137,10 +141,12 @@ impl Recorder {
         self.push(kind, json.done());
     }
 
-    fn push(&mut self, kind: Kind, text: String) {
-        if self.waiting.len() >= EVENTS_WAITING_MAX {
+    fn push(&mut self, kind: Kind, mut text: String) {
+        if self.waiting.len() >= EVENTS_WAITING_MAX && self.waiting_bytes >= BURST_BYTES_MAX {
             return self.counts.record_dropped(kind.label);
         }
+        text.shrink_to_fit();
+        self.waiting_bytes += text.len();
         self.waiting.push_back(Arc::new(Line { kind, text }));
     }
 
@@ -150,6 +156,7 @@ impl Recorder {
         while !self.waiting.is_empty() && self.files.iter().all(|file| file.busy.is_none()) {
             let count = self.waiting.len().min(EVENTS_PER_WRITE_MAX);
             let lines: Vec<Arc<Line>> = self.waiting.drain(..count).collect();
+            self.waiting_bytes -= lines.iter().map(|it| it.text.len()).sum::<usize>();
             for webhook in &mut self.webhooks {
                 for line in &lines {
                     if webhook.push(now, line) {

@@ -27,7 +27,7 @@ schema! {
 schema! {
     /// Appends one event per line to a file.
     pub struct FileOutput as "file_output" check Self::check {
-        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
+        /// Name of the output in metrics, unique within its type.
         pub name: String,
         /// Path of the file.
         pub path: String; always => path().required(),
@@ -37,7 +37,7 @@ schema! {
 schema! {
     /// Posts events to a URL. The `batch_*` keys require `batch: true`.
     pub struct WebhookOutput as "webhook_output" check Self::check {
-        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
+        /// Name of the output in metrics, unique within its type.
         pub name: String,
         /// URL that receives the POST requests.
         pub url: SecretUrl => required(),
@@ -65,7 +65,7 @@ schema! {
 schema! {
     /// Alertmanager's Kafka output. campana checks these keys but cannot write to Kafka.
     pub struct KafkaOutput as "kafka_output" check Self::check {
-        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
+        /// Name of the output in metrics, unique within its type.
         pub name: String,
         /// Addresses of the bootstrap brokers.
         pub brokers: Vec<String> => required(),
@@ -89,13 +89,10 @@ schema! {
 schema! {
     /// Prints one event per line to standard output.
     pub struct StdoutOutput as "stdout_output" {
-        /// Name of the output in metrics: up to 128 letters, digits, `-`, `_` and `.`.
+        /// Name of the output in metrics, unique within its type.
         pub name: String,
     }
 }
-
-/// The maximum length of an output's name, in characters.
-const NAME_MAX: usize = 128;
 
 impl EventRecorder {
     fn check(&mut self, at: &Cursor<'_>, _: &Context<'_>) -> Result<(), Abort> {
@@ -105,20 +102,8 @@ impl EventRecorder {
         }
         let mut known = BTreeSet::new();
         for (kind, name) in names {
-            let fail = |what: &str| {
-                let text = format!("event_recorder {kind} output {what}");
-                Err(at.fail(text))
-            };
             if name.is_empty() {
-                return fail("requires a name");
-            }
-            if name.chars().count() > NAME_MAX {
-                return fail("name must not exceed 128 characters");
-            }
-            if !name.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b)) {
-                return fail(
-                    "name must contain only letters, digits, hyphens, underscores, and periods",
-                );
+                return Err(at.fail(format!("event_recorder {kind} output requires a name")));
             }
             if !known.insert((kind, name)) {
                 return Err(at.fail(format!(

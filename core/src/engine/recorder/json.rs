@@ -1,7 +1,7 @@
 //! Event encoding: the JSON mapping of protocol buffers, as Alertmanager writes it. Empty fields
 //! are omitted, and 64-bit numbers are strings.
 
-use alloc::{format, string::String};
+use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use crate::{
@@ -10,6 +10,7 @@ use crate::{
     inhibit::Rule,
     label::{Labels, Matcher, Op},
     nflog::Reason,
+    notify::NotificationAlert,
     silence::Silence,
     time::{Stamp, Timestamp, rfc3339::write_seconds},
     wire::json::{self as wire, Escape},
@@ -162,14 +163,25 @@ impl Json {
         }
     }
 
-    /// Writes the members of an alert in a group.
-    pub(super) fn grouped_alert(&mut self, hash: u64, write: impl FnOnce(&mut Self)) {
-        let name = match self.format {
-            Format::V1 => "hash",
-            Format::V2 => "fingerprint",
-        };
-        self.number(name, hash);
-        self.member("details", write);
+    /// Writes the member that identifies an alert in a group.
+    pub(super) fn identity(&mut self, hash: u64, fingerprint: Fingerprint) {
+        match self.format {
+            Format::V1 => self.number("hash", hash),
+            Format::V2 => self.number("fingerprint", fingerprint.0),
+        }
+    }
+
+    /// Writes a member that lists alerts without their details.
+    pub(super) fn identities<'a>(
+        &mut self,
+        name: &str,
+        alerts: impl Iterator<Item = &'a NotificationAlert>,
+    ) {
+        let mut alerts = Vec::from_iter(alerts);
+        if self.format == Format::V1 {
+            alerts.sort_unstable_by_key(|it| it.hash);
+        }
+        self.list(name, alerts, |json, it| json.identity(it.hash, it.fingerprint));
     }
 
     /// Writes the members of a muted alert.
@@ -207,7 +219,12 @@ impl Json {
             json.text("name", rule.name.as_deref().unwrap_or_default());
             json.matchers("sourceMatchers", rule.source.iter());
             json.matchers("targetMatchers", rule.target.iter());
-            json.texts("equalLabels", rule.equal.iter().map(|name| &**name));
+            let mut equal = Vec::from_iter(rule.equal.iter().map(|name| &**name));
+            if json.format == Format::V2 {
+                equal.sort_unstable();
+                equal.dedup();
+            }
+            json.texts("equalLabels", equal);
         });
     }
 

@@ -2,6 +2,10 @@
 
 use alloc::string::String;
 
+/// The size up to which a queue may grow beyond its number of events. One post or flush produces
+/// all its events before any output can take one, and this holds about 80,000 of them.
+pub(super) const BURST_BYTES_MAX: usize = 64 << 20;
+
 /// An event type: its metric label and its JSON key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Kind {

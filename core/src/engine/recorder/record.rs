@@ -4,12 +4,12 @@ use alloc::{format, vec::Vec};
 
 use super::{
     Recorder,
-    json::{self, Json},
+    json::{self, Format, Json},
     line::{Kind, kind},
 };
 use crate::{
     alert::{Entry, Mark},
-    delivery::{End, Finished},
+    delivery::{End, Finished, Plan},
     engine::{
         observation::{Observation, ObserverContext},
         pipeline::Flush,
@@ -18,8 +18,8 @@ use crate::{
     group::{FlushResult, Group},
     id::{AlertId, FlushId},
     inhibit,
-    metrics::Build,
-    nflog::Reason,
+    metrics::{Build, Suppressed},
+    nflog::{Reason, hashes::has},
     notify::{NotificationAlert, data},
     silence::{self, Id},
 };
@@ -60,7 +60,7 @@ impl Recorder {
     ) {
         match observation {
             Observation::FlushStarted { flush_id, flush, .. } => {
-                self.record_muted_hashes(cx, *flush_id, flush)
+                self.keep_muted(cx, *flush_id, flush)
             }
             Observation::FlushEnded(Some(flush_id), _) => drop(self.muted.remove(flush_id)),
             // A reload removes groups without ending their flushes.
@@ -81,7 +81,11 @@ impl Recorder {
             Observation::Grouped(id) => self.write_grouped(cx, *id),
             Observation::Muted { flush, .. } => self.write_muted(cx, flush),
             Observation::Finished(finished) => {
-                if let End::Delivered(reason) = finished.end {
+                let Plan { integration, notification, .. } = &finished.plan;
+                // Without `send_resolved`, a resolution counts as delivered without a request.
+                if let End::Delivered(reason) = finished.end
+                    && integration.sent_alerts(notification).next().is_some()
+                {
                     self.write_notification(cx, finished, reason);
                 }
             }
@@ -129,7 +133,8 @@ impl Recorder {
         let resolved = entry.alert.is_resolved(cx.now.wall);
         self.record(cx, kind, |json| {
             json.member("alert", |json| {
-                json.grouped_alert(entry.nflog_hash, |json| {
+                json.identity(entry.nflog_hash, entry.fingerprint);
+                json.member("details", |json| {
                     json.alert(&entry.alert, entry.fingerprint, resolved);
                 });
             });
@@ -201,12 +206,20 @@ impl Recorder {
     }
 
     /// Stores the muted alerts of a flush, for the events of its notifications.
-    fn record_muted_hashes(&mut self, cx: &ObserverContext<'_>, id: FlushId, flush: &Flush<'_>) {
+    /// The inhibited ones come first, and then the silenced ones.
+    fn keep_muted(&mut self, cx: &ObserverContext<'_>, id: FlushId, flush: &Flush<'_>) {
         let muted = flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed);
-        let mut hashes: Vec<u64> =
-            muted.filter_map(|(id, _)| Some(cx.alerts.get(*id)?.nflog_hash)).collect();
-        hashes.sort_unstable();
-        self.muted.insert(id, hashes.into());
+        let copy = |it: &Entry| {
+            NotificationAlert::new(it.alert.clone(), it.fingerprint, it.nflog_hash, cx.now.wall)
+        };
+        let mut muted = Vec::from_iter(muted.filter_map(|(id, _)| cx.alerts.get(*id)).map(copy));
+        let inhibition = flush.muted.iter().find(|(by, _)| *by == Suppressed::Inhibition);
+        let count = inhibition.map_or(0, |(_, count)| muted.len().min(*count));
+        let (inhibited, silenced) = muted.split_at_mut(count);
+        for part in [inhibited, silenced] {
+            part.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
+        }
+        self.muted.insert(id, muted.into());
     }
 
     /// Records a notification that was delivered.
@@ -229,20 +242,27 @@ impl Recorder {
         let matchers = &config.tree.route(group.route).matchers;
         let notification = &plan.notification;
         let integration = &plan.integration;
-        let with_resolved = integration.send_resolved;
-        let mut alerts: Vec<&NotificationAlert> =
-            notification.alerts.iter().filter(|sent| with_resolved || !sent.resolved).collect();
-        alerts.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
-        let hash = |json: &mut Json, hash: &u64| json.number("hash", *hash);
+        let mut unmuted = Vec::from_iter(&*notification.alerts);
+        unmuted.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
+        let unmuted = unmuted.iter().copied();
+        // A mute can end before a retry.
+        let muted = muted.iter().filter(|it| {
+            !has(&plan.hashes.firing, it.hash) && !has(&plan.hashes.resolved, it.hash)
+        });
+        let detailed: Vec<&NotificationAlert> = match self.format {
+            Format::V1 => {
+                unmuted.clone().filter(|it| integration.send_resolved || !it.resolved).collect()
+            }
+            Format::V2 => unmuted.clone().chain(muted.clone()).collect(),
+        };
         self.record(cx, NOTIFICATION, |json| {
-            json.list("alerts", alerts, |json, sent| {
-                json.grouped_alert(sent.hash, |json| {
-                    json.alert(&sent.alert, sent.fingerprint, sent.resolved)
-                });
+            json.list("alerts", detailed, |json, it| {
+                json.identity(it.hash, it.fingerprint);
+                json.member("details", |json| json.alert(&it.alert, it.fingerprint, it.resolved));
             });
-            json.list("firingAlerts", &*plan.hashes.firing, hash);
-            json.list("resolvedAlerts", &*plan.hashes.resolved, hash);
-            json.list("mutedAlerts", &*muted, hash);
+            json.identities("firingAlerts", unmuted.clone().filter(|it| !it.resolved));
+            json.identities("resolvedAlerts", unmuted.filter(|it| it.resolved));
+            json.identities("mutedAlerts", muted);
             json.member("groupInfo", |json| {
                 let key = &notification.group_key;
                 let labels = &notification.group_labels;

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use campana_base::wire::url::{split_authority, split_userinfo};
 
-use super::line::Line;
+use super::line::{BURST_BYTES_MAX, Line};
 use crate::{
     client::{
         Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
@@ -23,8 +23,12 @@ use crate::{
     time::{Instant, Now, earliest},
 };
 
-/// Maximum events queued for one URL; further ones are dropped and counted.
+/// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. Any
+/// other also takes a burst of 64 MiB.
 pub const EVENTS_PER_OUTPUT_MAX: usize = 1024;
+
+/// After how long without a successful request a URL takes no burst.
+const STALLED_AFTER: Duration = Duration::from_secs(5);
 
 /// Default number of concurrent POST requests per URL.
 pub const EVENT_WORKERS: usize = 4;
@@ -80,6 +84,8 @@ struct Target {
     user_agent: Arc<str>,
     environment: Environment,
     memory: Arc<SecretCache>,
+    /// When the first request after the last success began.
+    trying_since: Option<Instant>,
 }
 
 /// A request in progress.
@@ -117,6 +123,7 @@ impl Webhook {
             user_agent: Arc::from(user_agent),
             environment: environment.clone(),
             memory: Arc::default(),
+            trying_since: None,
         };
         let since = Instant::from_nanos(0);
         Self { target, waiting: VecDeque::new(), bytes: 0, since, posts: Vec::new() }
@@ -134,7 +141,14 @@ impl Webhook {
 
     /// Queues an event. Returns `false` if the queue is full.
     pub(super) fn push(&mut self, now: Instant, line: &Arc<Line>) -> bool {
-        if self.waiting.len() >= EVENTS_PER_OUTPUT_MAX {
+        if self.is_idle() {
+            // An earlier outage may be over.
+            self.target.trying_since = None;
+        }
+        let is_stalled = self.target.trying_since.is_some_and(|at| now.since(at) > STALLED_AFTER);
+        if self.waiting.len() >= EVENTS_PER_OUTPUT_MAX
+            && (is_stalled || self.bytes >= BURST_BYTES_MAX)
+        {
             return false;
         }
         if self.waiting.is_empty() {
@@ -167,6 +181,7 @@ impl Webhook {
                 timeout: Some(self.target.timeout()),
                 ..Request::new("POST", self.target.output.url.0.expose())
             };
+            self.target.trying_since.get_or_insert(now);
             let session = self.target.new_session(cx);
             let mut post = Post { request, session, tries: 1, state: State::Finished };
             self.target.advance(&mut post, SessionInput::Start, cx);
@@ -292,6 +307,7 @@ impl Target {
         }
         post.state = State::Finished;
         let (Outcome::Retry { error: err, .. } | Outcome::Fail { error: err, .. }) = outcome else {
+            self.trying_since = None;
             return;
         };
         let output = self.label.clone();

@@ -46,6 +46,14 @@ fn recorded(rig: &Rig) -> String {
     String::from_utf8(rig.world.recorded.clone()).expect("text")
 }
 
+fn metrics(rig: &Rig) -> String {
+    let mut page = crate::metrics::Page::new();
+    rig.engine.view().metrics.collect(&mut page);
+    let mut text = String::new();
+    page.write_text(&[], &mut text);
+    text
+}
+
 type Pairs<'a> = &'a [(&'a str, &'a str)];
 
 fn post(rig: &mut Rig, alerts: &[(Pairs<'_>, Pairs<'_>, Option<u64>, Option<u64>)]) {
@@ -182,10 +190,7 @@ fn a_failed_post_is_retried_and_then_dropped() {
     rig.world.status = 200;
     silence(&mut rig, None, "me", "c", Timestamp::ZERO);
     assert!(post(&rig).body.starts_with(b"{\"@timestamp\":"));
-    let mut page = crate::metrics::Page::new();
-    rig.engine.view().metrics.collect(&mut page);
-    let mut text = String::new();
-    page.write_text(&[], &mut text);
+    let text = metrics(&rig);
     let count = "alertmanager_events_recorded_total{event_type=\"silence_created\",\
                  output=\"webhook:http://h:1/e\",result=\"success\"} 2\n";
     assert!(text.contains(count), "{text}");
@@ -267,15 +272,40 @@ fn names_of_outputs_are_checked() {
     settings.features.event_recorder = true;
     for (outputs, part) in [
         ("file_outputs: [{name: a, path: /a}, {path: /b}]", "file output requires a name"),
-        ("stdout_outputs: [{name: 'a b'}]", "must contain only letters"),
         ("stdout_outputs: [{name: a}, {name: a}]", "name \"a\" is duplicated for type stdout"),
     ] {
         let text = format!("{SCENARIO}  {outputs}\n");
         let error = load_config(text.as_bytes(), &settings).expect_err(outputs).to_string();
         assert!(error.contains(part), "{error}");
     }
+    let name = "a b/ü".repeat(30);
     let text = format!(
-        "{SCENARIO}  file_outputs: [{{name: a, path: /a}}]\n  stdout_outputs: [{{name: a}}]\n"
+        "{SCENARIO}  file_outputs: [{{name: {name}, path: /a}}]\n  \
+         stdout_outputs: [{{name: {name}}}]\n"
     );
     load_config(text.as_bytes(), &settings).expect("names are scoped by output type");
+}
+
+#[test]
+fn only_a_stalled_output_loses_events_of_a_burst() {
+    let numbers = Vec::from_iter((0..10_000).map(|it| it.to_string()));
+    let labels = Vec::from_iter(numbers.iter().map(|it| [("alertname", "Sil"), ("i", &**it)]));
+    let alerts = Vec::from_iter(labels.iter().map(|it| (&it[..], &[][..], None, None)));
+    let burst = |status| {
+        let mut rig = rig(&format!("{FILE}  webhook_outputs: [{{url: 'http://h/', batch: true}}]"));
+        rig.world.status = status;
+        silence(&mut rig, None, "me", "c", Timestamp::ZERO);
+        rig.until(6000);
+        post(&mut rig, &alerts);
+        rig.until(7500);
+        assert_eq!(recorded(&rig).matches("silenceMutedAlert").count(), alerts.len());
+        rig
+    };
+    let healthy = burst(200);
+    let sent = healthy.world.sent.iter().map(|(_, it)| it.matches("silenceMutedAlert").count());
+    assert_eq!(sent.sum::<usize>(), alerts.len());
+    // The queue has 1,024 events and three more requests have 300, two for each alert.
+    let text = metrics(&burst(HANGS));
+    let accepted = r#""alert_created",output="webhook:http://h/",result="success"} 662"#;
+    assert!(text.contains(accepted), "{text}");
 }
