@@ -237,10 +237,11 @@ impl Config {
     /// intervals if none of them matches, otherwise its mute time intervals that match.
     pub fn muted_by(&self, route: &route::Route, at: Timestamp) -> Vec<Arc<str>> {
         let active = &route.active_time_intervals;
+        let muting = self.intervals.holding(&route.mute_time_intervals, at);
         if !active.is_empty() && self.intervals.holding(active, at).is_empty() {
-            return active.clone();
+            return active.iter().cloned().chain(muting).collect();
         }
-        self.intervals.holding(&route.mute_time_intervals, at)
+        muting
     }
 
     /// Returns the receiver with this name.

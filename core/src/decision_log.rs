@@ -163,6 +163,7 @@ pub(crate) struct Outlook {
     pub(crate) is_recording: bool,
     /// The end of the warm-up for restored alerts.
     pub(crate) warm_up_ends: Timestamp,
+    pub(crate) external_url: Arc<str>,
     pub(crate) records: OnCallStore,
     pub(crate) heartbeats: Arc<Vec<HeartbeatStatus>>,
 }

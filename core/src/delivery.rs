@@ -701,7 +701,9 @@ impl Deliveries {
                 let wait = backoff::wait(delivery.attempts, backoff_max, &mut self.rng);
                 let at = (attempted.began + wait).max(now + retry_after.unwrap_or_default());
                 delivery.state = State::Backoff;
+                let new_error = attempted.retried.is_some().then(|| Box::new(attempted.clone()));
                 self.emit(Effect::Attempted(attempted));
+                self.effects.extend(new_error.map(|it| Progress::NewError(it, cause)));
                 self.wait(id, Some(at));
                 self.set_retry(id, true);
                 let failure = Failure { scope, retry_after, partial };

@@ -296,6 +296,7 @@ impl Engine {
         let mut decision_log = self.observers.decisions().clone();
         decision_log.outlook.pending = self.nflog.share_pending();
         decision_log.outlook.warm_up_ends = self.state.downtime().inhibits_until(self.now);
+        decision_log.outlook.external_url = self.dispatcher.external_url().clone();
         decision_log.outlook.records = self.records.clone();
         decision_log.outlook.heartbeats = self.on_call.heartbeat_statuses();
         decision_log.outlook.flushes_on_unmute = self.settings.dispatch_flush_on_unmute;
@@ -358,7 +359,7 @@ impl Engine {
     pub(crate) fn enable(&mut self, capability: Capability) {
         match capability {
             Capability::AccessControl => self.auditor.trust_requests(),
-            Capability::Credentials => {}
+            Capability::Credentials | Capability::FailureDetails => {}
             Capability::OrderedWrites => self.storage.allow_overtaking(),
         }
     }

@@ -10,6 +10,7 @@ mod gossip;
 mod journal;
 mod notifications;
 mod process;
+pub(crate) mod reason;
 mod recorder;
 #[cfg(test)]
 mod tests;

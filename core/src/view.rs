@@ -12,6 +12,7 @@ mod gossip;
 mod list;
 pub mod noise;
 mod on_call;
+mod route_labels;
 mod summaries;
 
 use alloc::{borrow::Cow, sync::Arc, vec::Vec};

@@ -39,7 +39,7 @@ pub struct ResponseStream {
 #[derive(Debug)]
 enum List {
     Alerts(Arc<View>, Rows),
-    Groups(Arc<View>, ListedGroups),
+    Groups(Arc<View>, ListedGroups, Timestamp),
     Silences(Vec<Arc<Silence>>, Timestamp),
 }
 
@@ -61,7 +61,7 @@ impl ResponseStream {
         yield_now: fn(),
     ) -> Self {
         let groups = view.list_groups(filter, now, yield_now);
-        Self::new(List::Groups(view, groups))
+        Self::new(List::Groups(view, groups, now))
     }
 
     pub(super) fn silences(list: Vec<Arc<Silence>>, now: Timestamp) -> Self {
@@ -76,7 +76,7 @@ impl ResponseStream {
     pub(super) fn likely_len(&self) -> usize {
         let items = match &self.list {
             List::Alerts(_, rows) => rows.as_slice().len(),
-            List::Groups(_, listed) => listed.rows.as_slice().len() + listed.groups.len() / 2,
+            List::Groups(_, listed, _) => listed.rows.as_slice().len() + listed.groups.len() / 2,
             List::Silences(silences, _) => silences.len(),
         };
         ITEM_BYTES * items + 3
@@ -97,7 +97,7 @@ impl ResponseStream {
                     *done += 1;
                 }
             }
-            List::Groups(view, listed) => {
+            List::Groups(view, listed, now) => {
                 caches.names.is_sorted = true;
                 while let Some(one) = listed.groups.get(*done) {
                     let Some(group) = view.groups.get(one.id.0) else { break };
@@ -113,7 +113,7 @@ impl ResponseStream {
                         alert(out, view, (&listed.rows, row), &one.muted_by, caches);
                         *within += 1;
                     }
-                    end_of_group(out, view, group, &mut caches.rest_of_group);
+                    end_of_group(out, view, group, *now, &mut caches.rest_of_group);
                     (*done, *within) = (*done + 1, 0);
                 }
             }
@@ -244,18 +244,16 @@ fn suppressed(out: &mut Vec<u8>, view: &View, muting: &Muting, muted_by: &[Arc<s
 }
 
 /// Writes the fields that follow a group's alerts.
-fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) {
+fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, now: Timestamp, json: &mut Json) {
     let route = view.config.tree.route(group.route);
     json.text.clear();
     json.map("labels", group.labels.iter());
     json.key("receiver");
     json.object(|json| json.text("name", &route.receiver));
-    if group.flushes > 0 {
-        json.map("routeLabels", group.route_labels.iter());
+    if route.labels.values().any(|it| is_template(it)) {
+        json.map("routeLabels", view.render_route_labels(group, now).iter());
     } else {
-        // Templated labels have no value until the first flush renders them.
-        let plain = route.labels.iter().filter(|(_, value)| !is_template(value));
-        json.map("routeLabels", plain.map(|(name, value)| (&**name, &**value)));
+        json.map("routeLabels", route.labels.iter().map(|(name, value)| (&**name, &**value)));
     }
     out.extend_from_slice(b"],");
     out.extend_from_slice(json.text.as_bytes());

@@ -101,6 +101,8 @@ macro_rules! table {
             pub(crate) variables: Option<Environment>,
             pub(crate) local_zone: LocalZone,
             pub(crate) capabilities: Vec<Capability>,
+            /// Whether the feature `muted-alerts-in-nflog` was requested.
+            pub(crate) wants_muted_in_nflog: bool,
         }
 
         impl Settings {
@@ -114,6 +116,7 @@ macro_rules! table {
                     variables: Some(Environment::default()),
                     local_zone: LocalZone::default(),
                     capabilities: Vec::new(),
+                    wants_muted_in_nflog: false,
                 }
             }
 
@@ -601,7 +604,7 @@ table! {
         "enable-feature",
         Text,
         "",
-        set!(features, parsers::features),
+        parsers::set_features,
         Recorded(|it| it.features.names().join(",")),
         "Features to enable, separated by commas. See below.",
     )
@@ -681,7 +684,7 @@ pub const FEATURES: &[(&str, &str)] = &[
     ("utf8-strict-mode", "UTF-8 matcher syntax only"),
     ("auto-gomemlimit", "accepted, without effect"),
     ("event-recorder", "records events to the outputs of event_recorder"),
-    ("muted-alerts-in-nflog", "accepted, without effect"),
+    ("muted-alerts-in-nflog", "accepted with a warning, without effect"),
 ];
 
 /// Finds the row of a flag by its long name.

@@ -169,13 +169,10 @@ pub(super) fn peer_timeout(value: Value<'_>) -> Result<Duration, ValueError> {
 }
 
 /// Reads the list of features, split at commas without trimming.
-pub(super) fn features(value: Value<'_>) -> Result<Features, ValueError> {
+pub(super) fn set_features(settings: &mut Settings, value: Value<'_>) -> Result<(), ValueError> {
     let text = value.text();
     let mut features = Features::default();
-    if text.is_empty() {
-        return Ok(features);
-    }
-    for name in text.split(',') {
+    for name in text.split(',').filter(|_| !text.is_empty()) {
         match name {
             "alert-names-in-metrics" => features.alert_names_in_metrics = true,
             "receiver-name-in-metrics" => features.receiver_name_in_metrics = true,
@@ -184,14 +181,15 @@ pub(super) fn features(value: Value<'_>) -> Result<Features, ValueError> {
             "utf8-strict-mode" => features.utf8_strict_mode = true,
             "auto-gomemlimit" => features.auto_gomemlimit = true,
             "event-recorder" => features.event_recorder = true,
-            "muted-alerts-in-nflog" => {}
+            "muted-alerts-in-nflog" => settings.wants_muted_in_nflog = true,
             name => return Err(ValueError::UnknownFeature(name.to_owned())),
         }
     }
     if features.classic_mode && features.utf8_strict_mode {
         return Err(ValueError::ConflictingModes);
     }
-    Ok(features)
+    settings.features = features;
+    Ok(())
 }
 
 pub(super) fn log_level(value: Value<'_>) -> Result<Level, ValueError> {

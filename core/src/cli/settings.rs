@@ -22,6 +22,9 @@ pub enum Capability {
     /// report their results in any order. Posts of new alerts then do not wait for an fsync, and a
     /// notification waits up to 0.1 s until its intent is written.
     OrderedWrites,
+    /// It takes the log events that name the receiver and the reason of a failed notification,
+    /// instead of `NotifyAttemptFailed` and `NotifyFailed`.
+    FailureDetails,
 }
 
 /// The clustering options.

@@ -31,6 +31,14 @@ impl Settings {
                 reason: "campana has no garbage collector".into(),
             });
         }
+        if self.wants_muted_in_nflog {
+            events.push(Event::SettingIgnored {
+                setting: "muted-alerts-in-nflog".into(),
+                reason: "turn it off on Alertmanager peers too: it stops the repeats of a partly \
+                         silenced group on all members"
+                    .into(),
+            });
+        }
         let peers = self.cluster.peers.iter().filter(|peer| has_invalid_port(peer));
         events.extend(peers.map(|peer| Event::SettingIgnored {
             setting: format!("cluster.peer={peer}"),

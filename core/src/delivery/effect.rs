@@ -54,6 +54,8 @@ pub enum Effect {
 #[derive(Debug)]
 pub(crate) enum Progress {
     Effect(Effect),
+    /// An attempt that will be retried has failed with another error than the one before.
+    NewError(Box<Attempted>, Cause),
     /// An attempt failed and will be retried.
     Retrying(DeliveryId, Box<Failure>),
     /// An attempt has sent messages that can be followed. Its outcome comes next.

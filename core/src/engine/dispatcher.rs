@@ -237,8 +237,13 @@ impl Dispatcher {
         let (group, route) = (state.groups.get(id).expect("the group is flushing"), flush.route);
         let mut notification = self.of_group(state, group, flush, &flush.alerts);
         let templates = state.config.template_set();
+        // Muted alerts count too, so that a silence does not move a group to another channel.
+        let lacks_alerts = flush.alerts.len() < group.members.len()
+            && route.labels.values().any(|it| route_labels::is_template(it));
+        let whole = lacks_alerts.then(|| self.of_group(state, group, flush, &group.members));
+        let whole = whole.as_ref().unwrap_or(&notification);
         let (labels, errors) =
-            route_labels::render(&route.labels, &notification, &templates, state.now.wall);
+            route_labels::render(&route.labels, whole, &templates, state.now.wall);
         for (label, err) in errors {
             failed.push(Event::RouteLabelFailed { group_key: group.key.clone(), label, err });
         }
@@ -271,6 +276,10 @@ impl Dispatcher {
             self.peer_expiries.delay(now, &mut ended);
         }
         ended
+    }
+
+    pub(super) const fn external_url(&self) -> &Arc<str> {
+        &self.external_url
     }
 
     pub(super) const fn flushes_on_unmute(&self) -> bool {

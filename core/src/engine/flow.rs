@@ -536,6 +536,7 @@ impl Engine {
             Report::Decided(id, decision) => self.report(now, &Observation::Decided(id, decision)),
             Report::Delayed(id, wait) => self.report(now, &Observation::Delayed(id, wait)),
             Report::Settled(key) => self.report(now, &Observation::Settled(&key)),
+            Report::NewError(it, cause) => self.report(now, &Observation::NewError(&it, cause)),
             Report::Abandoned(it) => self.report(now, &Observation::Abandoned(&it)),
             Report::Escalated(key) => self.report(now, &Observation::Escalated(&key)),
             Report::Redial(key) => {

@@ -61,8 +61,8 @@ use crate::{
     config::Config,
     decision_log::Note,
     delivery::{
-        Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope, Finished, Ids,
-        Plan, Progress, state::FLUSH_TIME_MIN,
+        Attempted, Basis, Deliveries, DeliveryPurpose, Effect, End, Failure, FailureScope,
+        Finished, Ids, Plan, Progress, state::FLUSH_TIME_MIN,
     },
     digest_key::is_digest,
     health::Checked,
@@ -95,6 +95,7 @@ pub(super) enum Report {
     Delayed(DeliveryId, Wait),
     /// Nothing is pending under a key any more, although nothing was delivered.
     Settled(Key),
+    NewError(Box<Attempted>, client::Cause),
     Abandoned(Box<Abandoned>),
     Undelivered(Box<Undelivered>),
     Checked(Box<Checked>),
@@ -493,6 +494,7 @@ impl Notifier {
                     call.into_iter().for_each(|call| self.report_test(call));
                     return Some(Report::TestFinished(it));
                 }
+                Some(Progress::NewError(it, cause)) => return Some(Report::NewError(it, cause)),
                 Some(Progress::Sent(id, sent)) => self.on_sent(cx, id, *sent),
                 Some(Progress::Polled(id, polled)) => self.on_polled(cx, ids, id, *polled),
                 Some(Progress::Retrying(id, failure)) if self.is_notice(id) => {

@@ -15,6 +15,7 @@ use crate::{
         firing::{End, Update},
     },
     cli::Settings,
+    client::Cause,
     cluster::Cluster,
     config::Config,
     delivery::{Attempted, Deliveries, Finished},
@@ -110,6 +111,8 @@ pub(super) enum Observation<'a> {
     ServiceWarned(&'a AttemptWarnings),
     /// An attempt has ended.
     Attempted(&'a Attempted),
+    /// That attempt will be retried, and its error differs from the one before.
+    NewError(&'a Attempted, Cause),
     /// A request was cancelled.
     Canceled(SendId),
     /// A delivery has ended or was skipped.

@@ -4,6 +4,7 @@
 //! Nothing is built for a disabled observer. The variant of an observation is known at each call
 //! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
 
+mod failures;
 pub(crate) mod what_if;
 
 use alloc::{
@@ -24,7 +25,6 @@ use super::{
     notifier::Abandoned,
     observation::{Observation, ObserverContext},
     recorder::{EVENT_DRAIN, Recorder},
-    submission::NO_FLUSH,
     tracing::{SPAN_DRAIN, Served, Tracer},
 };
 use crate::{
@@ -38,7 +38,7 @@ use crate::{
     group::FlushResult,
     health::{self, HealthTracker, IntegrationKey},
     id::{CallId, ReadId, SendId, WorkId},
-    metrics::{FailureReason, Metrics, Suppressed},
+    metrics::{FailureReason, Metrics, Suppressed, reason::reason_of},
     nflog::{self, SkipReason},
     notify::{
         Integration,
@@ -339,6 +339,10 @@ impl Observers {
                     duration: it.took,
                 });
             }
+            Observation::Finished(it) if matches!(it.end, End::Failed { .. }) => {
+                failures::log_delivery(cx, it, log)
+            }
+            Observation::Undelivered(it) if !it.is_from_peer => failures::log_receipt(cx, it, log),
             Observation::FlushEnded(_, flush_result) => log_flush_end(cx, flush_result, log),
             Observation::Configured(config) => log_config(cx, config, log),
             observation => event(cx, observation).into_iter().for_each(&mut log),
@@ -403,9 +407,15 @@ impl Observers {
                 it.took.as_secs_f64(),
                 !it.failed,
             ),
-            Observation::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
+            Observation::Finished(Finished {
+                plan, end: End::Failed { cause, error, .. }, ..
+            }) => {
                 let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
-                metrics.notifications.record_failed(name, receiver, *cause);
+                metrics.notifications.record_failed_as(
+                    name,
+                    receiver,
+                    reason_of(name, *cause, error),
+                );
             }
             Observation::Configured(config) => {
                 let used = || config.receivers.iter().filter(|receiver| receiver.used);
@@ -653,13 +663,7 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
                 remarks: texts.iter().map(|text| text.as_str().into()).collect(),
             }
         }
-        Observation::Attempted(it) => Event::NotifyAttemptFailed {
-            receiver: it.receiver.clone(),
-            integration: integration_name(&it.integration),
-            group_key: it.group_key.clone(),
-            attempts: it.attempt,
-            err: it.retried.clone()?,
-        },
+        Observation::NewError(it, cause) => failures::retry_warning(cx, it, *cause)?,
         Observation::Delayed(id, wait) if cx.settings.log_level <= Level::Debug => {
             let plan = cx.deliveries.plan(*id)?;
             Event::NotifyDelayed {
@@ -699,16 +703,6 @@ fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Even
         Observation::Escalated(key) => {
             Event::Escalated { group_key: key.group_key.clone(), receiver: key.receiver.clone() }
         }
-        Observation::Finished(it) if it.plan.flight == NO_FLUSH => Event::NotifyFailed {
-            err: it.failure()?,
-            group_key: it.plan.notification.group_key.clone(),
-            num_alerts: it.plan.notification.alerts.len() as u64,
-        },
-        Observation::Undelivered(it) if !it.is_from_peer => Event::NotifyFailed {
-            err: format!("{}/{}: {}", it.key.receiver, integration_id_of(&it.key), it.error),
-            group_key: it.key.group_key.clone(),
-            num_alerts: it.alerts.len() as u64,
-        },
         Observation::Audited(record) => record.event(),
         Observation::ReplyAccepted(it) => Event::ReplyAccepted {
             receiver: it.receiver.clone(),
@@ -754,9 +748,14 @@ fn log_flush_end(cx: &ObserverContext<'_>, flush_result: &FlushResult, mut log: 
         log(Event::GroupRemoved { group_key: group.key.clone() });
     }
     if !flush_result.flight.errors.is_empty() {
-        let (num_alerts, err) =
-            (flush_result.flight.alerts as u64, flush_result.flight.errors.join("\n"));
-        log(Event::NotifyFailed { group_key: group.key.clone(), num_alerts, err });
+        let (flush, route) = (&flush_result.flight, cx.config.tree.route(group.route));
+        log(failures::of_group(
+            cx,
+            &group.key,
+            &route.receiver,
+            flush.alerts,
+            flush.errors.join("\n"),
+        ));
     }
 }
 

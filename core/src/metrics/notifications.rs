@@ -4,6 +4,7 @@ use alloc::{collections::BTreeMap, sync::Arc};
 
 use super::{
     Counter, FailureReason, Histogram,
+    reason::SPECIFIC,
     text::{Kind, Label, Page},
 };
 use crate::notify::integration::METRIC_NAMES;
@@ -37,12 +38,19 @@ impl Suppressed {
     }
 }
 
+const REASONS: usize = FailureReason::ALL.len() + SPECIFIC.len();
+
+/// Returns the values of the label `reason`.
+fn reasons() -> impl Iterator<Item = &'static str> {
+    FailureReason::ALL.iter().map(|it| it.as_str()).chain(SPECIFIC)
+}
+
 const LATENCY: [f64; 5] = [1.0, 5.0, 10.0, 15.0, 20.0];
 
 #[derive(Clone, Debug, PartialEq)]
 struct Counts {
     total: Counter,
-    failed: [Counter; FailureReason::ALL.len()],
+    failed: [Counter; REASONS],
     requests: Counter,
     requests_failed: Counter,
     replaced: Counter,
@@ -53,7 +61,7 @@ struct Counts {
 
 const ZERO: Counts = Counts {
     total: Counter(0),
-    failed: [Counter(0); FailureReason::ALL.len()],
+    failed: [Counter(0); REASONS],
     requests: Counter(0),
     requests_failed: Counter(0),
     replaced: Counter(0),
@@ -108,7 +116,13 @@ impl Notifications {
 
     /// Records a notification that one integration gave up.
     pub fn record_failed(&mut self, integration: &str, receiver: &str, reason: FailureReason) {
-        self.with(integration, receiver, |counts| counts.failed[reason as usize].increase());
+        self.record_failed_as(integration, receiver, reason.as_str());
+    }
+
+    /// As [`record_failed`](Self::record_failed), with any value of the label `reason`.
+    pub(crate) fn record_failed_as(&mut self, integration: &str, receiver: &str, reason: &str) {
+        let index = reasons().position(|it| it == reason).expect("every reason is listed");
+        self.with(integration, receiver, |counts| counts.failed[index].increase());
     }
 
     /// Records one attempt and how long it took.
@@ -195,10 +209,10 @@ impl Notifications {
              reason.",
         );
         for ((integration, receiver), counts) in &*self.counts {
-            for (reason, &counter) in FailureReason::ALL.iter().zip(&counts.failed) {
+            for (reason, &counter) in reasons().zip(&counts.failed) {
                 let labels = [
                     ("integration", *integration),
-                    ("reason", reason.as_str()),
+                    ("reason", reason),
                     ("receiver_name", receiver),
                 ];
                 family.count(&labels[..if self.by_receiver { 3 } else { 2 }], counter);

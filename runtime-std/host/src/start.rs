@@ -172,6 +172,7 @@ fn on_this_host(settings: Settings) -> (Settings, Log) {
         .with_local_zone(zone)
         .with(Capability::AccessControl)
         .with(Capability::Credentials)
+        .with(Capability::FailureDetails)
         .with(Capability::OrderedWrites);
     (settings, log)
 }

@@ -26,11 +26,11 @@ macro_rules! key {
 /// Declares the events. One entry reads
 /// `Name { field: Type, field as "shownKey": Type } => level, component, message;`
 /// where the last three are expressions over the fields (as references), and the component may be
-/// empty. Fields are shown in their order.
+/// empty. Fields are shown in their order. `Name as "Old"` keeps the `source` of an earlier event.
 macro_rules! events {
     ($(
         $(#[$attribute:meta])+
-        $name:ident { $($field:ident $(as $key:literal)?: $ty:ty),* $(,)? }
+        $name:ident $(as $source:literal)? { $($field:ident $(as $key:literal)?: $ty:ty),* $(,)? }
             => $level:expr, $component:expr, $msg:expr;
     )*) => {
         /// A log event. Never holds a secret.
@@ -60,7 +60,7 @@ macro_rules! events {
                     Self::$name { $($field),* } => {
                         let (level, component, msg): (_, &'static str, _) =
                             ($level, $component, $msg);
-                        let source = concat!("event.rs:", stringify!($name));
+                        let source = concat!("event.rs:", key!($name $($source)?));
                         let mut record = Record { wall, level, source, msg, fields: Vec::new() };
                         if !component.is_empty() {
                             record.push("component", Value::Text(component));
@@ -463,4 +463,21 @@ events! {
     /// A token file changed, and its new content cannot be used.
     TokenReloadFailed { err: String }
         => Error, "access", "Unable to use a changed token file, keeping its previous token";
+
+    // For runtimes with `Capability::FailureDetails`
+
+    /// Replaces `NotifyAttemptFailed`.
+    AttemptFailed as "NotifyAttemptFailed" {
+        receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
+        attempts: u32, err: String, reason: Arc<str>,
+    } => Warn, "dispatcher", "Notify attempt failed, will retry later";
+    /// One integration has given up until the next flush.
+    IntegrationFailed {
+        receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
+        reason: Arc<str>, err: String,
+    } => Error, "dispatcher", "Notify failed";
+    /// Replaces `NotifyFailed`.
+    GroupFailed as "NotifyFailed" {
+        group_key as "aggrGroup": Arc<str>, num_alerts: u64, err: String, receiver: Arc<str>,
+    } => Error, "dispatcher", "Notify for alerts failed";
 }

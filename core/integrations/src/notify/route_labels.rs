@@ -1,4 +1,4 @@
-//! The labels of a route: templates that are rendered for each flush of a group.
+//! The labels of a route: templates that are rendered from all alerts of a group.
 
 use alloc::{
     collections::BTreeMap,
@@ -51,7 +51,10 @@ pub fn render(
     if !templates.values().any(|value| is_template(value)) {
         return (Labels::from_pairs(templates), Vec::new());
     }
-    let data = Data::of_all(notification, Reason::Unknown);
+    // As in Alertmanager, `.RouteLabels` has the unrendered strings here.
+    let route_labels = Labels::from_pairs(templates);
+    let notification = Notification { route_labels, ..notification.clone() };
+    let data = Data::of_all(&notification, Reason::Unknown);
     let data = Value::Data(Arc::new(template_data(&data)));
     let resolver =
         Resolver { templates, set, data, now, done: RefCell::default(), open: RefCell::default() };

@@ -123,6 +123,7 @@ impl Rig {
                     self.observe(&Observation::Decided(id, decision));
                     self.decisions.push(decision);
                 }
+                Report::NewError(it, cause) => self.observe(&Observation::NewError(&it, cause)),
                 Report::Delayed(_, wait) => self.waits.push(wait),
                 Report::Effect(Effect::Work(id, work)) => {
                     let deliveries = self.notifier.deliveries_mut();

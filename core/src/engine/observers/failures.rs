@@ -1,0 +1,91 @@
+//! The log events of failed notifications. A runtime that does not declare
+//! [`Capability::FailureDetails`] gets the released ones, on which it may match.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+};
+
+use crate::{
+    cli::Capability,
+    client::Cause,
+    delivery::{Attempted, End, Finished},
+    engine::{
+        naming::{integration_id_of, integration_name},
+        notifier::Undelivered,
+        observation::ObserverContext,
+        submission::NO_FLUSH,
+    },
+    event::Event,
+    metrics::reason::reason_of,
+    nflog::Key,
+};
+
+/// Returns the warning about an attempt that will be retried.
+pub(super) fn retry_warning(
+    cx: &ObserverContext<'_>,
+    it: &Attempted,
+    cause: Cause,
+) -> Option<Event> {
+    let (receiver, integration) = (it.receiver.clone(), integration_name(&it.integration));
+    let (group_key, attempts, err) = (it.group_key.clone(), it.attempt, it.retried.clone()?);
+    if !takes_details(cx) {
+        return Some(Event::NotifyAttemptFailed {
+            receiver,
+            integration,
+            group_key,
+            attempts,
+            err,
+        });
+    }
+    let reason = reason_of(it.integration.name, cause, &err).into();
+    Some(Event::AttemptFailed { receiver, integration, group_key, attempts, err, reason })
+}
+
+/// Logs a delivery that has failed. If it is part of a flush, the group's error follows at its end.
+pub(super) fn log_delivery(cx: &ObserverContext<'_>, it: &Finished, mut log: impl FnMut(Event)) {
+    let (End::Failed { cause, error, .. }, Some(err)) = (&it.end, it.failure()) else { return };
+    let (key, alerts) = (&it.plan.log_key, it.plan.notification.alerts.len());
+    of_integration(cx, key, *cause, error).into_iter().for_each(&mut log);
+    if it.plan.flight == NO_FLUSH {
+        log(of_group(cx, &it.plan.notification.group_key, &key.receiver, alerts, err));
+    }
+}
+
+/// Logs a failed receipt.
+pub(super) fn log_receipt(cx: &ObserverContext<'_>, it: &Undelivered, mut log: impl FnMut(Event)) {
+    let Undelivered { key, error, alerts, .. } = it;
+    of_integration(cx, key, Cause::Other, error).into_iter().for_each(&mut log);
+    let err = format!("{}/{}: {error}", key.receiver, integration_id_of(key));
+    log(of_group(cx, &key.group_key, &key.receiver, alerts.len(), err));
+}
+
+/// Returns the error of a group's notification.
+pub(super) fn of_group(
+    cx: &ObserverContext<'_>,
+    group_key: &Arc<str>,
+    receiver: &Arc<str>,
+    alerts: usize,
+    err: String,
+) -> Event {
+    let (group_key, num_alerts) = (group_key.clone(), alerts as u64);
+    match takes_details(cx) {
+        true => Event::GroupFailed { group_key, num_alerts, err, receiver: receiver.clone() },
+        false => Event::NotifyFailed { group_key, num_alerts, err },
+    }
+}
+
+fn of_integration(cx: &ObserverContext<'_>, key: &Key, cause: Cause, error: &str) -> Option<Event> {
+    takes_details(cx).then(|| Event::IntegrationFailed {
+        receiver: key.receiver.clone(),
+        integration: integration_id_of(key).to_string().into(),
+        group_key: key.group_key.clone(),
+        reason: reason_of(&key.integration, cause, error).into(),
+        err: error.into(),
+    })
+}
+
+fn takes_details(cx: &ObserverContext<'_>) -> bool {
+    cx.settings.capabilities.contains(&Capability::FailureDetails)
+}
