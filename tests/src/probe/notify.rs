@@ -16,7 +16,7 @@ use serde_json::{Map, Value as Json, json};
 use super::{Failure, ProbeRequest, ProbeResult, config, data, fields, lossy, mail, text};
 
 /// The user agent of the recorded Alertmanager.
-const USER_AGENT: &str = "Alertmanager/0.33.1";
+const USER_AGENT: &str = "Alertmanager/0.35.1";
 
 /// `notify`: one notification by every integration of a receiver.
 pub(super) fn notify(request: &ProbeRequest) -> ProbeResult {
@@ -94,13 +94,7 @@ fn run_integration(
         "integration": name,
         "send_resolved": integration.send_resolved,
         "requests": requests,
-        // Alertmanager's Opsgenie integration always returns this flag. It is meaningful only
-        // together with an error.
-        "retry": match &outcome {
-            Outcome::Delivered => integration.name == "opsgenie",
-            Outcome::Retry { .. } => true,
-            Outcome::Fail { .. } => false,
-        },
+        "retry": matches!(outcome, Outcome::Retry { .. }),
     });
     if let Outcome::Retry { error, .. } | Outcome::Fail { error, .. } = &outcome {
         shown["error"] = error.as_str().into();

@@ -7,7 +7,7 @@ use campana_core::{
     time::duration,
     yaml,
 };
-use serde_json::{Map, Value as Json};
+use serde_json::Value as Json;
 
 use super::{Failure, ProbeRequest, ProbeResult, data, fields};
 
@@ -82,11 +82,7 @@ fn value(request: &ProbeRequest) -> Result<(Value, Option<Json>), Failure> {
     let value = Value::Data(data::template_data(request)?.into());
     let shown = Set::new().render("{{ toJson . }}", &value, &Env::default());
     let shown = shown.map_err(Failure::new)?;
-    let mut shown: Json = serde_json::from_str(&shown).map_err(Failure::new)?;
-    if let Some(data) = shown.as_object_mut() {
-        // Recordings of 0.33 have no route labels.
-        data.retain(|key, value| key != "routeLabels" || value.as_object() != Some(&Map::new()));
-    }
+    let shown: Json = serde_json::from_str(&shown).map_err(Failure::new)?;
     Ok((value, Some(shown)))
 }
 

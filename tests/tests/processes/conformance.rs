@@ -33,28 +33,6 @@ struct Accepted {
 
 /// All intended differences. The first match applies.
 const ACCEPTED: &[Accepted] = &[
-    Accepted {
-        op: "notify",
-        place: ".body",
-        question: "",
-        value: r#"\"generatorURL\":null"#,
-        reason: DEEP,
-    },
-    Accepted { op: "deepcopy", place: "", question: r#"[1, \"2\"]"#, value: "2", reason: DEEP },
-    Accepted {
-        op: "template",
-        place: "",
-        question: r#""data":"#,
-        value: "first notification alertname",
-        reason: DATA,
-    },
-    Accepted {
-        op: "template",
-        place: "",
-        question: "toJson . ",
-        value: "notification_reason",
-        reason: DATA,
-    },
     Accepted { op: "retry", place: "", question: r#""sns""#, value: "retry", reason: SNS },
     Accepted {
         op: "retry",
@@ -74,11 +52,16 @@ const ACCEPTED: &[Accepted] = &[
     Accepted { op: "notify", place: ".url", question: "", value: "&tags=", reason: SERVICES },
     Accepted { op: "notify", place: ".store", question: "", value: "rings", reason: SERVICES },
     Accepted { op: "notify", place: ".retry", question: ":503", value: "", reason: SERVICES },
-    Accepted { op: "config", place: "", question: "friday:monday", value: "", reason: NEWER },
-    Accepted { op: "template", place: "", question: "| join", value: "", reason: NEWER },
     Accepted { op: "config", place: "", question: r#"\n%YAML 1.2"#, value: "", reason: YAML },
     Accepted { op: "config", place: "", question: "\u{2028} x", value: "", reason: YAML },
     Accepted { op: "config", place: "", question: "\u{feff}\u{feff}", value: "", reason: YAML },
+    Accepted {
+        op: "template",
+        place: ".output",
+        question: "",
+        value: ":9093 false}",
+        reason: DATA,
+    },
     Accepted { op: "config", place: "", question: "name: ?a}", value: "", reason: YAML },
     Accepted { op: "config", place: "", question: "match_re: {a: ''}", value: "", reason: DUMP },
     Accepted {
@@ -94,10 +77,6 @@ const ACCEPTED: &[Accepted] = &[
 const SNS: &str = "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
      Alertmanager retries a non-XML 403 and does not retry 429";
 
-/// The reason for differences that follow a newer Alertmanager.
-const NEWER: &str = "As in Alertmanager 0.35, weekday ranges can wrap around the week and `join` accepts any \
-     list";
-
 /// The reason for differences after status 429.
 const RATE_LIMIT: &str = "Every integration retries after status 429; in Alertmanager some do not";
 
@@ -107,8 +86,13 @@ const SERVICES: &str = "As the services document, Discord requests use `wait=tru
      is retried after 429";
 
 /// The reason for differences in printed template data.
-const DATA: &str = "Since 0.34, template data includes `RouteLabels`, which appears when the whole value is \
-     printed";
+const DATA: &str =
+    "Printing the whole template data omits Alertmanager's private field `routeLabelsRendered`";
+
+/// The errors of Alertmanager for files that campana still loads, and the reason.
+const LOADS_DESPITE: [&str; 2] = ["is not a valid month: out of range", "output requires a name"];
+const RELEASED: &str = "Months outside 1 to 12 and unnamed outputs of the event recorder load, as in \
+     Alertmanager 0.33";
 
 /// The reason for differences in printed URLs.
 const PASSWORD: &str = "The password in a URL is masked";
@@ -121,14 +105,12 @@ const YAML: &str = "YAML edge cases: a directive after the document, U+2028 in a
 const DUMP: &str =
     "An empty regular expression is printed as a string, so that the output can be loaded again";
 
-/// The reason for differences in rendered structures.
-const DEEP: &str =
-    "Since 0.34, strings inside a rendered structure stay strings; 0.33 parsed them again";
-
 /// The parts that are removed from both sides before the comparison, as listed on the page.
 const NORMALISED: &[&str] = &[
-    "Empty `routeLabels` in JSON bodies, which 0.34 added",
-    "The wording of errors; their presence and stage are compared",
+    "The order of members in Slack's JSON, and `retry` after a success",
+    "The wording of errors, and a failed template's partial output",
+    "The printed defaults of Slack's `post_updates_to_thread` and Telegram's `timeout`, which \
+     campana omits because older loaders reject them",
 ];
 
 fn directory(name: &str) -> PathBuf {
@@ -140,8 +122,10 @@ fn normalize(mut response: Json) -> Json {
     let Some(map) = response.as_object_mut() else { return response };
     map.remove("id");
     map.remove("warnings");
-    if let Some(error) = map.get_mut("error") {
-        *error = Json::Bool(error.as_str().is_some_and(|text| !text.is_empty()));
+    // An error that is not valid UTF-8 was recorded in base64.
+    if let Some(error) = map.remove("error").or_else(|| map.remove("error_b64")) {
+        map.insert("error".into(), error.as_str().is_some_and(|text| !text.is_empty()).into());
+        map.remove("output");
     }
     for notification in
         map.get_mut("notifications").and_then(Json::as_array_mut).into_iter().flatten()
@@ -149,23 +133,45 @@ fn normalize(mut response: Json) -> Json {
         let Some(notification) = notification.as_object_mut() else { continue };
         if let Some(error) = notification.get_mut("error") {
             *error = true.into();
+        } else {
+            notification.remove("retry");
         }
+        let is_slack =
+            notification["integration"].as_str().is_some_and(|it| it.starts_with("slack"));
         for request in
             notification.get_mut("requests").and_then(Json::as_array_mut).into_iter().flatten()
         {
-            without_route_labels(request);
+            normalize_request(request, is_slack);
         }
     }
     response
 }
 
-fn without_route_labels(request: &mut Json) {
+fn normalize_request(request: &mut Json, is_unordered: bool) {
     let Some(body) = request["body"].as_str().map(str::to_owned) else { return };
     if let Some(length) = request.get_mut("headers").and_then(|h| h.get_mut("Content-Length")) {
         // Compare only whether the length is correct; the bodies are compared separately.
         *length = (length.as_str() == Some(&body.len().to_string())).into();
     }
-    request["body"] = body.replace("\"routeLabels\":{},", "").into();
+    if is_unordered {
+        request["body"] = serde_json::from_str(&body).expect("a JSON body");
+    }
+}
+
+/// Removes the defaults of keys that are new in 0.35 from a recorded configuration.
+fn without_new_defaults(yaml: &str) -> String {
+    let mut section = "";
+    let lines = yaml.split_inclusive('\n').filter(|line| {
+        if line.ends_with("_configs:\n") {
+            section = line.trim();
+        }
+        !matches!(
+            (section, line.trim()),
+            ("slack_configs:", "post_updates_to_thread: false")
+                | ("telegram_configs:", "timeout: 0s")
+        )
+    });
+    lines.collect()
 }
 
 /// Lists the JSON paths at which two values differ, with both values.
@@ -255,7 +261,7 @@ fn parts(mut response: Json) -> (Json, Vec<Json>) {
     (response, list)
 }
 
-fn evaluate(question: &Json) -> Json {
+pub(crate) fn evaluate(question: &Json) -> Json {
     let response = probe::respond(question.to_string().as_bytes());
     serde_json::from_str(&response).expect("the response is JSON")
 }
@@ -325,7 +331,15 @@ fn replay() -> BTreeMap<String, Tally> {
             let question = &pair["request"];
             let ours = evaluate(question);
             let op = question["op"].as_str().expect("an op");
-            let (theirs, their_parts) = parts(normalize(pair["response"].clone()));
+            let error = pair["response"]["error"].as_str().unwrap_or_default();
+            if ours["ok"] == true && LOADS_DESPITE.iter().any(|it| error.contains(it)) {
+                tallies.entry(op.to_owned()).or_default().add(Verdict::Intended(RELEASED));
+                continue;
+            }
+            let (mut theirs, their_parts) = parts(normalize(pair["response"].clone()));
+            if let Some(Json::String(yaml)) = theirs.get_mut("yaml") {
+                *yaml = without_new_defaults(yaml);
+            }
             let (mut ours, our_parts) = parts(normalize(ours));
             for key in ["integrations", "stage"] {
                 // Cases that were recorded from a running Alertmanager lack these fields.
@@ -413,7 +427,7 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
 const HEAD: &str = "\
 # Conformance
 
-Each test case compares one decision of campana's core with the recorded result of Alertmanager 0.33.1.
+Each test case compares one decision of campana's core with the recorded result of Alertmanager 0.35.1.
 `cargo test --workspace --test processes conformance -- --nocapture` runs all cases and prints this page.
 With `UPDATE_GOLDEN=1` it rewrites this file.
 

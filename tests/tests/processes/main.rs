@@ -37,6 +37,7 @@ mod pki;
 mod prometheus;
 mod receiver_tests;
 mod recorder;
+mod recordings;
 mod reference;
 mod released;
 mod responder;

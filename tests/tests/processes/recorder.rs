@@ -71,7 +71,7 @@ fn silence(program: &Program, id: Option<&str>, by: &str, comment: &str, since: 
 }
 
 /// Waits until `text` occurs `count` times in the output of `read`.
-fn wait(mut read: impl FnMut() -> String, text: &str, count: usize) {
+pub(crate) fn wait(mut read: impl FnMut() -> String, text: &str, count: usize) {
     let began = Instant::now();
     while read().matches(text).count() < count {
         assert!(began.elapsed() < TIMEOUT, "{count} times {text} in:\n{}", read());
@@ -110,7 +110,7 @@ fn normal(lines: &str) -> BTreeSet<String> {
     lines.lines().map(line).collect()
 }
 
-fn normalise(value: &mut Value) {
+pub(crate) fn normalise(value: &mut Value) {
     match value {
         Value::Array(list) => list.iter_mut().for_each(normalise),
         Value::Object(members) => members.iter_mut().for_each(|(key, value)| match value {

@@ -207,7 +207,7 @@ fn last_write(directory: &Path) -> Timestamp {
 }
 
 /// Returns a shim whose wall clock starts in the second after `time`.
-fn clock_just_after(time: Timestamp) -> Shim {
+pub(crate) fn clock_just_after(time: Timestamp) -> Shim {
     let shim = Shim::new().expect("a shim");
     shim.step_clock(time.parts().0 + 1 - clock::wall().parts().0);
     shim
