@@ -17,18 +17,21 @@ use campana_host::{
 };
 use futures_rustls::TlsAcceptor;
 use hyper::{
+    Request,
+    body::{Body as _, Incoming},
     server::conn::{http1, http2},
     service::service_fn,
 };
 use smol::{
     Executor, channel, future,
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
 };
 
 use crate::{
     connections::Connections,
     pace::{Paced, Phase},
     serve::{Server, respond},
+    target::RequestLines,
     wire::Wire,
 };
 
@@ -175,10 +178,24 @@ async fn serve(
         // Boxed, because this future is larger than a connection without TLS needs.
         return Box::pin(serve_tls(listeners, http, (stream, from), phase, web, tls)).await;
     }
-    let io = Wire::vectored(Paced::new(stream, phase.clone())).with_target_escaping();
-    let peer = Peer::new(Some(from), None);
-    let service =
-        service_fn(|request| respond(listeners.server, phase.begin(), peer.clone(), request));
+    let io = Wire::vectored(Paced::new(stream, phase.clone()));
+    serve_http1(listeners, http, io, phase, Peer::new(Some(from), None)).await;
+}
+
+async fn serve_http1(
+    listeners: &'static Listeners,
+    http: &Http,
+    io: Wire<impl AsyncRead + AsyncWrite + Unpin>,
+    phase: &Phase,
+    peer: Peer,
+) {
+    let lines = RequestLines::default();
+    let io = io.with_target_escaping(lines.clone());
+    let service = service_fn(|request: Request<Incoming>| {
+        let (length, serving, peer) =
+            (request.body().size_hint().exact(), phase.begin(), peer.clone());
+        lines.serve(length, move || respond(listeners.server, serving, peer, request))
+    });
     drive!(listeners, phase, http.one.serve_connection(io, service));
 }
 
@@ -218,16 +235,15 @@ async fn serve_tls(
     let peer = Peer::new(Some(from), tls.user_name(stream.get_ref().1).as_deref());
     let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
     phase.on_handshake(is_http2);
-    let io = if is_http2 { Wire::new(stream) } else { Wire::new(stream).with_target_escaping() };
+    let io = Wire::new(stream);
+    if !is_http2 {
+        return serve_http1(listeners, http, io, phase, peer).await;
+    }
     let service = phase.clone();
     let service = service_fn(move |request| {
         respond(listeners.server, service.begin(), peer.clone(), request)
     });
-    if is_http2 {
-        drive!(listeners, phase, http.two.serve_connection(io, service));
-    } else {
-        drive!(listeners, phase, http.one.serve_connection(io, service));
-    }
+    drive!(listeners, phase, http.two.serve_connection(io, service));
 }
 
 /// Drains the socket briefly, so that closing it does not discard the response.

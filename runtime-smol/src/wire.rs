@@ -17,7 +17,10 @@ use std::{
 };
 
 use async_io::Async;
-use hyper::rt::{Read, ReadBufCursor, Write};
+use hyper::{
+    body::Bytes,
+    rt::{Read, ReadBufCursor, Write},
+};
 use smol::io::{AsyncRead, AsyncWrite};
 
 use crate::target::RequestLines;
@@ -125,25 +128,25 @@ pub(crate) struct Wire<S> {
     /// Whether vectored writes are efficient. If not, hyper copies its output into one buffer.
     is_vectored: bool,
     /// Tracks request boundaries on a server connection.
-    lines: RequestLines,
-    /// Input that no longer fitted into hyper's buffer after escaping.
-    rest: Vec<u8>,
+    lines: Option<RequestLines>,
+    /// Input that was read, and not yet passed to hyper.
+    rest: Bytes,
 }
 
 impl<S> Wire<S> {
     /// Wraps a stream with efficient vectored writes, so that large bodies are not copied.
     pub(crate) fn vectored(stream: S) -> Self {
-        Self { stream, is_vectored: true, lines: RequestLines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: true, lines: None, rest: Bytes::new() }
     }
 
     /// Wraps any stream.
     pub(crate) fn new(stream: S) -> Self {
-        Self { stream, is_vectored: false, lines: RequestLines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: false, lines: None, rest: Bytes::new() }
     }
 
     /// Enables the escaping of request targets.
-    pub(crate) fn with_target_escaping(self) -> Self {
-        Self { lines: RequestLines::Next, ..self }
+    pub(crate) fn with_target_escaping(self, lines: RequestLines) -> Self {
+        Self { lines: Some(lines), ..self }
     }
 }
 
@@ -153,20 +156,19 @@ impl<S: AsyncRead + Unpin> Read for Wire<S> {
         cx: &mut Context<'_>,
         mut to: ReadBufCursor<'_>,
     ) -> Poll<io::Result<()>> {
-        if !self.rest.is_empty() {
-            let fits = self.rest.len().min(to.remaining());
-            to.put_slice(&self.rest[..fits]);
-            self.rest.drain(..fits);
+        if let Some(lines) = self.lines.as_ref().filter(|_| !self.rest.is_empty()) {
+            let used = lines.pass(&self.rest, &mut to);
+            self.rest = if used < self.rest.len() { self.rest.slice(used..) } else { Bytes::new() };
             return Poll::Ready(Ok(()));
         }
         BUFFER.with_borrow_mut(|buffer| {
             let room = to.remaining().min(buffer.len());
             let n = ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..room]))?;
-            match self.lines.escape_targets(&buffer[..n]) {
+            match &self.lines {
                 None => to.put_slice(&buffer[..n]),
-                Some(mut escaped) => {
-                    self.rest = escaped.split_off(escaped.len().min(to.remaining()));
-                    to.put_slice(&escaped);
+                Some(lines) => {
+                    let used = lines.pass(&buffer[..n], &mut to);
+                    self.rest = Bytes::copy_from_slice(&buffer[used..n]);
                 }
             }
             Poll::Ready(Ok(()))
