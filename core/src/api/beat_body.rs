@@ -89,7 +89,7 @@ fn is_variable(line: &str) -> bool {
 }
 
 /// Adds the fields of a query or a body to a report, with the meaning that they have in the
-/// webhooks of Uptime Kuma, Grafana and Alertmanager.
+/// webhooks of Uptime Kuma, Duplicati, Grafana and Alertmanager.
 pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
     let has = |name: &str| fields.iter().any(|it| it.0 == name);
     let (is_kuma, has_alerts) = (has("monitor"), has("receiver") || has("alerts"));
@@ -110,6 +110,17 @@ pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
                 Some(Claim::Notice)
             }
             ("status", "resolved") if has_alerts => Some(Claim::Resolved),
+            // Duplicati's report, as JSON or as text.
+            ("Data", json) => {
+                let result = members(json).into_iter().find(|(name, _)| name == "ParsedResult");
+                result.inspect(|(name, result)| report.add(name, result));
+                None
+            }
+            ("message", text) => {
+                let result = text.lines().find_map(|it| it.strip_prefix("ParsedResult:"));
+                result.inspect(|it| report.add("ParsedResult", it));
+                None
+            }
             _ => None,
         };
         match claim {

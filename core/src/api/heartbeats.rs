@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::vec::Vec;
+use alloc::{format, vec::Vec};
 
 use super::{
     Response,
@@ -28,16 +28,36 @@ pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, 
     report.map(|it| Request::ReportJob(it.into())).ok_or_else(|| Response::message(404, unknown))
 }
 
+/// Programs append `/STATUS`, `?QUERY` or both to the text of a URL, even if that has a query. Only
+/// the heartbeat's settings can tell that from a value, so the report has each possible meaning.
 fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
-    let query = parse_query(query);
-    let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
-    let mut report = match path.split_once('/') {
-        Some((name, status)) => JobReport::new(name.into(), labels).with_status(status)?,
-        None => JobReport::new(path.into(), labels),
+    let body = fields(body);
+    let read = |query: &str, appended_status: Option<&str>| {
+        let query = parse_query(query);
+        let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
+        let mut report = match path.split_once('/') {
+            Some((name, status)) => JobReport::new(name.into(), labels).with_status(status)?,
+            None => JobReport::new(path.into(), labels),
+        };
+        add_fields(&mut report, &query);
+        if let Some(status) = appended_status {
+            report = report.with_appended_status(status)?;
+        }
+        add_fields(&mut report, &body);
+        Some(report)
     };
-    add_fields(&mut report, &query);
-    add_fields(&mut report, &fields(body));
-    Some(report)
+    let last_label = |query: &str| parse_query(query).pop().unwrap_or_default().0;
+    let joined = |own: &str, more: &str| {
+        let split = own.rsplit_once('/').filter(|(_, status)| !status.contains('&'));
+        let other = split.and_then(|(rest, status)| read(&format!("{rest}&{more}"), Some(status)));
+        Some(read(&format!("{own}&{more}"), None)?.or_appended(&last_label(own), other))
+    };
+    let Some((own, more)) = query.split_once('?') else { return joined(query, "") };
+    // If the `?` is part of a value, a status can still follow at the very end.
+    let other = joined(own, more)
+        .filter(JobReport::has_appended)
+        .or_else(|| joined(&format!("{own}&{more}"), ""));
+    Some(read(query, None)?.or_appended(&last_label(own), other))
 }
 
 pub(super) fn list(view: &View) -> Response {

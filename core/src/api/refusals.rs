@@ -1,10 +1,10 @@
 //! The rate-limited log of refused alerts. Senders log only the status of the response.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{format, string::String, vec::Vec};
 use core::{mem, time::Duration};
 
-use super::{Head, Response};
-use crate::{event::Event, time::Instant};
+use super::{Head, Response, head::parse_query};
+use crate::{client::secret::MASK, event::Event, time::Instant};
 
 /// How long a reason for rejecting alerts is not logged again. Prometheus resends every minute.
 const REFUSAL_LOG_WINDOW: Duration = Duration::from_secs(60);
@@ -15,6 +15,14 @@ const REFUSAL_LOG_LINES_MAX: usize = 10;
 
 /// Maximum bytes of a logged rejection reason, and of the sender's name. The rest is truncated.
 const REFUSAL_LOG_BYTES_MAX: usize = 512;
+
+/// Maximum bytes that are logged of a heartbeat's name, and of each name and value of its labels.
+const LABEL_BYTES_MAX: usize = 100;
+
+/// A refused sender may have put its credentials into the query, under a name with such a part.
+const SECRET_NAMES: [&str; 5] = ["auth", "key", "passw", "secret", "token"];
+
+const HEARTBEATS: &str = "v2/heartbeats/";
 
 /// Decides which refused posts of alerts are logged.
 #[derive(Clone, Debug, Default)]
@@ -29,19 +37,17 @@ impl RefusalLog {
     /// since a wrong URL is a common cause.
     pub fn applies(head: &Head<'_>, response: &Response) -> bool {
         (400..500).contains(&response.status)
-            && head.method == "POST"
-            && head.raw_path().trim_end_matches('/').rsplit_once("/api/").is_some_and(
-                |(_, path)| {
-                    matches!(path, "v1/alerts" | "v2/alerts") || path.starts_with("v2/heartbeats/")
-                },
-            )
+            && match api_path(head) {
+                "v1/alerts" | "v2/alerts" => head.method == "POST",
+                path => path.starts_with(HEARTBEATS) && head.method != "OPTIONS",
+            }
     }
 
     /// Records a response for which [`applies`](Self::applies) holds, and returns the event to log
     /// unless the rate limit suppresses it.
     pub fn record(&mut self, now: Instant, head: &Head<'_>, response: &Response) -> Option<Event> {
         self.recent.retain(|(at, _)| now.since(*at) < REFUSAL_LOG_WINDOW);
-        let err = reason(response);
+        let err = describe_report(head).unwrap_or_default() + &reason(response);
         let is_repeated = self.recent.iter().any(|(_, logged)| *logged == err);
         if is_repeated || self.recent.len() >= REFUSAL_LOG_LINES_MAX {
             self.suppressed += 1;
@@ -74,14 +80,31 @@ fn reason(response: &Response) -> String {
     cut(&lines.join("; ")).into()
 }
 
+fn api_path<'a>(head: &Head<'a>) -> &'a str {
+    head.raw_path().trim_end_matches('/').rsplit_once("/api/").map_or("", |(_, path)| path)
+}
+
+/// Names the heartbeat and the labels of a job's report, as the start of its error.
+fn describe_report(head: &Head<'_>) -> Option<String> {
+    let name = api_path(head).strip_prefix(HEARTBEATS)?;
+    let short = |text: &str| {
+        format!("{}", text[..text.floor_char_boundary(LABEL_BYTES_MAX)].escape_debug())
+    };
+    let query = parse_query(head.raw_query().unwrap_or_default());
+    let labels = query.iter().map(|(name, value)| {
+        let is_secret = SECRET_NAMES.iter().any(|it| name.to_ascii_lowercase().contains(it));
+        format!("{}=\"{}\"", short(name), short(if is_secret { MASK } else { value }))
+    });
+    let labels = Vec::from_iter(labels).join(", ");
+    Some(format!("heartbeat {} with {{{}}}: ", short(name), cut(&labels)))
+}
+
 fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(REFUSAL_LOG_BYTES_MAX)]
 }
 
 #[cfg(test)]
 mod tests {
-    use alloc::format;
-
     use super::*;
 
     const HEAD: Head<'static> = Head { method: "POST", target: "/api/v2/alerts", headers: &[] };
@@ -104,6 +127,21 @@ mod tests {
         let logged = (0..100).filter_map(|n| record(start, &format!("{n}"))).count();
         assert_eq!(logged, REFUSAL_LOG_LINES_MAX - 2);
         assert_eq!(record(start + REFUSAL_LOG_WINDOW, "c"), Some(("c".into(), 92)));
+    }
+
+    #[test]
+    fn a_refused_report_is_named_with_its_labels_escaped_and_bounded() {
+        let describe = |query: &str| {
+            let target = &format!("/api/v2/heartbeats/backup/1?{query}");
+            let head = Head { method: "GET", target, headers: &[] };
+            assert!(RefusalLog::applies(&head, &Response::empty(400)));
+            describe_report(&head).expect("a report")
+        };
+        assert_eq!(
+            describe("host=a%0A%22%1B&Token=hunter2"),
+            r#"heartbeat backup/1 with {host="a\n\"\u{1b}", Token="<secret>"}: "#
+        );
+        assert!(describe(&"name=€&".repeat(1000)).len() < REFUSAL_LOG_BYTES_MAX + 30);
     }
 
     #[test]

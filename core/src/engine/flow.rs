@@ -923,6 +923,7 @@ impl Engine {
         report: &JobReport,
     ) -> Result<Handled, RequestError> {
         let heartbeats = &self.state.config().extensions().heartbeats;
+        let report = report.interpreted(&heartbeats.as_slice()[heartbeats.named(&report.name)]);
         let beats =
             heartbeats.select(&report.name, &report.labels).map_err(|error| match error {
                 BeatError::Unknown => RequestError::UnknownHeartbeat,

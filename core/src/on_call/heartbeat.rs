@@ -277,11 +277,16 @@ impl Heartbeats {
         found.retain(|_| labels.get("alertname") != Some(ALERT_NAME));
     }
 
+    /// Returns the indexes of the heartbeats of a name.
+    pub(crate) fn named(&self, name: &str) -> core::ops::Range<usize> {
+        self.list.partition_point(|it| *it.name < *name)
+            ..self.list.partition_point(|it| *it.name <= *name)
+    }
+
     /// Returns the indexes of the heartbeats of a name whose expected labels are among `labels`. If
     /// the name has only one heartbeat, its labels may be left out.
     pub(crate) fn select(&self, name: &str, labels: &Labels) -> Result<Vec<usize>, BeatError> {
-        let named = self.list.partition_point(|it| *it.name < *name)
-            ..self.list.partition_point(|it| *it.name <= *name);
+        let named = self.named(name);
         let first = self.list[named.clone()].first().ok_or(BeatError::Unknown)?;
         let is_only = named.len() == 1;
         let has = |(name, value)| labels.get(name).map_or(is_only, |given| given == value);

@@ -1,6 +1,6 @@
 //! The one judge of what a request to a heartbeat reports in its path, query and body.
 
-use alloc::{string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
 use super::Heartbeat;
 use crate::label::Labels;
@@ -18,23 +18,28 @@ const FLAG_NAMES: &str = "success ok";
 const HTTP_NAMES: &str = "httpcode httpstatus";
 
 /// The names whose numbers may be either kind of status.
-const STATUS_NAMES: &str = "status statuscode state result";
+const STATUS_NAMES: &str = "status statuscode state result parsedresult";
 
-/// The length of the longest name, with its separators.
+/// The length of the longest name or word, with its separators.
 const NAME_BYTES_MAX: usize = 22;
 
 const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved operational";
 
-/// The last line has the values of systemd's `$SERVICE_RESULT`.
+/// Words are listed without separators. The last line has systemd's `$SERVICE_RESULT`.
 const FAILURES: &str = "down fail failed failure error false no critical unhealthy aborted \
-    canceled cancelled triggered partial_outage \
-    protocol timeout exit-code signal core-dump watchdog start-limit-hit resources oom-kill";
+    canceled cancelled triggered partialoutage fatal failing failures errored errors err crit nok \
+    notok ko unsuccessful abort crashed interrupted terminated timedout incomplete partial \
+    partialfailure partiallyfailed failedvalidation completedwitherrors backupfailed backuperror \
+    protocol timeout exitcode signal coredump watchdog startlimithit resources oomkill";
 
-/// The values of systemd's `$EXIT_CODE` and `$EXIT_STATUS` for a process that a signal has ended.
-const SIGNALS: &str = "killed dumped HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
+/// The words that also begin a longer status, such as `Error: disk full`.
+const LEADING_FAILURES: &str = "error failed failure fatal";
+
+/// The values of systemd's `$EXIT_STATUS` for a process that a signal has ended.
+const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
     ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
 
-/// Those of them that a service also has after `systemctl stop`.
+/// The values of that and of `$EXIT_CODE` that a service also has after `systemctl stop`.
 const STOP_SIGNALS: &str = "killed HUP INT PIPE TERM";
 
 /// The HTTP status that curl prints if there was no response.
@@ -49,6 +54,8 @@ pub struct JobReport {
     path: Option<Claim>,
     /// The fields of the query and the body that may be a result, with their names and values.
     fields: Vec<(String, String, Claim)>,
+    /// The label to whose value a program may have appended its result, and the report if it has.
+    appended: Option<(String, Box<Self>)>,
 }
 
 /// What a request means for a heartbeat.
@@ -63,7 +70,7 @@ pub(crate) enum Outcome {
 /// part [excuses](Self::excuses) it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Claim {
-    /// A text that looks like a test or a warning of Uptime Kuma.
+    /// A text that looks like a test or a warning of Uptime Kuma, or like an appended `/start`.
     Notice,
     /// A value that a success can have too, such as a number that the job has computed.
     Suspect,
@@ -99,7 +106,7 @@ impl Claim {
 impl JobReport {
     /// Returns the report of a request without a status in its path.
     pub(crate) fn new(name: Arc<str>, labels: Labels) -> Self {
-        Self { name, labels, path: None, fields: Vec::new() }
+        Self { name, labels, path: None, fields: Vec::new(), appended: None }
     }
 
     /// Returns the report of a request whose only fields are its labels.
@@ -118,6 +125,44 @@ impl JobReport {
             _ => of_exit_status(status).or_else(|| of_word(status))?,
         };
         Some(self.claiming(claim))
+    }
+
+    /// As [`with_status`](Self::with_status), for a status that follows the query. It may just be
+    /// the end of a value such as `/var/log` or `5/5`, so beside a result only `fail` counts.
+    pub(crate) fn with_appended_status(self, status: &str) -> Option<Self> {
+        let has_result = self.path.is_some() || !self.fields.is_empty();
+        // No exit status has a leading zero, but a date can.
+        let is_padded = status.len() == 2 && status.starts_with('0');
+        if is_padded || has_result && !status.eq_ignore_ascii_case("fail") {
+            return None;
+        }
+        let report = self.with_status(status)?;
+        // Nor does it hide a result in the body.
+        Some(if report.path == Some(Claim::NoResult) {
+            report.claiming(Claim::Notice)
+        } else {
+            report
+        })
+    }
+
+    /// Adds the meaning that the request has if text was appended to the value of a `label`.
+    pub(crate) fn or_appended(self, label: &str, other: Option<Self>) -> Self {
+        Self { appended: other.map(|it| (label.into(), Box::new(it))), ..self }
+    }
+
+    pub(crate) const fn has_appended(&self) -> bool {
+        self.appended.is_some()
+    }
+
+    /// Returns the meaning of the request for the `heartbeats` of its name. A value that one of them
+    /// expects has nothing appended.
+    pub(crate) fn interpreted(&self, heartbeats: &[Arc<Heartbeat>]) -> &Self {
+        let Some((label, other)) = &self.appended else { return self };
+        let mut expected = heartbeats.iter().filter_map(|it| it.expect.get(label));
+        match expected.any(|it| Some(it) == self.labels.get(label)) {
+            true => self,
+            false => other.interpreted(heartbeats),
+        }
     }
 
     /// Sets the meaning of the path.
@@ -178,7 +223,7 @@ pub(crate) fn is_exit_field(name: &str) -> bool {
 
 /// Removes the separators, because `exit_code`, `exit-code` and `exitCode` are one name.
 fn normalized(name: &str) -> Option<String> {
-    (name.len() <= NAME_BYTES_MAX).then(|| name.replace(['_', '-'], ""))
+    (name.len() <= NAME_BYTES_MAX).then(|| name.replace(['_', '-', ' '], ""))
 }
 
 /// Reads a number or a signal, which means the same in the path and in a field.
@@ -232,15 +277,20 @@ fn of_word(word: &str) -> Option<Claim> {
     let words = [
         (SUCCESSES, Claim::Success),
         (FAILURES, Claim::Failure),
-        ("firing alerting no_data", Claim::Firing),
-        ("exec-condition", Claim::NoResult),
+        ("firing alerting nodata", Claim::Firing),
+        ("execcondition", Claim::NoResult),
     ];
-    words.into_iter().find(|it| is_among(it.0, word)).map(|it| it.1)
+    let first = word.split([' ', ':']).next().filter(|it| is_among(LEADING_FAILURES, it));
+    // In a job's output, `status=error msg=retrying` is a line of its log.
+    let word = normalized(first.filter(|_| !word.contains(['=', '\n'])).unwrap_or(word))?;
+    words.into_iter().find(|(all, _)| is_among(all, &word)).map(|(_, claim)| claim)
 }
 
 fn is_signal(word: &str) -> bool {
     let word = word.strip_prefix("SIG").unwrap_or(word);
-    word.starts_with("RTMIN") || SIGNALS.split(' ').any(|it| it == word)
+    word.starts_with("RTMIN")
+        || is_among("killed dumped", word)
+        || SIGNALS.split(' ').any(|it| it == word)
 }
 
 fn is_among(words: &str, word: &str) -> bool {

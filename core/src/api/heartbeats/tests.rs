@@ -1,6 +1,6 @@
 //! What the requests of each sender report.
 
-use alloc::{format, string::String};
+use alloc::{format, string::String, sync::Arc};
 use core::time::Duration;
 
 use super::*;
@@ -27,7 +27,44 @@ fn heartbeat(timeout: Duration) -> Heartbeat {
 fn outcomes(target: &str, body: &[u8]) -> [Outcome; 2] {
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let report = read_report(&format!("job{path}"), query, body).expect(target);
-    [Duration::MAX, Duration::from_secs(60)].map(|it| report.outcome(&[&heartbeat(it)]))
+    [Duration::MAX, Duration::from_secs(60)].map(|timeout| {
+        let all = [Arc::new(heartbeat(timeout))];
+        report.interpreted(&all).outcome(&[&all[0]])
+    })
+}
+
+#[test]
+fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expected() {
+    let all = ["db1", "/var", "/var/log", "eth0/1", "a?status=down"].map(|value| {
+        let expect = Labels::from_pairs([("of", value)]);
+        Arc::new(Heartbeat { expect, ..heartbeat(Duration::MAX) })
+    });
+    for (query, value, outcome) in [
+        ("of=db1/fail", "db1", Failure),
+        ("of=db1/FAIL", "db1", Failure),
+        ("of=db1/2", "db1", Failure),
+        ("of=db1/0", "db1", Beat),
+        ("of=db1/start", "db1", Nothing),
+        ("of=db1/log", "db1", Nothing),
+        ("of=db1?status=down&msg=a/0", "db1", Failure),
+        ("of=db1?status=up&msg=5/5", "db1", Beat),
+        ("of=db1/fail?create=1", "db1", Failure),
+        ("of=db1&status=up&msg=OK/fail", "db1", Failure),
+        ("of=db1&status=down&msg=/var/log", "db1", Failure),
+        ("of=db1&day=2027/01/03", "db1", Beat),
+        ("of=/var/log", "/var/log", Beat),
+        ("of=/var/log/fail", "/var/log", Failure),
+        ("of=eth0/1", "eth0/1", Beat),
+        ("of=eth0/1/1", "eth0/1", Failure),
+        ("of=eth0/1?status=down", "eth0/1", Failure),
+        ("of=eth0%2F2", "eth0/2", Beat),
+        ("of=a?status=down", "a?status=down", Beat),
+    ] {
+        let report = read_report("job", query, b"").expect(query);
+        let report = report.interpreted(&all);
+        let found = (report.labels.get("of"), report.outcome(&[&all[0]]));
+        assert_eq!(found, (Some(value), outcome), "{query}");
+    }
 }
 
 fn part(name: &str, value: &str) -> String {
@@ -52,7 +89,8 @@ fn paths_and_queries() {
         ?result=timeout&exit_status=0 ?MONITOR_SERVICE_RESULT=start-limit-hit /KILL?status=ok \
         ?result=success&exit_code=1 /success?status=down /000 ?http_code=0 ?http_code= \
         ?status=500+Internal+Server+Error ?status=SIGKILL ?result=ABORTED ?result=1 ?success=no \
-        ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false";
+        ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=Fatal /FAIL \
+        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+disk+full";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
@@ -70,6 +108,9 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (r#"{"success": false}"#, Failure),
         (r#"{"status": "FAILED"}"#, Failure),
         (r#"{"exit_code": 1.0}"#, Failure),
+        (r#"{"Data": {"ParsedResult": "Fatal"}}"#, Failure),
+        (r#"{"Data": {"ParsedResult": "Success"}}"#, Beat),
+        ("message=Backup%20report%0AParsedResult%3A%20Error%0A", Failure),
         (r#"{"status": "failed", "log": "unescaped "quotes""}"#, Failure),
         ("status=down&msg=disk full", Failure),
         ("UNIT=a b\nSERVICE_RESULT=exit-code\nEXIT_STATUS=1\n", Failure),
