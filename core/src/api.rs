@@ -191,8 +191,8 @@ impl Site {
     /// Decodes and validates an admitted request, which has an actor if there are access rules. Has
     /// no side effects; the cost is proportional to the body size.
     pub fn route(&self, head: &Head<'_>, body: &[u8], actor: Option<&Arc<Actor>>) -> Routed {
-        let target = self.target(head);
-        let authorized = actor.map_or(Ok(()), |it| self.authorize(head, target.as_ref().ok(), it));
+        let target = self.target_for(head, actor.map(Arc::as_ref));
+        let authorized = actor.map_or(Ok(()), |it| self.authorize(head, &target, it));
         let target = match authorized.map_err(|denial| denial.response).and(target) {
             Ok(target) => target,
             Err(response) => return Routed::respond(response),
@@ -333,13 +333,22 @@ impl Site {
 
     /// Routes a request, or returns an immediate response, such as that to a CORS preflight.
     pub(crate) fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
+        self.target_for(head, None)
+    }
+
+    /// As [`target`](Self::target), with the request's actor if there are access rules.
+    fn target_for<'a>(
+        &self,
+        head: &Head<'a>,
+        actor: Option<&Actor>,
+    ) -> Result<Target<'a>, Response> {
         let found = route(&self.mount, head);
         let handler = match &found {
             Ok(target) => Cow::Borrowed(target.handler),
             Err(response) => response.handler.clone(),
         };
         let is_v2 = handler.starts_with("/api/v2/");
-        if is_v2 && let Some(response) = self.origins.preflight(head) {
+        if is_v2 && let Some(response) = self.origins.preflight(head, actor) {
             return Err(Response { handler, ..response });
         }
         match found {

@@ -8,7 +8,7 @@ use alloc::{
 };
 use core::net::IpAddr;
 
-use super::{Grant, InvalidIdentity, Permission, Permissions, Scope, Source};
+use super::{Grant, InvalidIdentity, Permission, Permissions, Proxy, Scope, Source};
 use crate::{
     alert,
     history::audit::AuditRecord,
@@ -45,6 +45,8 @@ pub struct Actor {
     unscoped: Permissions,
     scoped: Vec<Arc<Grant>>,
     invalid: Option<InvalidIdentity>,
+    /// The proxy of the rules that have identified it.
+    proxy: Option<Arc<Proxy>>,
 }
 
 impl Actor {
@@ -63,11 +65,23 @@ impl Actor {
             unscoped: permissions,
             scoped,
             invalid: None,
+            proxy: None,
         }
     }
 
     pub(super) fn invalid(address: Option<IpAddr>, reason: InvalidIdentity) -> Self {
         Self { invalid: Some(reason), ..Self::new(address, None, Permissions::default()) }
+    }
+
+    pub(super) fn under(self, proxy: Option<Arc<Proxy>>) -> Self {
+        Self { proxy, ..self }
+    }
+
+    /// Returns the names of the headers from which the rules take a proxy's user and groups.
+    pub(crate) fn identity_headers(&self) -> impl Iterator<Item = &str> {
+        self.proxy
+            .iter()
+            .flat_map(|it| it.groups_header.as_deref().into_iter().chain([&*it.user_header]))
     }
 
     pub(super) fn add_grant(&mut self, grant: &Arc<Grant>) {

@@ -107,7 +107,9 @@ impl Rules {
         match (password_user, &peer.certificate_name) {
             (Some(user), _) => self.user(peer, Source::Password, user),
             (None, Some(user)) => self.user(peer, Source::Certificate, user),
-            (None, None) => Actor::new(peer.address, None, self.anonymous),
+            (None, None) => {
+                Actor::new(peer.address, None, self.anonymous).under(self.proxy.clone())
+            }
         }
     }
 
@@ -117,7 +119,8 @@ impl Rules {
         }
         let known = self.users.get_key_value(name);
         let name = known.map_or_else(|| Arc::from(name), |(name, _)| name.clone());
-        let mut actor = Actor::new(peer.address, Some((name, source)), self.anonymous);
+        let mut actor = Actor::new(peer.address, Some((name, source)), self.anonymous)
+            .under(self.proxy.clone());
         known.into_iter().flat_map(|(_, grants)| grants).for_each(|grant| actor.add_grant(grant));
         self.any_user.iter().for_each(|grant| actor.add_grant(grant));
         actor

@@ -21,7 +21,7 @@ pub struct Rules {
     pub(crate) file: String,
     pub(crate) location: String,
     pub(crate) tokens: Vec<Token>,
-    pub(crate) proxy: Option<Proxy>,
+    pub(crate) proxy: Option<Arc<Proxy>>,
     /// The permissions of every client, with or without an identity.
     pub(crate) anonymous: Permissions,
     /// The grants of each user and of each group.
@@ -105,7 +105,7 @@ impl Rules {
         if !self.anonymous.is_empty() {
             all.insert(format!("anonymous may {}", self.anonymous.describe()));
         }
-        all.extend(self.proxy.iter().map(Proxy::describe));
+        all.extend(self.proxy.as_deref().map(Proxy::describe));
         all.extend(
             self.tokens
                 .iter()

@@ -38,8 +38,8 @@ impl Site {
     /// # Errors
     /// The actor may not make this request.
     pub fn admit_as(&self, head: &Head<'_>, actor: &Actor) -> Result<Admit, Box<Denial>> {
-        let target = self.target(head);
-        self.authorize(head, target.as_ref().ok(), actor)?;
+        let target = self.target_for(head, Some(actor));
+        self.authorize(head, &target, actor)?;
         Ok(target.map_or_else(Admit::Respond, |target| self.admit_target(head, &target)))
     }
 
@@ -47,9 +47,19 @@ impl Site {
     pub(super) fn authorize(
         &self,
         head: &Head<'_>,
-        target: Option<&Target<'_>>,
+        target: &Result<Target<'_>, Response>,
         actor: &Actor,
     ) -> Result<(), Box<Denial>> {
+        // A browser sends no credentials with a preflight.
+        let is_preflight =
+            head.method == "OPTIONS" && target.as_ref().is_err_and(|it| it.status == 204);
+        if is_preflight
+            && self.origins.allowed(head).is_some()
+            && actor.invalid_identity().is_none()
+        {
+            return Ok(());
+        }
+        let target = target.as_ref().ok();
         let permission = target.map_or(Permission::Basic, |target| target.permission);
         let is_write =
             || permission == Permission::Post || !matches!(head.method, "GET" | "HEAD" | "OPTIONS");

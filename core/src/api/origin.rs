@@ -8,18 +8,18 @@
 use alloc::{
     borrow::ToOwned as _,
     string::{String, ToString as _},
+    vec::Vec,
 };
 
 use super::{Head, Response};
-use crate::label::Regex;
+use crate::{access::Actor, label::Regex};
 
 /// The beginning of the error for a write from another origin.
 pub(super) const CROSS_ORIGIN: &str = "cross-origin request denied; if a proxy rewrites Host, set \
     --web.external-url to the URL that the browser uses";
 
-/// The methods and headers that an allowed origin may use.
+/// The methods that an allowed origin may use.
 const METHODS: [&str; 4] = ["GET", "POST", "HEAD", "DELETE"];
-const HEADERS: [&str; 3] = ["accept", "content-type", "x-requested-with"];
 
 /// The origins that may use the API in addition to the server's own.
 #[derive(Clone, Debug)]
@@ -59,7 +59,7 @@ impl Origins {
 
     /// Responds to a CORS preflight. Returns `None` if the request is not a preflight or CORS is
     /// disabled; it is then handled like any other `OPTIONS` request, which grants nothing.
-    pub(super) fn preflight(&self, head: &Head<'_>) -> Option<Response> {
+    pub(super) fn preflight(&self, head: &Head<'_>, actor: Option<&Actor>) -> Option<Response> {
         const VARY: &str = "Origin, Access-Control-Request-Method, Access-Control-Request-Headers";
         self.allowed.as_ref()?;
         let method = head.header("access-control-request-method")?;
@@ -69,9 +69,15 @@ impl Origins {
         let response = Response::empty(204).header("Vary", VARY);
         let method = METHODS.into_iter().find(|known| known.eq_ignore_ascii_case(method));
         let wanted = head.header("access-control-request-headers").unwrap_or_default();
-        let mut names = wanted.split(',').map(str::trim).filter(|name| !name.is_empty());
-        let all_known = names.all(|name| HEADERS.iter().any(|it| it.eq_ignore_ascii_case(name)));
-        let (Some(method), true, Some(origin)) = (method, all_known, self.allowed(head)) else {
+        // A page must not speak for the proxy, which may pass on these headers unchanged.
+        let is_trusted = |name: &str| {
+            let name = name.trim().replace('_', "-");
+            let is_same = |it: &str| it.replace('_', "-").eq_ignore_ascii_case(&name);
+            actor.is_some_and(|it| it.identity_headers().chain(["x-forwarded-host"]).any(is_same))
+        };
+        let wanted = Vec::from_iter(wanted.split(',').filter(|it| !is_trusted(it)));
+        let wanted = wanted.join(",").trim().to_ascii_lowercase();
+        let (Some(method), Some(origin)) = (method, self.allowed(head)) else {
             return Some(response);
         };
         let response = response
@@ -80,7 +86,7 @@ impl Origins {
         if wanted.is_empty() {
             return Some(response);
         }
-        Some(response.header("Access-Control-Allow-Headers", wanted.to_ascii_lowercase()))
+        Some(response.header("Access-Control-Allow-Headers", wanted))
     }
 
     /// Returns whether a browser sent the request from an origin that is neither the server's own

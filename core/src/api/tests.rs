@@ -373,7 +373,7 @@ fn an_origin_that_is_allowed_may_use_the_api() {
     };
     assert_eq!(ask("POST", "Content-Type"), "https://ui.example POST content-type");
     assert_eq!(ask("DELETE", ""), "https://ui.example DELETE");
-    assert_eq!(ask("POST", "x-secret"), "");
+    assert_eq!(ask("POST", "x-secret"), "https://ui.example POST x-secret");
     assert_eq!(ask("PUT", ""), "");
     // CORS applies only to the API; other endpoints never send its headers.
     for (method, target) in [("GET", "/-/healthy"), ("PUT", "/metrics"), ("OPTIONS", "/-/reload")] {

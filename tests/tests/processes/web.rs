@@ -77,6 +77,7 @@ on_both! {
     eviction::the_longest_idle_connection_is_evicted,
     origins::cross_origin_requests_change_nothing,
     origins::an_allowed_origin_uses_the_api,
+    origins::an_allowed_origin_uses_a_token_but_no_identity_header,
     targets::targets_need_no_escapes,
     long::long_responses_arrive_complete,
     long::a_stalled_reader_blocks_no_other_client,

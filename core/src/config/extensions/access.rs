@@ -33,7 +33,7 @@ pub(super) fn read(at: &Cursor<'_>, context: &Context<'_>) -> Result<Rules, Abor
     let mut rules = Rules { location: location(at), ..Rules::default() };
     let (mut groups, mut tokens) = (Vec::new(), Vec::new());
     at.fields(AccessKeys::NAMES, |key, at| match key {
-        "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy)),
+        "proxy" => read_proxy(&at).map(|proxy| rules.proxy = Some(proxy.into())),
         "tokens" => at
             .items(|_, at| {
                 tokens.push(at.source_location());

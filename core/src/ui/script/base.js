@@ -56,7 +56,7 @@ function notice(text, label = "", action = null) {
 
 const SESSION =
   "The response did not come from campana: your session with the reverse proxy may have expired. " +
-  "Sign in again in another tab, then retry.";
+  "Sign in again in another tab, then retry";
 
 // Fetches a URL. Every failure becomes an error with a message for the user.
 async function request(url, options = {}) {

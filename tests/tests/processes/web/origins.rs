@@ -113,3 +113,32 @@ pub(super) fn an_allowed_origin_uses_the_api(name: &'static str) {
     assert!(error.contains("--web.cors.origin") && error.contains("missing closing )"), "{error}");
     assert!(!program.log().concat().contains("panicked"));
 }
+
+pub(super) fn an_allowed_origin_uses_a_token_but_no_identity_header(name: &'static str) {
+    let (test, token) = (Test::new(name), "0123456789abcdef0123456789abcdef");
+    test.write("token", token);
+    test.write(
+        "e.yml",
+        "access: {anonymous: [health], tokens: [{user: ui, token_file: token}], \
+         proxy: {user_header: X-User, groups_header: X-Groups, from: [127.0.0.2/32]}, \
+         grants: [{users: [ui], may: [read, post]}]}",
+    );
+    let flags = ["--web.cors.origin=https://ui", "--config.extensions-file=e.yml"];
+    let program = test.run(&flags).expect("it runs");
+    let send = |line: &str, origin: &str, more: &str| {
+        ask(&program, line, &format!("Origin: https://{origin}\r\n{more}"), "")
+    };
+    let wanted = "Access-Control-Request-Method: GET\r\n\
+        Access-Control-Request-Headers: authorization,x-groups,x-trace,X_User\r\n";
+    let response = send("OPTIONS /api/v2/alerts", "ui", wanted);
+    assert_eq!(response.status, 204);
+    assert_eq!(response.header("access-control-allow-headers"), Some("authorization,x-trace"));
+    for (line, origin, more, status) in [
+        ("OPTIONS /api/v2/alerts", "other", wanted, 401),
+        ("OPTIONS /metrics", "ui", wanted, 401),
+        ("GET /api/v2/alerts", "ui", wanted, 401),
+        ("GET /api/v2/alerts", "ui", &format!("Authorization: Bearer {token}\r\n"), 200),
+    ] {
+        assert_eq!(send(line, origin, more).status, status, "{line} from {origin}");
+    }
+}
