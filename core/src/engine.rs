@@ -533,7 +533,7 @@ impl Engine {
         mut request: Request,
     ) {
         let admitted = self.admit(now, actor, &mut request);
-        let handled = admitted.and_then(|()| self.dispatch(now, id, request));
+        let handled = admitted.and_then(|()| self.dispatch(now, id, actor, request));
         // The response must follow the journal records of its change.
         self.drain(now, Scope::Changes);
         if actor.is_some() {
@@ -588,6 +588,7 @@ impl Engine {
         &mut self,
         now: Now,
         id: CallId,
+        actor: Option<&Arc<Actor>>,
         request: Request,
     ) -> Result<Handled, RequestError> {
         Ok(match request {
@@ -610,6 +611,14 @@ impl Engine {
             Request::PostAlerts(batch) => self.post_alerts(now, &batch),
             Request::PutSilence(draft) => self.put_silence(now, *draft),
             Request::PutSilences(drafts) => self.put_silences(now, drafts),
+            // Only under access rules does a request have an actor.
+            Request::Reload { dry_run: false }
+                if self.settings.config_auto_reload
+                    && actor.is_some_and(|it| it.user().is_none()) =>
+            {
+                self.reloader.reload(Trigger::Sidecar(id), &self.settings, &mut self.effects);
+                Handled::Started
+            }
             Request::Reload { dry_run } => {
                 self.reloader.request(id, dry_run, &self.settings, &mut self.effects);
                 Handled::Started

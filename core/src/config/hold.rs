@@ -9,6 +9,7 @@ use super::{Config, source::decode};
 use crate::yaml::{self, Node};
 
 const REMEDY: &str = "run campanactl reload, or send SIGHUP";
+const REMEDY_UNDER_RULES: &str = "run campanactl reload as an authenticated user, or send SIGHUP";
 
 impl Config {
     /// Returns why this configuration must not replace `active` automatically, with the remedy.
@@ -29,9 +30,10 @@ impl Config {
             }
             _ => return None,
         };
+        let remedy = if active.access_rules().is_some() { REMEDY_UNDER_RULES } else { REMEDY };
         Some(format!(
             "{file} {problem}, so no change is loaded automatically; restore the file, or if that \
-             is intended, {REMEDY}"
+             is intended, {remedy}"
         ))
     }
 

@@ -207,13 +207,7 @@ impl Engine {
         if self.reloader.is_automatic() {
             if let Some(reason) = config.needs_confirmation(self.state.config()) {
                 self.report(now, &Observation::ReloadHeld(&reason));
-                let active = self.state.config();
-                return self.reloader.finish(
-                    Err(reason),
-                    active,
-                    &self.settings,
-                    &mut self.effects,
-                );
+                return self.respond_to_reload(Err(reason));
             }
             Arc::make_mut(&mut config).keep_access_warning(self.state.config());
         } else if self.state.config().access_rules().is_some() {
@@ -245,6 +239,10 @@ impl Engine {
         {
             self.report(self.now, &Observation::ReloadFailed(err));
         }
+        self.respond_to_reload(result);
+    }
+
+    fn respond_to_reload(&mut self, result: Result<(), String>) {
         self.auditor.on_reloaded(self.now.instant, self.reloader.callers(), &result);
         self.report_audit(self.now);
         self.reloader.finish(result, self.state.config(), &self.settings, &mut self.effects);
@@ -325,9 +323,12 @@ impl Engine {
         let before: BTreeMap<&str, &Receiver> =
             old.receivers.iter().map(|it| (&*it.name, it)).collect();
         let is_changed = |new: &&Receiver| {
-            before
-                .get(&*new.name)
-                .is_none_or(|it| old.as_written(it) != self.state.config().as_written(new))
+            let has_on_call = |it: &Config| it.extensions().schedules.target(&new.name).is_some();
+            // Only a flush makes the first page of the person on call due.
+            has_on_call(self.state.config()) && !has_on_call(old)
+                || before
+                    .get(&*new.name)
+                    .is_none_or(|it| old.as_written(it) != self.state.config().as_written(new))
         };
         let changed = self
             .state

@@ -78,6 +78,8 @@ enum Phase {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trigger {
     Client(CallId),
+    /// An anonymous client that may only have seen the files change, and so accepts no held change.
+    Sidecar(CallId),
     Signal,
     ChangedFiles,
 }
@@ -114,13 +116,13 @@ impl Reloader {
     /// Queues a reload, and starts it unless another is in progress.
     pub(super) fn reload(&mut self, trigger: Trigger, settings: &Arc<Settings>, fx: &mut Effects) {
         let (by, caller) = match trigger {
-            Trigger::Client(caller) => ("api", Some(caller)),
+            Trigger::Client(caller) | Trigger::Sidecar(caller) => ("api", Some(caller)),
             Trigger::Signal => ("signal", None),
             Trigger::ChangedFiles => ("auto-reload", None),
         };
         fx.log(Event::ReloadRequested { by: by.into() });
         self.next_reload.get_or_insert_default().extend(caller);
-        self.is_next_manual |= trigger != Trigger::ChangedFiles;
+        self.is_next_manual |= matches!(trigger, Trigger::Client(_) | Trigger::Signal);
         self.begin_reload(settings, fx);
     }
 

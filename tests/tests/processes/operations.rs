@@ -14,11 +14,13 @@ use campana_tests::{
     http,
     sink::Sink,
 };
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 campana_tests::on_both! {
     a_broken_file_is_logged_once_and_its_repair_is_loaded,
     a_held_change_is_shown_until_a_manual_reload_accepts_it,
+    an_anonymous_reload_accepts_no_held_change_under_access_rules,
     optional_entries_follow_the_receivers_of_the_main_file,
     a_switch_survives_a_kill_and_takes_any_output,
     the_days_of_an_override_follow_the_clock_of_its_schedule,
@@ -34,6 +36,18 @@ receivers: [{name: duty}, {name: log, log_configs: [{}]}]
 
 const AUTO_RELOAD: [&str; 2] = ["--config.auto-reload", "--config.auto-reload-interval=200ms"];
 
+const TOKEN: &str = "0123456789abcdef0123456789abcdef";
+const RULES: &str = "access: {anonymous: [admin, health, metrics, read, reload], \
+    tokens: [{user: ann, token_file: token}], grants: [{users: [ann], may: [reload]}]}";
+
+fn reload_with_token(server: &Program) -> u16 {
+    let request = format!(
+        "POST /-/reload HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\
+         Authorization: Bearer {TOKEN}\r\n\r\n"
+    );
+    http::raw(server.address(), request.as_bytes()).expect("a response").status
+}
+
 fn launcher(executable: &Path, home: &Path, extensions: &str) -> Launcher {
     fs::write(home.join("e.yml"), extensions).expect("the directory is writable");
     let flags = ["--config.extensions-file=e.yml", "--dispatch.warm-up=0s"];
@@ -45,7 +59,7 @@ fn get(server: &Program, path: &str) -> String {
 }
 
 #[track_caller]
-fn wait(what: &str, holds: impl Fn() -> bool) {
+pub(crate) fn wait(what: &str, holds: impl Fn() -> bool) {
     let end = Instant::now() + Duration::from_secs(60);
     while !holds() {
         assert!(Instant::now() < end, "{what}");
@@ -81,7 +95,8 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
     let write = |name: &str, text: &str| fs::write(home.join(name), text).expect("writable");
     let config = |name: &str| format!("{}templates: [t.tmpl]", CONFIG.replace("duty", name));
     let jobs = "heartbeats: [{name: job}]\n";
-    let rules = format!("{jobs}access: {{anonymous: [admin, health, metrics, read, reload]}}");
+    let rules = format!("{jobs}{RULES}");
+    write("token", TOKEN);
     write("t.tmpl", "{{ define \"a\" }}{{ end }}");
     let server = launcher(executable, home, &rules).config(&config("first")).flags(AUTO_RELOAD);
     let server = server.start();
@@ -97,7 +112,7 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
         assert!(get(&server, "/").contains("campanactl reload") && !is_active(name));
         assert!(has_metric(&server, "alertmanager_config_last_reload_successful 0"));
 
-        assert_eq!(server.request("POST", "/-/reload", b"").expect("a response").status, 200);
+        assert_eq!(reload_with_token(&server), 200);
         assert!(is_active(name) && !get(&server, "/").contains(reason));
         write("config.yml", &config("later"));
         wait("the next change applies", || is_active("later"));
@@ -115,6 +130,31 @@ fn a_held_change_is_shown_until_a_manual_reload_accepts_it(executable: &Path) {
     write("config.yml", CONFIG);
     write("e.yml", "escalations: [{receiver: renamed, repeat: 1h}]\nreceivers: [{name: renamed}]");
     wait("the warning", || get(&server, "/").contains("No route uses receiver renamed"));
+}
+
+fn an_anonymous_reload_accepts_no_held_change_under_access_rules(executable: &Path) {
+    // No poll falls within the test, so only the requests reload.
+    let automatic = ["--config.auto-reload", "--config.auto-reload-interval=1h"];
+    for (rules, flags, is_held) in
+        [(RULES, &automatic[..], true), ("", &automatic, false), (RULES, &[], false)]
+    {
+        let directory = campana_tests::tempdir();
+        let home = directory.path();
+        fs::write(home.join("token"), TOKEN).expect("writable");
+        let server = launcher(executable, home, rules).flags(flags).start();
+        let has_job = || get(&server, "/api/v2/heartbeats").contains("job");
+        let reload = |text: &str| {
+            fs::write(home.join("e.yml"), text).expect("writable");
+            server.request("POST", "/-/reload", b"").expect("a response")
+        };
+        assert_eq!(reload(&format!("heartbeats: [{{name: job}}]\n{rules}")).status, 200);
+        assert!(has_job());
+        let response = reload("");
+        assert_eq!((response.status, has_job()), (if is_held { 500 } else { 200 }, is_held));
+        assert_eq!(response.text().contains("as an authenticated user, or send SIGHUP"), is_held);
+        server.signal(Signal::HUP);
+        wait("the signal accepts the file", || !has_job());
+    }
 }
 
 fn optional_entries_follow_the_receivers_of_the_main_file(executable: &Path) {

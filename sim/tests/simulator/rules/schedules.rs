@@ -454,6 +454,23 @@ impl Test {
 }
 
 #[test]
+fn a_receiver_that_gains_on_call_pages_at_once_and_later_reloads_page_nobody() {
+    let without = ("- {name: duty, on_call: {schedule: db, via: push}}\n", "");
+    for members in [1, 3] {
+        let mut test = paged(members, &[without]);
+        test.until(10.0);
+        test.edit(&[]);
+        // After the turn of the last member, a new alert waits for the next flush.
+        test.post_at(45.0, "A/b", 45.0, DAY);
+        for (second, people) in [(50.0, "[ann, bob, cem]"), (55.0, "[ann, cem, bob]")] {
+            test.until(second);
+            test.edit(&[("[ann, bob, cem]", people)]);
+        }
+        test.assert_pages(65.0, "10 ann");
+    }
+}
+
+#[test]
 fn a_reload_that_changes_the_person_sends_one_handoff_message() {
     for members in [1, 3] {
         let mut test = team(members, &[HANDOFFS]);
