@@ -1,5 +1,6 @@
 //! Finds everything in a configuration that Alertmanager rejects or cannot render.
 
+mod syntax;
 mod versions;
 
 use alloc::{format, string::String, vec::Vec};
@@ -40,8 +41,18 @@ impl Rollback {
         let Ok(texts) = extensions::split(text) else { return found };
         let parse = |text| yaml::load(&decode(text).ok()?).ok()?;
         let Some(mut root) = parse(texts.main) else { return found };
+        for (line, what) in syntax::refused(&decode(texts.main).unwrap_or_default(), &root) {
+            found.obstacles.push(format!("{file}:{line}: Alertmanager refuses {what}"));
+        }
         let sources = || templates.iter().filter_map(|it| Some((&it.path, decode(&it.text).ok()?)));
-        let mut target = Target { minor, receivers: receiver_names(&root), defined: Set::new() };
+        let mut target = Target {
+            minor,
+            receivers: receiver_names(&root),
+            defined: Set::new(),
+            has_slack_url_file: root
+                .get("global")
+                .is_some_and(|it| is_set(it, "slack_api_url_file")),
+        };
         // Syntax errors are reported when the configuration is completed.
         sources().for_each(|(path, text)| drop(target.defined.parse(path, &text)));
         let mut unknown_key: Option<String> = None;
@@ -77,6 +88,8 @@ struct Target {
     receivers: Vec<String>,
     /// The templates of the user's files.
     defined: Set,
+    /// Whether `global` has `slack_api_url_file`.
+    has_slack_url_file: bool,
 }
 
 impl Target {
@@ -84,9 +97,22 @@ impl Target {
     fn lacks(&self, feature: &str, since: Option<u32>) -> Option<String> {
         match since {
             None => Some(format!("only campana has {feature}; remove it")),
-            Some(since) => (since > self.minor)
-                .then(|| format!("{feature} needs Alertmanager 0.{since} or later; remove it")),
+            Some(since) => (since > self.minor).then(|| {
+                self.naming_version(&format!(
+                    "{feature} needs Alertmanager 0.{since} or later; remove it"
+                ))
+            }),
         }
+    }
+
+    /// Describes a setting that Alertmanager has refused `since` a version, if the target does.
+    fn refuses(&self, setting: &str, since: u32, remedy: &str) -> Option<String> {
+        let text = format!("Alertmanager 0.{since} and later refuse {setting}; {remedy}");
+        (self.minor >= since).then(|| self.naming_version(&text))
+    }
+
+    fn naming_version(&self, text: &str) -> String {
+        format!("{text} (checked for --rollback-version=0.{})", self.minor)
     }
 
     fn key(&self, place: &Place<'_>) -> Option<String> {
@@ -103,6 +129,19 @@ impl Target {
         let mut found = Vec::new();
         if place.type_name == "slack_config" && updates_without_url(node) {
             found.extend(self.lacks("update_message without an api_url beside it", Some(35)));
+        }
+        if place.type_name == "slack_config" && self.reuses_message_with_url_file(node) {
+            found.push(
+                "Alertmanager refuses update_message and post_updates_to_thread with a URL from a \
+                 file; set api_url instead"
+                    .into(),
+            );
+        }
+        if place.type_name.ends_with("_output")
+            && !place.type_name.contains(' ')
+            && !is_set(node, "name")
+        {
+            found.extend(self.refuses("an output without a name", 35, "set name"));
         }
         if place.section == "jira_config" && matches!(place.key.name, "summary" | "description") {
             let is_long = !node.entries().is_empty();
@@ -128,6 +167,9 @@ impl Target {
         }
         if place.section == "webhook_config" && place.key.name == "url" && text.contains("{{") {
             found.extend(self.lacks("a template in this URL", Some(31)));
+            if symbols(text).iter().any(|(_, it)| *it == Symbol::Function("routeLabels".into())) {
+                found.push("Alertmanager refuses routeLabels in this URL; use .RouteLabels".into());
+            }
         }
         if place.type_name == "matcher" && parse::matchers(Mode::Classic, text).is_err() {
             found.extend(self.lacks("the UTF-8 syntax of this matcher", Some(27)));
@@ -136,10 +178,20 @@ impl Target {
         {
             found.extend(self.lacks("this UTF-8 label name", Some(27)));
         }
+        let is_no_month = |it: &str| it.parse::<i64>().is_ok_and(|it| !(1..=12).contains(&it));
+        if place.key.name == "months" && text.split(':').any(is_no_month) {
+            found.extend(self.refuses("this month", 35, "use 1 to 12"));
+        }
         if place.key.name == "weekdays" && wraps_around(text) {
             found.extend(self.lacks("a range that continues after Saturday", Some(35)));
         }
         found
+    }
+
+    fn reuses_message_with_url_file(&self, slack: &Node) -> bool {
+        let has_own = ["api_url", "app_token", "app_token_file"].iter().any(|it| is_set(slack, it));
+        (is_true(slack, "update_message") || is_true(slack, "post_updates_to_thread"))
+            && (is_set(slack, "api_url_file") || self.has_slack_url_file && !has_own)
     }
 
     fn template(&self, text: &str) -> Vec<(usize, String)> {
@@ -166,6 +218,9 @@ impl Target {
                 let is_default = self.defined.names().all(|it| *it != *name);
                 self.lacks(&format!("the template {name:?}"), since).filter(|_| is_default)
             }
+            Symbol::TimeBeforeDuration => Some(
+                "Alertmanager's addDuration takes the duration first; swap the arguments".into(),
+            ),
             _ => None,
         };
         symbols(text).into_iter().filter_map(|(line, it)| Some((line, check(it)?))).collect()
@@ -179,9 +234,15 @@ fn receiver_names(root: &Node) -> Vec<String> {
 
 /// Returns whether a Slack integration has the settings on which older versions crash.
 fn updates_without_url(slack: &Node) -> bool {
-    let is_true = |it: &Node| Cursor::root(it, &Log::default()).boolean() == Some(true);
-    slack.get("update_message").is_some_and(is_true)
-        && slack.get("api_url").is_none_or(Node::is_null)
+    is_true(slack, "update_message") && !is_set(slack, "api_url")
+}
+
+fn is_true(section: &Node, key: &str) -> bool {
+    section.get(key).is_some_and(|it| Cursor::root(it, &Log::default()).boolean() == Some(true))
+}
+
+fn is_set(section: &Node, key: &str) -> bool {
+    section.get(key).is_some_and(|it| !it.is_null() && it.text() != Some(""))
 }
 
 fn wraps_around(weekdays: &str) -> bool {

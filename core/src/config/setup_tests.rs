@@ -233,7 +233,7 @@ receivers:
     let found = Rollback::of(&config, "m", &text, &files, 33);
     let expected = [
         ("m:1:", "only in the extensions file"),
-        ("m:1:", "labels needs Alertmanager 0.34"),
+        ("m:1:", "Alertmanager 0.34 or later; remove it (checked for --rollback-version=0.33)"),
         ("m:4:", "the key on_failure"),
         ("m:6:", "${env:A}"),
         ("m:7:", ".AcknowledgeURL"),
@@ -261,4 +261,40 @@ receivers:
     let config = load_routing(text, &Settings::default()).expect("valid");
     let counts = (25..=32).map(|it| Rollback::of(&config, "m", text, &[], it).obstacles.len());
     assert_eq!(Vec::from_iter(counts), [7, 6, 4, 3, 3, 2, 1, 0]);
+}
+
+#[test]
+fn a_rollback_finds_add_duration_with_the_time_first() {
+    let main = b"{route: {receiver: a}, receivers: [{name: a}]}";
+    let config = load_routing(main, &Settings::default()).expect("valid");
+    for (text, count) in [
+        (r#"{{ addDuration .StartsAt "1h" }}"#, 1),
+        (r#"{{ "1h" | addDuration . }}"#, 1),
+        ("{{ $t := now }}{{ addDuration $t . }}", 1),
+        ("{{ addDuration (index .Alerts 0).EndsAt .CommonLabels.window }}", 1),
+        (r#"{{ addDuration "1h" .StartsAt }}"#, 0),
+        ("{{ .StartsAt | addDuration .Labels.StartsAt }}", 0),
+    ] {
+        let files = [TemplateFile { path: "t".into(), text: text.into() }];
+        assert_eq!(Rollback::of(&config, "m", main, &files, 35).obstacles.len(), count, "{text}");
+    }
+}
+
+#[test]
+fn a_rollback_finds_a_question_mark_that_needs_quotes() {
+    let text = b"route: {receiver: a}
+receivers:
+- name: a
+  webhook_configs:
+  - &block
+    url: &url http://a/?b
+  - &flow {url: http://a/?b}
+  - {url: 'http://a/?b'}
+  - {url: *url}
+  - {<<: *block}";
+    let config = load_routing(text, &Settings::default()).expect("valid");
+    assert_eq!(
+        Rollback::of(&config, "m", text, &[], 35).obstacles,
+        ["m:7: Alertmanager refuses an unquoted ? in braces or brackets; add quotes"]
+    );
 }

@@ -87,7 +87,7 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           ports: [{containerPort: 9093}, {containerPort: 9094}, {containerPort: 9094, protocol: UDP}]
           resources: {requests: {cpu: 50m, memory: 128Mi}}
-          # A member is ready once it has the state of its peers. A rolling update waits for that.
+          # A member is ready once it has the state of the peers that it can reach. A rolling update waits for that.
           readinessProbe: {httpGet: {path: /-/ready, port: 9093}}
           livenessProbe: {httpGet: {path: /-/healthy, port: 9093}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use campana_core::{
-    config::{self, Config, LoadOptions, Origin, RequiredFiles, parts},
+    config::{self, Config, LoadOptions, Origin, RequiredFiles, Rollback, parts},
     interval::Spec,
 };
 use campana_host::{files, trust};
@@ -36,6 +36,10 @@ pub(super) fn config(request: &ProbeRequest) -> ProbeResult {
             built.insert(receiver.name.to_string(), names.collect::<Vec<_>>().into());
         }
         response.insert("integrations".into(), built.into());
+    }
+    if let Some(minor) = request.get("rollback").and_then(|it| it.as_u64()?.try_into().ok()) {
+        let found = Rollback::of(&config, "", &request.bytes("yaml")?, &[], minor);
+        response.insert("obstacles".into(), found.obstacles.into());
     }
     if !config.warnings.is_empty() {
         let warnings: Vec<String> = config.warnings.iter().map(ToString::to_string).collect();

@@ -1,6 +1,7 @@
 //! Migration from Alertmanager's data directory, and back.
 
 use std::{
+    collections::BTreeSet,
     fs,
     path::Path,
     process::Command,
@@ -9,9 +10,12 @@ use std::{
 };
 
 use campana_tests::{
+    cluster::free_address,
     drivers::{Launcher, Output, Program, built_program, tool},
     sink::Sink,
 };
+
+use crate::operations::wait;
 
 const ALERTS: &[u8] = br#"[{"labels":{"alertname":"Told","job":"x"},
     "startsAt":"2026-01-01T00:00:00Z","endsAt":"2120-01-01T00:00:00Z"}]"#;
@@ -30,6 +34,52 @@ fn campana_migrates_from_alertmanager_and_back() {
 #[ignore = "needs Alertmanager"]
 fn campana_std_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana-std"));
+}
+
+/// Follows docs/KUBERNETES.md: the export replaces the files of a member that is still running.
+#[test]
+#[ignore = "needs Alertmanager"]
+fn the_rollback_of_a_member_and_a_second_migration_lose_and_revive_no_silence() {
+    let (campana, homes) = (built_program("campana"), [(); 2].map(|()| campana_tests::tempdir()));
+    let addresses = [(); 2].map(|()| free_address());
+    let start = |executable: &Path, member: usize| {
+        Launcher::new(executable, &homes[member])
+            .config("{route: {receiver: r}, receivers: [{name: r}]}")
+            .flags(["--data.retention=2s", "--data.maintenance-interval=1s"])
+            .flags([format!("--cluster.listen-address={}", addresses[member])])
+            .flags([format!("--cluster.peer={}", addresses[0])])
+            .start()
+    };
+    let mut member = start(&tool("alertmanager"), 0);
+    let old = add_silence(&member);
+    assert_eq!(member.stop(), Ok(0));
+
+    let (mut member, mut peer) = (start(&campana, 0), start(&campana, 1));
+    wait("the peer has the imported silence", || silences(&peer).len() == 1);
+    expire(&member, &old);
+    wait("both forget it", || silences(&member).is_empty() && silences(&peer).is_empty());
+    let ids = |it: &Program| {
+        BTreeSet::from_iter(
+            silences(it).iter().map(|it| it["id"].as_str().expect("an ID").to_owned()),
+        )
+    };
+    let mut expected = BTreeSet::from([add_silence(&member)]);
+    let export = ["--storage.path=data", "--storage.export=data"];
+    Output::of(Command::new(&campana).current_dir(&homes[0]).args(export)).success();
+    assert_eq!(member.stop(), Ok(0));
+
+    let mut member = start(&tool("alertmanager"), 0);
+    expected.insert(add_silence(&member));
+    wait("the peer has Alertmanager's state", || ids(&peer).is_superset(&expected));
+    assert_eq!((&ids(&member), &ids(&peer)), (&expected, &expected));
+    assert_eq!(peer.stop(), Ok(0));
+
+    let manual = include_str!("../../../docs/KUBERNETES.md");
+    let script = manual.split("sh -c '").nth(1).and_then(|it| it.split('\'').next());
+    let script = script.expect("the manual has it").replace("/alertmanager", "data");
+    Output::of(Command::new("sh").current_dir(&homes[0]).args(["-c", &script])).success();
+    assert_eq!(member.stop(), Ok(0));
+    assert_eq!(ids(&start(&campana, 0)), expected);
 }
 
 #[test]
@@ -68,10 +118,7 @@ fn moves(campana: &Path) {
     // Alertmanager writes its files at shutdown.
     let mut program = alertmanager.start();
     post(&program, "/api/v2/silences", SILENCE);
-    let ended = post(&program, "/api/v2/silences", SILENCE);
-    let id = ended.split('"').nth(3).expect("an id").to_owned();
-    let gone = program.request("DELETE", &format!("/api/v2/silence/{id}"), b"");
-    assert_eq!(gone.expect("a response").status, 200);
+    expire(&program, &add_silence(&program));
     post(&program, "/api/v2/alerts", ALERTS);
     wait_count(&sink, 1);
     // The log entry is written after the receiver responds.
@@ -115,6 +162,16 @@ fn moves(campana: &Path) {
     post(&program, "/api/v2/alerts", ALERTS);
     thread::sleep(Duration::from_secs(3));
     assert_eq!(sink.count(), 1, "no duplicate is sent");
+}
+
+/// Creates a silence, and returns its ID.
+fn add_silence(program: &Program) -> String {
+    post(program, "/api/v2/silences", SILENCE).split('"').nth(3).expect("an ID").to_owned()
+}
+
+fn expire(program: &Program, id: &str) {
+    let response = program.request("DELETE", &format!("/api/v2/silence/{id}"), b"");
+    assert_eq!(response.expect("a response").status, 200);
 }
 
 fn post(program: &Program, path: &str, body: &[u8]) -> String {

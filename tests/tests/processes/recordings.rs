@@ -76,6 +76,25 @@ fn every_file_that_it_loads_is_loaded() {
 }
 
 #[test]
+fn the_rollback_check_has_its_verdict_on_every_file() {
+    let of_server = json_lines("server/config-verdicts.jsonl").into_iter();
+    let of_server =
+        of_server.map(|it| (json!({"op": "config", "yaml": it["yaml"]}), it["loads"] == true));
+    let of_loader = ["config", "config-corners", "config-server", "config-values"]
+        .into_iter()
+        .flat_map(|it| json_lines(&format!("{it}.jsonl")))
+        .map(|it| (it["request"].clone(), it["response"]["ok"] == true));
+    let differences = of_server.chain(of_loader).filter_map(|(mut request, loads)| {
+        request["rollback"] = 35.into();
+        // The check fails anyway for a file that campana refuses.
+        let obstacles = evaluate(&request).get("obstacles")?.clone();
+        ((obstacles == json!([])) != loads).then(|| format!("{request}: {obstacles}\n"))
+    });
+    let differences = String::from_iter(differences);
+    assert!(differences.is_empty(), "{differences}");
+}
+
+#[test]
 fn rendered_strings_in_structures_get_its_values() {
     let differences = json_lines("server/structure-values.jsonl").into_iter().filter_map(|case| {
         let text = &case["rendered"];

@@ -101,6 +101,7 @@ const KEYS: &[(u32, &str, &str)] = &[
     (35, "webhook_output", "name"),
     (35, "incidentio_config", "metadata"),
     (35, "rocketchat_config", "message_text"),
+    (35, "sigv4", "session_name tags"),
     (35, "slack_config", "post_updates_to_thread"),
     (35, "telegram_config", "timeout"),
 ];

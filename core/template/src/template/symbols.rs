@@ -1,6 +1,10 @@
 //! Lists the functions, fields and templates that a source refers to.
 
-use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    vec::Vec,
+};
 
 use super::{
     ast::{List, Node, Operand, OperandKind, Pipe, Pos, Templates, Tree},
@@ -17,6 +21,8 @@ pub enum Symbol {
     Field(Arc<str>),
     /// A called template.
     Template(Arc<str>),
+    /// A call of `addDuration` with the time as its first argument.
+    TimeBeforeDuration,
 }
 
 /// Returns the symbols of all branches and definitions with their lines; none after a syntax error.
@@ -49,11 +55,27 @@ pub(super) fn inspects_receiver(templates: &Templates, root: &Tree) -> bool {
 const TOTAL_FUNCTIONS: &str = "html js markdownEscape print printf reReplaceAll slackEscape title \
     toJson toLower toUpper trimSpace trunc urlquery";
 
+/// The fields, methods and functions whose result is a time.
+const TIMES: &str = "StartsAt EndsAt Add AddDate Local UTC mustToDate now toDate tz";
+
+fn has_labels(field: &str) -> bool {
+    field.ends_with("Labels") || field.ends_with("Annotations")
+}
+
 #[derive(Default)]
 struct Found {
     all: Vec<(Pos, Symbol)>,
     /// Whether to omit the actions that only print, through [`TOTAL_FUNCTIONS`].
     skips_printed: bool,
+    /// The type of the last value that was assigned to each variable.
+    variables: BTreeMap<Arc<str>, Option<Type>>,
+}
+
+/// The type of an expression, where the source shows it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Type {
+    Time,
+    Text,
 }
 
 impl Found {
@@ -88,6 +110,39 @@ impl Found {
 
     fn pipe(&mut self, pipe: &Pipe) {
         pipe.cmds.iter().flat_map(|it| &it.args).for_each(|it| self.operand(it));
+        let mut piped = None;
+        for command in &pipe.cmds {
+            if let [Operand { pos, kind: OperandKind::Identifier(name) }, first, rest @ ..] =
+                &command.args[..]
+                && **name == *"addDuration"
+            {
+                let second = rest.first().map_or(piped, |it| self.type_of(it));
+                if self.type_of(first) == Some(Type::Time) || second == Some(Type::Text) {
+                    self.all.push((*pos, Symbol::TimeBeforeDuration));
+                }
+            }
+            piped = command.args.first().and_then(|it| self.type_of(it));
+        }
+        self.variables.extend(pipe.decl.iter().map(|it| (it.clone(), piped)));
+    }
+
+    fn type_of(&self, operand: &Operand) -> Option<Type> {
+        let names = match &operand.kind {
+            OperandKind::Str(..) => return Some(Type::Text),
+            OperandKind::Pipe(pipe) => return self.type_of(pipe.cmds.last()?.args.first()?),
+            OperandKind::Variable(names) if names.len() == 1 => {
+                return *self.variables.get(&names[0])?;
+            }
+            OperandKind::Identifier(name) => core::slice::from_ref(name),
+            OperandKind::Field(names)
+            | OperandKind::Variable(names)
+            | OperandKind::Chain(_, names) => names,
+            _ => return None,
+        };
+        match names.split_last()? {
+            (_, [.., map]) if has_labels(map) => Some(Type::Text),
+            (last, _) => TIMES.split(' ').any(|it| *it == **last).then_some(Type::Time),
+        }
     }
 
     fn operand(&mut self, Operand { pos, kind }: &Operand) {
@@ -110,7 +165,7 @@ impl Found {
             if !is_label {
                 self.all.push((pos, Symbol::Field(name.clone())));
             }
-            is_label = name.ends_with("Labels") || name.ends_with("Annotations");
+            is_label = has_labels(name);
         }
     }
 }
