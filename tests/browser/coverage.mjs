@@ -242,6 +242,40 @@ export const coverage = {
       assert.deepEqual([await silenced(), await acknowledged()], ["b d", "c"]);
     }),
 
+  "a double key press silences one row": async (world) =>
+    scene(world, async ({ page, post, list, silenced, silences }) => {
+      for (const id of "ab") await post(id, { cluster: id });
+      await list();
+      await page.keyboard.press("j");
+      // Both events have the time of their creation, however long the first action takes.
+      const presses = await page.evaluateHandle(() =>
+        [1, 2].map(() => new KeyboardEvent("keydown", { key: "s", bubbles: true })),
+      );
+      const press = () => presses.evaluate((all) => document.activeElement.dispatchEvent(all.shift()));
+      await press();
+      await see(page, SILENCED);
+      await page.locator("li.row summary:focus").waitFor();
+      await press();
+      await page.waitForTimeout(1000);
+      assert.equal((await silences()).length, 1);
+      await page.keyboard.press("s");
+      await until(page, () => !document.querySelector("li.row"));
+      assert.equal(await silenced(), "a b");
+    }),
+
+  "the confirmation of many silences fits on a phone": async (world) =>
+    scene(world, async ({ page, post, list }) => {
+      const labels = Object.fromEntries(Array.from({ length: 13 }, (_, i) => [`label${i}`, "x".repeat(60)]));
+      for (const id of "abcde") await post(id, { ...labels, cluster: id });
+      await list();
+      for (const row of await page.locator("li.row summary").all()) await row.press("x");
+      await page.click(".bulk [data-hush]");
+      await page.setViewportSize({ width: 320, height: 568 });
+      await see(page, SILENCED);
+      assert.ok((await page.locator("#notice").boundingBox()).y > 100);
+      await see(page, "… and 4 more.");
+    }),
+
   "removing an acknowledgement of hidden alerts needs a confirmation": async (world) =>
     scene(world, async ({ page, post, list, acknowledged }) => {
       for (const id of "ab") await post(id);

@@ -84,7 +84,7 @@ enum FilterError {
     UnknownName(String),
     #[error("expected a name, such as @person=ann")]
     PersonPattern,
-    #[error("you are not signed in; use the button Mine, or @person=NAME")]
+    #[error("not signed in, or there are no access rules; use the button Mine, or @person=NAME")]
     Anonymous,
     #[error("an @ filter stands alone; separate filters with spaces")]
     Several,
@@ -116,11 +116,40 @@ impl Filters {
         filters
     }
 
-    /// Adds the contents of the search box. Terms such as `team=db` and `older than 1h` are
-    /// filters, and all others are search words. Returns the search words as typed.
+    /// As [`search_among`](Self::search_among), for the current alerts.
     pub(super) fn search(&mut self, mode: Mode, view: &View, typed: &str) -> String {
+        let alerts = || view.alerts.iter().map(|(_, it)| (&it.alert.labels, &it.alert.annotations));
+        self.search_among(mode, view, typed, alerts)
+    }
+
+    /// Adds the contents of the search box. Terms such as `team=db` and `older than 1h` are
+    /// filters, unless they were pasted from one of the `alerts`, which are given by their labels
+    /// and annotations. All other terms are search words. Returns those as typed.
+    pub(super) fn search_among<'a, I: Iterator<Item = (&'a Labels, &'a Labels)>>(
+        &mut self,
+        mode: Mode,
+        view: &View,
+        typed: &str,
+        alerts: impl Fn() -> I,
+    ) -> String {
         let mut left: Vec<&str> = Vec::new();
         let terms = terms::split(typed);
+        let words = terms.iter().filter(|it| !terms::is_filter(it)).map(|it| as_word(it)).collect();
+        let plain = Self { words, ..Self::default() };
+        // Each filter can cost a scan of all alerts, so their number is limited.
+        let is_short = terms.len() - plain.words.len() <= FILTERS_MAX;
+        let candidates = || {
+            alerts().take_while(|_| is_short).filter(|(labels, texts)| plain.finds(labels, texts))
+        };
+        let occurs = |word: &str| {
+            candidates().any(|(labels, texts)| holds(labels, word) || holds(texts, word))
+        };
+        // A filter that selects an alert stays a filter, whatever other alerts say.
+        let selects = |filter: &str| {
+            let Self { matchers, errors, .. } = Self::parse(mode, &[filter.into()]);
+            errors.is_empty()
+                && candidates().any(|(labels, _)| matchers.iter().all(|it| it.matches(labels)))
+        };
         let mut rest = &terms[..];
         while let Some((first, others)) = rest.split_first() {
             if let [word, "than", span, others @ ..] = rest
@@ -129,22 +158,24 @@ impl Filters {
                     "younger" | "newer" => Some('<'),
                     _ => None,
                 }
+                && !(plain.words.len() > 3 && occurs(&as_word(&rest[..3].join(" "))))
             {
                 self.add(mode, &format!("@age{sign}{span}"));
                 rest = others;
                 continue;
             }
             rest = others;
+            let word = as_word(first);
             if terms::is_filter(first) {
                 let filter = as_at_filter(view, first).or_else(|| as_api_filter(mode, first));
-                self.add(mode, filter.as_deref().unwrap_or(first));
-            } else {
-                let plain = first.trim_end_matches(',');
-                self.words.extend(
-                    Some(plain.trim_matches('"').to_lowercase()).filter(|it| !it.is_empty()),
-                );
-                left.push(first);
+                let filter = filter.as_deref().unwrap_or(first);
+                if selects(filter) || !occurs(&word) {
+                    self.add(mode, filter);
+                    continue;
+                }
             }
+            self.words.extend(Some(word).filter(|it| !it.is_empty()));
+            left.push(first);
         }
         left.join(" ")
     }
@@ -339,6 +370,11 @@ fn as_at_filter(view: &View, text: &str) -> Option<String> {
         _ => false,
     };
     is_known.then(|| format!("@{text}"))
+}
+
+/// Returns the text that a term finds as a search word.
+fn as_word(term: &str) -> String {
+    term.trim_end_matches(',').trim_matches('"').to_lowercase()
 }
 
 /// Returns whether a label or annotation value contains `word`, which must be lowercase.

@@ -6,7 +6,7 @@ pub(crate) mod lanes;
 mod noise;
 
 use alloc::{format, string::String, vec::Vec};
-use core::time::Duration;
+use core::{cell::LazyCell, time::Duration};
 
 use maud::{Markup, html};
 
@@ -21,6 +21,7 @@ use super::{
 };
 use crate::{
     history::{HistoryFilter, RecordedHistory, StoredHistory},
+    label::Labels,
     template::LinkStamp,
     time::{
         Timestamp,
@@ -153,10 +154,25 @@ fn filter_problems(cx: Context<'_>, filters: &Filters, history: &RecordedHistory
     html! { (errors(&filters.errors)) (layout::filter_warnings(&unknown)) }
 }
 
+/// Returns the labels and annotations of the alerts that fired in a period.
+fn past_texts(stored: &StoredHistory, period: &HistoryFilter) -> Vec<(Labels, Labels)> {
+    let history = stored.read(period);
+    let texts = history
+        .problems(period)
+        .into_iter()
+        .map(|it| (history.alerts[it.alert as usize].0.clone(), history.annotation_set(it.words)));
+    texts.collect()
+}
+
 /// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> Rendered {
     let mut filters = filters(cx.about, &choice.filters);
-    let words = filters.search(cx.about.mode, cx.view, &choice.typed);
+    let (since, until) = choice.span(cx.now, cx.offset);
+    let period =
+        HistoryFilter { since, until: Some(until), limit: usize::MAX, ..HistoryFilter::default() };
+    let texts = LazyCell::new(|| past_texts(stored, &period));
+    let alerts = || texts.iter().map(|(labels, annotations)| (labels, annotations));
+    let words = filters.search_among(cx.about.mode, cx.view, &choice.typed, alerts);
     filters.identify(cx.user());
     filters.limit_to_history();
     if let Some(text) = &choice.invalid_range {
@@ -173,14 +189,8 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         };
         return Rendered::html(200, layout::frame(cx, Head::new(Tab::History, "History"), &main));
     }
-    let (since, until) = choice.span(cx.now, cx.offset);
-    let history_filter = HistoryFilter {
-        since,
-        until: Some(until),
-        matchers: filters.matchers.clone(),
-        limit: usize::MAX,
-        ..HistoryFilter::default()
-    };
+    drop(texts);
+    let history_filter = HistoryFilter { matchers: filters.matchers.clone(), ..period };
     let own = [search_pairs(&filters, &words), choice.range_pairs()].concat();
     if let Some(list) = &choice.firings {
         return firings::page(cx, list, stored, (&history_filter, &filters), &own);

@@ -153,6 +153,30 @@ fn a_search_is_split_into_words_and_filters() {
 }
 
 #[test]
+fn pasted_text_is_not_taken_for_a_filter() {
+    let pasted = [
+        "Disk almost full VALUE = 0.97",
+        "up == 0 for 5m",
+        "p99 >= 2s",
+        r#"rate(errors{job="api"}[5m]) > 0"#,
+        "Backup older than 24h",
+        "Ask team=db or @oncall",
+    ];
+    let summary = pasted.join("\n");
+    let view = view(&[(&[("team", "web")], &summary), (&[("team", "db")], "")], Vec::new());
+    let read = |text: &str| {
+        let mut filters = Filters::default();
+        let words = filters.search(Mode::Fallback, &view, text);
+        assert_eq!(filters.errors, [], "{text}");
+        [filters.shown.concat(), words]
+    };
+    pasted.iter().for_each(|text| assert_eq!(read(text), ["", text]));
+    assert_eq!(read("team=web VALUE = 0.97"), ["team=\"web\"", "VALUE = 0.97"]);
+    assert_eq!(read("team=db"), ["team=\"db\"", ""]);
+    assert_eq!(read("older than 24h"), ["@age>24h", ""]);
+}
+
+#[test]
 fn a_search_reads_a_matcher_as_the_api_does() {
     let view = view(&[], Vec::new());
     let quoted = [r#""""#, r#""a, b = }""#, r#""\" \\""#, r#""\u00e9\n""#];

@@ -72,15 +72,19 @@ async function setsOfRow({ name, value, dataset: { labels, seen, only } }) {
   throw new Error(labels ? CHANGED : "These alerts need too many matchers. Narrow the search, or use the silence form");
 }
 
+const MATCHERS_LENGTH_MAX = 200;
+const shorten = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text);
+
 // Names the matchers of new silences, briefly enough for a notice.
 function matchersOf(silences) {
   const write = ({ name, value, isRegex, isEqual = true }) => {
     const operator = (isEqual ? ["=", "=~"] : ["!=", "!~"])[Number(isRegex)];
-    return name + operator + JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
+    return name + operator + JSON.stringify(shorten(value, 80));
   };
-  const sets = silences.slice(0, 5).map((it) => `{${it.matchers.map(write).join(", ")}}`);
+  const all = silences.slice(0, 5).map((it) => `{${it.matchers.map(write).join(", ")}}`);
+  const sets = all.filter((_, i) => i === 0 || all.slice(0, i + 1).join(", ").length <= MATCHERS_LENGTH_MAX);
   const rest = silences.length - sets.length;
-  return ` Muted: ${sets.join(", ")}${rest ? ` and ${rest} more` : ""}.`;
+  return ` Muted: ${shorten(sets.join(", "), MATCHERS_LENGTH_MAX)}${rest ? ` and ${rest} more` : ""}.`;
 }
 
 // Silences all selected problems, the problem of the button's row, or the alert with a fingerprint.

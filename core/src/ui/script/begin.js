@@ -116,7 +116,9 @@ function begin() {
   document.addEventListener("click", (event) => {
     const target = /** @type {any} */ (event.target);
     const button = target.closest?.("button");
-    if (button) act(button);
+    // The second half of a double click would hit the button that has taken the place of the first.
+    const isDouble = event.detail > 1 && button?.matches("[data-hush], [data-take], [data-leave], [data-end]");
+    if (button && !isDouble) act(button);
     if (target.closest?.("[data-keys]")) {
       event.preventDefault();
       showKeys().catch((error) => notice(`${error.message}.`));

@@ -2,6 +2,10 @@
 
 let began = "";
 let lastChosen = null;
+let lastPress = { key: "", timeStamp: 0 };
+
+// After an action, the next row can have the focus. A second press within this time is not meant for that row.
+const DOUBLE_PRESS_MS = 700;
 
 const PLACES = { a: "/", s: "/silences", o: "/on-call", h: "/history", w: "/what-if", t: "/status" };
 
@@ -83,6 +87,9 @@ function onKey(event) {
     return;
   }
   const key = keys[event.key];
+  const isDouble = event.key === lastPress.key && event.timeStamp - lastPress.timeStamp < DOUBLE_PRESS_MS;
+  lastPress = event;
+  if (isDouble && ["i", "s"].includes(event.key)) return;
   if (key && !(event.repeat && ["i", "s", "Escape"].includes(event.key))) {
     if (event.key !== "Escape") event.preventDefault();
     key();
