@@ -117,6 +117,26 @@ fn the_service_is_not_enabled_if_alertmanager_is_installed() {
 
 #[test]
 #[ignore = "needs deb-systemd-helper and systemctl"]
+fn a_bridge_is_not_taken_for_an_alertmanager() {
+    for (unit, command, is_bridge) in [
+        ("alertmanager-discord", "/usr/local/bin/alertmanager-discord", true),
+        ("alertmanager2es", "/opt/alertmanager/bridge --url=http://alertmanager:9093", true),
+        ("alertmanager-main", "/opt/alertmanager-0.28.1.linux-amd64 --log.level=info", false),
+        ("alertmanager-main", "/usr/bin/docker run \\\n  prom/alertmanager:v0.28.1", false),
+        ("alertmanager-main", "/opt/am --storage.path=/data", false),
+        ("alertmanager@", "/opt/start.sh", false),
+    ] {
+        let root = Root::new();
+        fs::write(root.path("usr/local/bin/alertmanager-discord"), "").expect("writable");
+        let file = root.path(&format!("lib/systemd/system/{unit}.service"));
+        fs::write(file, format!("[Service]\nExecStart={command}\n")).expect("writable");
+        root.script("postinst", &["configure", ""]);
+        assert_eq!(root.is_enabled(), is_bridge, "{unit}: {command}");
+    }
+}
+
+#[test]
+#[ignore = "needs deb-systemd-helper and systemctl"]
 fn an_upgrade_hides_the_environment_file_from_other_users() {
     let root = Root::new();
     let file = root.path("etc/default/campana");
@@ -156,6 +176,8 @@ fn only_an_alertmanager_that_can_start_disables_the_service() {
         (format!("echo ExecStart=/usr/bin/$NAME --flag >{unit}"), false),
         (format!("touch {init} usr/bin/$NAME"), true),
         (format!("touch {init}; echo ExecStart=/opt/alertmanager >{unit}"), true),
+        (format!("echo ExecStart=/usr/bin/$NAME-0.28 >{unit}"), true),
+        (format!("echo ExecStart=/usr/bin/$NAME.sh >{unit}"), true),
         // A generator makes the unit of a container.
         (String::new(), true),
     ] {
