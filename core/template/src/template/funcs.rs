@@ -3,6 +3,7 @@
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE};
+use once_cell::race::OnceBox;
 
 use super::{
     call_error::CallError,
@@ -14,6 +15,7 @@ use super::{
     value::{IntType, Safe, StringsType, Text, Val, Value},
 };
 use crate::{
+    label::Regex,
     time::duration::parse_go,
     wire::url::{self, InvalidEscape},
 };
@@ -230,7 +232,8 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
         end = whole.end;
         expand(&mut out, &replacement, |name| {
             let at = match name.parse::<usize>() {
-                Ok(at) if name.bytes().all(|b| b.is_ascii_digit()) => at,
+                // Go takes a number with a leading zero, or with more than nine digits, for a name.
+                Ok(at) if name == "0" || !name.starts_with('0') && name.len() <= 9 => at,
                 // Among groups with the same name, the first one that matched is used.
                 _ => names.iter().enumerate().position(|(i, known)| {
                     *known == Some(name) && groups.get(i).is_some_and(Option::is_some)
@@ -246,6 +249,18 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     done(out)
 }
 
+/// Returns whether a character continues a reference. Unlike `char::is_alphanumeric`, Go excludes
+/// marks, and numbers such as `²`.
+fn is_in_name(c: char) -> bool {
+    static CLASS: OnceBox<Regex> = OnceBox::new();
+    let compile = || Regex::anchored(r"[\p{L}\p{Nd}]").expect("a valid class").into();
+    match c {
+        '_' => true,
+        _ if c.is_ascii() => c.is_ascii_alphanumeric(),
+        _ => CLASS.get_or_init(compile).is_match(c.encode_utf8(&mut [0; 4]).as_bytes()),
+    }
+}
+
 /// Appends a replacement, substituting groups for `$1`, `${1}` and `$name`.
 fn expand<'a>(out: &mut String, template: &str, group: impl Fn(&str) -> Option<&'a str>) {
     let mut rest = template;
@@ -256,9 +271,7 @@ fn expand<'a>(out: &mut String, template: &str, group: impl Fn(&str) -> Option<&
             rest = after;
             continue;
         }
-        let word = |text: &str| {
-            text.find(|c: char| c != '_' && !c.is_alphanumeric()).unwrap_or(text.len())
-        };
+        let word = |text: &str| text.find(|c: char| !is_in_name(c)).unwrap_or(text.len());
         let (name, tail) = match after.strip_prefix('{') {
             Some(inner) => {
                 let len = word(inner);

@@ -287,6 +287,20 @@ fn alternatives_with_a_common_start_keep_their_priority() {
 }
 
 #[test]
+fn references_in_a_replacement_follow_go() {
+    for (replacement, expected) in [
+        ("$0 $1 ${1}x $1x|", "ab a ax |"),
+        ("$01|${00}|$007", "||b"),
+        ("$1² $1½ $1Ⅷ $1\u{93e} ${1²}", "a² a½ aⅧ a\u{93e} ${1²}"),
+        ("$1é|$1秒|$1٣|", "|||"),
+    ] {
+        let text = format!("{{{{ reReplaceAll `(a)(?P<007>b)` `{replacement}` `ab` }}}}");
+        let result = Set::new().render(&text, &Value::Nil, &Env::default());
+        assert_eq!(result.as_deref(), Ok(expected), "{replacement}");
+    }
+}
+
+#[test]
 fn the_deepest_template_fits_a_small_stack() {
     let deep = format!("{{{{ {}1{} }}}}", "print (".repeat(190), ")".repeat(190));
     let text = format!(
