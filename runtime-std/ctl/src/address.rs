@@ -17,7 +17,8 @@ impl Address {
     /// Parses `--alertmanager.url`. The scheme defaults to `http`, and the host to
     /// `localhost:9093`.
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
-        let wrong = |why: &str| Err(format!("invalid --alertmanager.url {text:?}: {why}"));
+        let wrong =
+            |why: &str| Err(format!("invalid --alertmanager.url {:?}: {why}", masked(text)));
         if text.chars().any(|c| c.is_control() || c == ' ') {
             return wrong("it has a space or a control character");
         }
@@ -26,8 +27,8 @@ impl Address {
         if !matches!(scheme.as_str(), "http" | "https") {
             return wrong("only http and https are supported");
         }
-        let tail = &tail[..tail.find(['?', '#']).unwrap_or(tail.len())];
-        let (authority, path) = tail.split_at(tail.find('/').unwrap_or(tail.len()));
+        let (authority, rest) = tail.split_at(tail.find(['/', '?', '#']).unwrap_or(tail.len()));
+        let path = &rest[..rest.find(['?', '#']).unwrap_or(rest.len())];
         let (user, host) = match authority.rsplit_once('@') {
             Some((user, host)) => (Some(user), host),
             None => (None, authority),
@@ -37,10 +38,18 @@ impl Address {
             Some((name, port)) if !port.contains(']') => (name, Some(port)),
             _ => (host, None),
         };
+        let has_bad_port = port.is_some_and(|port| port.parse::<u16>().is_err());
+        // In `ann:12/34@host`, the user would be taken for the host, and get the password as a path.
+        let is_clearly_host = !has_bad_port && (name.contains(['.', '[']) || name == "localhost");
+        if authority.contains(':') && rest.contains('@') && !is_clearly_host {
+            return wrong(
+                "in a password, write / as %2F, ? as %3F and # as %23; in a path, write @ as %40",
+            );
+        }
         if name.is_empty() || (name.contains(':') && !name.starts_with('[')) {
             return wrong("its host is not valid; write an IPv6 address in brackets");
         }
-        if port.is_some_and(|port| port.parse::<u16>().is_err()) {
+        if has_bad_port {
             return wrong("its port is not a number from 0 to 65535");
         }
         let user = user.map(|user| {
@@ -49,6 +58,23 @@ impl Address {
         });
         Ok(Self { url: format!("{scheme}://{host}{}", path.trim_end_matches('/')), user })
     }
+}
+
+/// Masks everything in a URL that may be its password, even if the URL is invalid.
+fn masked(url: &str) -> String {
+    let Some((credentials, host)) = url.rsplit_once('@') else { return url.to_owned() };
+    let scheme = credentials.find(':').filter(|at| credentials[*at..].starts_with("://"));
+    let (scheme, credentials) = credentials.split_at(scheme.map_or(0, |at| at + "://".len()));
+    match credentials.split_once(':') {
+        Some((user, _)) => format!("{scheme}{user}:xxxxx@{host}"),
+        None => url.to_owned(),
+    }
+}
+
+/// Masks the passwords of the URLs among `arguments` in an error, which may quote a misplaced one.
+pub(crate) fn without_passwords(error: Failure, arguments: &[String]) -> Failure {
+    let urls = arguments.iter().filter_map(|it| it.get(it.find("://")?..));
+    urls.fold(error, |error, url| error.replace(url, &masked(url)))
 }
 
 /// Returns a string, percent-encoded as one path segment.
@@ -76,6 +102,24 @@ mod tests {
         }
         let user = Address::parse("http://me:p%40ss@h").expect("it is fine").user;
         assert_eq!(user, Some(("me".to_owned(), "p@ss".to_owned())));
+    }
+
+    #[test]
+    fn no_error_has_a_password() {
+        for password in ["s3/cret", "s3#cret", "s3?cret", "s3@cr/et", "12/s3", "/s3", "s3 cret"] {
+            for scheme in ["http://", "ftp://", ""] {
+                let url = format!("{scheme}me:{password}@h:1/a");
+                let error = Address::parse(&url).expect_err(&url);
+                assert!(error.contains(&format!("\"{scheme}me:xxxxx@h:1/a\"")), "{error}");
+                assert!(!error.contains("its port"), "{error}");
+            }
+        }
+        for url in ["http://me:p@ss@h", "http://a.example:1/@team", "https://a/b@c"] {
+            Address::parse(url).expect(url);
+        }
+        let url = "http://me:s3/cret@h";
+        let error = without_passwords(format!("unexpected {url}"), &[url.to_owned()]);
+        assert_eq!(error, "unexpected http://me:xxxxx@h");
     }
 
     proptest! {

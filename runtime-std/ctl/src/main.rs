@@ -62,6 +62,7 @@ fn main() -> ExitCode {
     match run(program, argv.get(1..).unwrap_or_default()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(text) => {
+            let text = address::without_passwords(text, &argv);
             session::report(format_args!("{program}: error: {}", invisible::annotate(text)));
             ExitCode::FAILURE
         }

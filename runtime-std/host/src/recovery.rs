@@ -26,7 +26,7 @@ pub(crate) fn recover(settings: &Settings) -> Result<Recovery, String> {
     .map_err(|text| format!("{directory}/{text}"))
 }
 
-/// Reports the files that Alertmanager has written since campana last used a data directory.
+/// Reports the files that Alertmanager may have written since campana last used a data directory.
 /// Only the first start imports them.
 pub(crate) fn skipped_imports(directory: &Path) -> Vec<Event> {
     const FILES: [(&str, Part); 2] = [("silences", Part::Silences), ("nflog", Part::Nflog)];
@@ -37,14 +37,12 @@ pub(crate) fn skipped_imports(directory: &Path) -> Vec<Event> {
     let names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
     let own = names.filter(|name| persist::is_state(name) && FILES.iter().all(|it| it.0 != name));
     let Some(last_used) = own.filter_map(|it| modified(&it)).max() else { return Vec::new() };
-    let report = |(name, part): (&str, Part)| Event::RestoreFailed {
+    let report = |(name, part): (&str, Part)| Event::ImportSkipped {
         part,
-        err: format!(
-            "{}: Alertmanager's file is newer than campana's state, but only the first start \
-             imports it; continuing with campana's state. To replace that with Alertmanager's, \
-             stop campana and move campana.* out of the directory",
-            directory.join(name).display()
-        ),
+        file: directory.join(name).display().to_string(),
+        hint: "its modification time is later, which is harmless after a copy or an export; if \
+               Alertmanager has run here since campana, see the manual on a second migration"
+            .into(),
     };
     FILES.into_iter().filter(|it| modified(it.0) > Some(last_used)).map(report).collect()
 }

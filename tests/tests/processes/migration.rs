@@ -95,8 +95,9 @@ fn a_second_migration_reports_the_newer_files_that_it_skips() {
             file.and_then(|it| it.set_len(1).and(it.set_modified(at))).expect("it is writable");
         }
         let log = launcher.start().log().join("\n");
-        let has = |name| log.contains(&format!("data/{name}: Alertmanager's file is newer"));
+        let has = |name| log.contains(&format!("data/{name} hint="));
         assert!(has(newer) && !has(older), "{log}");
+        assert!(!log.contains("ERROR") && !log.contains("failed"), "{log}");
     }
 }
 
@@ -145,7 +146,7 @@ fn moves(campana: &Path) {
     assert_eq!(files(), originals, "the originals are left alone");
     let mut program = launcher.start();
     assert!(!program.log().join("\n").contains("Imported"), "they are read once");
-    assert!(!program.log().join("\n").contains("is newer"));
+    assert!(!program.log().join("\n").contains("not imported again"));
     assert_eq!(silences(&program), after);
     program.kill();
 

@@ -164,6 +164,9 @@ events! {
     /// Alertmanager's state was imported; its files are unchanged.
     Imported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Imported Alertmanager state; the original file is unchanged";
+    /// Alertmanager's file has a later modification time than campana's state, and is not read.
+    ImportSkipped { part: Part, file: String, hint: String }
+        => Warn, part.as_str(), "Alertmanager's file is not imported again; using campana's state";
     /// State was written in Alertmanager's format.
     Exported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Exported state for Alertmanager";

@@ -207,6 +207,7 @@ mod tests {
             ("http:h", "missing host"),
             ("http:///x", "missing host"),
             ("http://h:x", "invalid port"),
+            ("http://me:s3/cret@h", "invalid port after host; in a password"),
             ("http://a b/", "in host name"),
             ("http://h/%zz", "escape"),
             ("http://h/\n", "control"),

@@ -47,6 +47,9 @@ pub enum UrlError {
     /// An escape is malformed.
     #[error(transparent)]
     Escape(#[from] InvalidEscape),
+    /// The port is invalid, and may be the start of a password, which the message must not show.
+    #[error("invalid port after host; in a password, write / as %2F, ? as %3F and # as %23")]
+    PasswordAsPort,
 }
 
 /// Validates an `http` or `https` URL and returns it as it is sent, with spaces and non-ASCII
@@ -62,7 +65,7 @@ pub fn parse_http(text: &str) -> Result<String, UrlError> {
     let (authority, tail) = split_authority(rest.strip_prefix("//").ok_or(UrlError::MissingHost)?);
     let (userinfo, host) = split_userinfo(authority);
     check_userinfo(userinfo.unwrap_or_default())?;
-    check_host(host)?;
+    check_host(host, tail)?;
     let path = tail.split(['?', '#']).next().unwrap_or_default();
     check_escapes(path)?;
     let mut out = format!("{}://{authority}", scheme.to_ascii_lowercase());
@@ -92,7 +95,7 @@ pub fn parse_any(text: &str) -> Result<String, UrlError> {
             let (userinfo, host) = split_userinfo(authority);
             check_escapes(userinfo.unwrap_or_default())?;
             if !host.is_empty() {
-                check_host(host)?;
+                check_host(host, tail)?;
             }
             if !(authority.is_empty() && tail.is_empty()) {
                 out += "//";
@@ -131,7 +134,8 @@ fn check_userinfo(userinfo: &str) -> Result<(), UrlError> {
     Ok(check_escapes(userinfo)?)
 }
 
-fn check_host(host: &str) -> Result<(), UrlError> {
+/// Checks a host with its port. `tail` is the rest of the URL.
+fn check_host(host: &str, tail: &str) -> Result<(), UrlError> {
     let (name, port) = match (host.strip_prefix('['), host.rfind(':')) {
         (Some(rest), _) => {
             let Some((name, port)) = rest.split_once(']') else {
@@ -144,7 +148,11 @@ fn check_host(host: &str) -> Result<(), UrlError> {
     };
     let digits = port.strip_prefix(':').unwrap_or(port);
     if (!port.is_empty() && !port.starts_with(':')) || !digits.bytes().all(|b| b.is_ascii_digit()) {
-        return Err(UrlError::Port(port.into()));
+        return Err(if tail.contains('@') {
+            UrlError::PasswordAsPort
+        } else {
+            UrlError::Port(port.into())
+        });
     }
     if host.is_empty() {
         return Err(UrlError::MissingHost);
