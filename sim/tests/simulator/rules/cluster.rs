@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{HOUR, Test, config, responds};
+use super::{DAY, HOUR, Test, config, responds};
 
 fn pair() -> Test {
     Test::new(2, &config("group_interval: 20s", ""), &["--cluster.peer-timeout=3s"])
@@ -209,4 +209,20 @@ fn a_member_that_is_paused_again_and_again_still_notifies() {
         test.fleet.world.resume(test.fleet.host(0));
     }
     test.assert_delivered("pager", &[(7, "+A/a")]);
+}
+
+#[test]
+fn a_crash_during_a_resolution_does_not_hide_the_next_firing() {
+    let mut test = Test::new(3, &config("group_interval: 1m", ""), &[]);
+    test.post_at(0.0, "A/a", 0.0, DAY);
+    // The first member learns of the resolution early, and crashes before the response.
+    test.until(50.0);
+    test.set("pager", responds(200, None, 5.0));
+    test.post(0, "A/a", 0.0, 50.0);
+    test.until(64.0);
+    test.kill(0);
+    [1, 2].into_iter().for_each(|member| test.post(member, "A/a", 0.0, 50.0));
+    test.post_at(66.0, "A/a", 66.0, DAY);
+    test.until(600.0);
+    assert_eq!(test.alerts("pager"), ["+A/a", "-A/a", "+A/a"]);
 }

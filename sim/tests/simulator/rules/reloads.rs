@@ -1,7 +1,9 @@
 //! Rule 1: a reload loses no pending page, and retries those that have failed.
 
+use serde_json::json;
+
 use super::{
-    DAY, Test, config,
+    DAY, INHIBIT, Test, config,
     escalation::{STEPS, escalating, firing},
     responds,
 };
@@ -52,6 +54,20 @@ fn a_reload_of_the_same_file_retries_a_failed_page_and_a_failed_step_at_once() {
         test.until(290.0);
         ["pager", "phone"].iter().for_each(|it| test.assert_delivered(it, &[(150, "+A/a")]));
     }
+}
+
+#[test]
+fn a_reload_that_regroups_in_the_background_retries_a_failed_page() {
+    let mut test = Test::new(1, &config("", ""), &[]);
+    test.set("pager", responds(400, None, 0.0));
+    // More alerts than a reload handles in one step.
+    let alerts = (0..300).map(|it| json!({"alertname": "A", "instance": it.to_string()}));
+    test.post_labels(0, &Vec::from_iter(alerts), 0.0, DAY);
+    test.until(150.0);
+    test.set("pager", responds(200, None, 0.0));
+    test.fleet.reload(&config("", INHIBIT)).expect("valid");
+    test.until(290.0);
+    assert_eq!(Vec::from_iter(test.delivered("pager").iter().map(|(at, _)| *at)), [150]);
 }
 
 #[test]
