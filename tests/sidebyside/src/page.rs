@@ -37,10 +37,13 @@ pub(crate) fn render(results: &Results) -> String {
         text += "\n## Where Alertmanager is cheaper\n\nAlertmanager's value comes first.\n\n";
         text += &cheaper;
     }
+    let mut previous = None;
     for scenario in &SCENARIOS {
         let origin = results.other_origins.get(scenario.name);
-        let origin = origin.map_or_else(String::new, |it| {
-            format!("This table has {}\n{}\n", describe(it), runner_note(it))
+        let is_repeated = std::mem::replace(&mut previous, origin) == origin;
+        let origin = origin.map_or_else(String::new, |it| match is_repeated {
+            true => "The versions and the machine are those of the previous table.\n\n".into(),
+            false => format!("This table has {}\n{}\n", describe(it), runner_note(it)),
         });
         text += &format!(
             "\n## {}\n\n{}\n\n{origin}| Measurement | Alertmanager | campana | campana-std |\n\
