@@ -119,7 +119,9 @@ pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
             ("message", text) => {
                 let result = text.lines().find_map(|it| it.strip_prefix("ParsedResult:"));
                 result.inspect(|it| report.add("ParsedResult", it));
-                None
+                // After an exception, it has no result.
+                let has = |start: &str| text.lines().any(|it| it.starts_with(start));
+                (has("Failed: ") && has("Details: ")).then_some(Claim::Failure)
             }
             _ => None,
         };

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::{format, vec::Vec};
+use alloc::vec::Vec;
 
 use super::{
     Response,
@@ -13,6 +13,7 @@ use super::{
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
+    on_call::job_result::Appended,
     on_call::{HeartbeatStatus, job_result::JobReport},
     request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
@@ -32,7 +33,7 @@ pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, 
 /// the heartbeat's settings can tell that from a value, so the report has each possible meaning.
 fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
     let body = fields(body);
-    let read = |query: &str, appended_status: Option<&str>| {
+    let of_url = |query: &str| {
         let query = parse_query(query);
         let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
         let mut report = match path.split_once('/') {
@@ -40,24 +41,33 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
             None => JobReport::new(path.into(), labels),
         };
         add_fields(&mut report, &query);
-        if let Some(status) = appended_status {
-            report = report.with_appended_status(status)?;
-        }
-        add_fields(&mut report, &body);
         Some(report)
     };
-    let last_label = |query: &str| parse_query(query).pop().unwrap_or_default().0;
-    let joined = |own: &str, more: &str| {
-        let split = own.rsplit_once('/').filter(|(_, status)| !status.contains('&'));
-        let other = split.and_then(|(rest, status)| read(&format!("{rest}&{more}"), Some(status)));
-        Some(read(&format!("{own}&{more}"), None)?.or_appended(&last_label(own), other))
+    let with_body = |mut report: JobReport| {
+        add_fields(&mut report, &body);
+        report
     };
-    let Some((own, more)) = query.split_once('?') else { return joined(query, "") };
-    // If the `?` is part of a value, a status can still follow at the very end.
-    let other = joined(own, more)
-        .filter(JobReport::has_appended)
-        .or_else(|| joined(&format!("{own}&{more}"), ""));
-    Some(read(query, None)?.or_appended(&last_label(own), other))
+    let last_pair = |query: &str| parse_query(query).pop().unwrap_or_default();
+    // The meaning of a query if a status ends at an offset.
+    let status_before = |query: &str, end: usize| {
+        let (own, status) = query[..end].trim_end_matches('/').rsplit_once('/')?;
+        let report = of_url(&[own, &query[end..]].concat())?.with_appended_status(status)?;
+        let (label, value) = last_pair(own);
+        let is_likely = of_url(query)?.is_likely_appended(&value, status);
+        Some(Appended { label, report: with_body(report), is_likely })
+    };
+    let read = |query: &str| {
+        let failure = query.find("/fail&").and_then(|at| status_before(query, at + "/fail".len()));
+        let last = status_before(query, query.len());
+        Some(with_body(of_url(query)?).or_appended(last).or_appended(failure))
+    };
+    let second_query = query.find('?').and_then(|at| {
+        let joined = query.replace('?', "&");
+        let report = read(&joined)?.or_appended(status_before(&joined, at));
+        let (label, _) = last_pair(&query[..at]);
+        Some(Appended { label, report, is_likely: true })
+    });
+    Some(read(query)?.or_appended(second_query))
 }
 
 pub(super) fn list(view: &View) -> Response {

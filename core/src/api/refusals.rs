@@ -20,7 +20,8 @@ const REFUSAL_LOG_BYTES_MAX: usize = 512;
 const LABEL_BYTES_MAX: usize = 100;
 
 /// A refused sender may have put its credentials into the query, under a name with such a part.
-const SECRET_NAMES: [&str; 5] = ["auth", "key", "passw", "secret", "token"];
+const SECRET_NAMES: [&str; 9] =
+    ["auth", "cred", "jwt", "key", "pass", "pw", "secret", "sig", "token"];
 
 const HEARTBEATS: &str = "v2/heartbeats/";
 
@@ -47,9 +48,12 @@ impl RefusalLog {
     /// unless the rate limit suppresses it.
     pub fn record(&mut self, now: Instant, head: &Head<'_>, response: &Response) -> Option<Event> {
         self.recent.retain(|(at, _)| now.since(*at) < REFUSAL_LOG_WINDOW);
-        let err = describe_report(head).unwrap_or_default() + &reason(response);
+        let report = describe_report(head);
+        // Reports whose labels keep changing must leave room for refused alerts.
+        let lines_max = REFUSAL_LOG_LINES_MAX / if report.is_some() { 2 } else { 1 };
+        let err = report.unwrap_or_default() + &reason(response);
         let is_repeated = self.recent.iter().any(|(_, logged)| *logged == err);
-        if is_repeated || self.recent.len() >= REFUSAL_LOG_LINES_MAX {
+        if is_repeated || self.recent.len() >= lines_max {
             self.suppressed += 1;
             return None;
         }
@@ -90,9 +94,10 @@ fn describe_report(head: &Head<'_>) -> Option<String> {
     let short = |text: &str| {
         format!("{}", text[..text.floor_char_boundary(LABEL_BYTES_MAX)].escape_debug())
     };
-    let query = parse_query(head.raw_query().unwrap_or_default());
+    let query = parse_query(&head.raw_query().unwrap_or_default().replace('?', "&"));
     let labels = query.iter().map(|(name, value)| {
-        let is_secret = SECRET_NAMES.iter().any(|it| name.to_ascii_lowercase().contains(it));
+        let is_secret = SECRET_NAMES.iter().any(|it| name.to_ascii_lowercase().contains(it))
+            || value.rsplit_once('@').is_some_and(|(login, _)| login.contains(':'));
         format!("{}=\"{}\"", short(name), short(if is_secret { MASK } else { value }))
     });
     let labels = Vec::from_iter(labels).join(", ");
@@ -138,10 +143,20 @@ mod tests {
             describe_report(&head).expect("a report")
         };
         assert_eq!(
-            describe("host=a%0A%22%1B&Token=hunter2"),
-            r#"heartbeat backup/1 with {host="a\n\"\u{1b}", Token="<secret>"}: "#
+            describe("host=a%0A%22%1B?Token=hunter2&to=s3://u:p@h"),
+            r#"heartbeat backup/1 with {host="a\n\"\u{1b}", Token="<secret>", to="<secret>"}: "#
         );
         assert!(describe(&"name=€&".repeat(1000)).len() < REFUSAL_LOG_BYTES_MAX + 30);
+    }
+
+    #[test]
+    fn refused_reports_do_not_hide_refused_alerts() {
+        let (mut log, now) = (RefusalLog::default(), Instant::from_nanos(0));
+        for n in 0..100 {
+            let target = &format!("/api/v2/heartbeats/backup?rid={n}");
+            log.record(now, &Head { target, ..HEAD }, &Response::empty(400));
+        }
+        assert!(log.record(now, &HEAD, &Response::empty(400)).is_some());
     }
 
     #[test]

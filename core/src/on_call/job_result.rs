@@ -1,6 +1,6 @@
 //! The one judge of what a request to a heartbeat reports in its path, query and body.
 
-use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+use alloc::{string::String, sync::Arc, vec::Vec};
 
 use super::Heartbeat;
 use crate::label::Labels;
@@ -28,7 +28,7 @@ const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved opera
 /// Words are listed without separators. The last line has systemd's `$SERVICE_RESULT`.
 const FAILURES: &str = "down fail failed failure error false no critical unhealthy aborted \
     canceled cancelled triggered partialoutage fatal failing failures errored errors err crit nok \
-    notok ko unsuccessful abort crashed interrupted terminated timedout incomplete partial \
+    notok ko unsuccessful abort crashed interrupted timedout incomplete partial \
     partialfailure partiallyfailed failedvalidation completedwitherrors backupfailed backuperror \
     protocol timeout exitcode signal coredump watchdog startlimithit resources oomkill";
 
@@ -54,8 +54,17 @@ pub struct JobReport {
     path: Option<Claim>,
     /// The fields of the query and the body that may be a result, with their names and values.
     fields: Vec<(String, String, Claim)>,
-    /// The label to whose value a program may have appended its result, and the report if it has.
-    appended: Option<(String, Box<Self>)>,
+    /// The other meanings of the request, the most likely first.
+    appended: Vec<Appended>,
+}
+
+/// The meaning of a request if a program has appended its result to the value of a label.
+#[derive(Clone, Debug)]
+pub(crate) struct Appended {
+    pub(crate) label: String,
+    pub(crate) report: JobReport,
+    /// Whether the text alone suggests this meaning. Otherwise it needs a label of `expect`.
+    pub(crate) is_likely: bool,
 }
 
 /// What a request means for a heartbeat.
@@ -106,7 +115,7 @@ impl Claim {
 impl JobReport {
     /// Returns the report of a request without a status in its path.
     pub(crate) fn new(name: Arc<str>, labels: Labels) -> Self {
-        Self { name, labels, path: None, fields: Vec::new(), appended: None }
+        Self { name, labels, path: None, fields: Vec::new(), appended: Vec::new() }
     }
 
     /// Returns the report of a request whose only fields are its labels.
@@ -119,50 +128,46 @@ impl JobReport {
     /// Adds the last segment of the path, unless it is not a known status. A number there is an
     /// exit status.
     pub(crate) fn with_status(self, status: &str) -> Option<Self> {
-        let claim = match status {
-            "start" | "log" => Claim::NoResult,
-            "success" => Claim::ServiceSuccess,
-            _ => of_exit_status(status).or_else(|| of_word(status))?,
-        };
-        Some(self.claiming(claim))
+        Some(self.claiming(of_status(status)?))
     }
 
-    /// As [`with_status`](Self::with_status), for a status that follows the query. It may just be
-    /// the end of a value such as `/var/log` or `5/5`, so beside a result only `fail` counts.
-    pub(crate) fn with_appended_status(self, status: &str) -> Option<Self> {
-        let has_result = self.path.is_some() || !self.fields.is_empty();
-        // No exit status has a leading zero, but a date can.
-        let is_padded = status.len() == 2 && status.starts_with('0');
-        if is_padded || has_result && !status.eq_ignore_ascii_case("fail") {
-            return None;
+    /// As [`with_status`](Self::with_status), for a status that follows the query. That may just be
+    /// the end of a value, so it hides no failure elsewhere in the request.
+    pub(crate) fn with_appended_status(mut self, status: &str) -> Option<Self> {
+        match of_status(status)? {
+            Claim::Success | Claim::ServiceSuccess => {}
+            Claim::NoResult => self.add_claim("", "", Claim::Notice),
+            claim => self.add_claim("", "", claim),
         }
-        let report = self.with_status(status)?;
-        // Nor does it hide a result in the body.
-        Some(if report.path == Some(Claim::NoResult) {
-            report.claiming(Claim::Notice)
-        } else {
-            report
-        })
+        Some(self)
     }
 
-    /// Adds the meaning that the request has if text was appended to the value of a `label`.
-    pub(crate) fn or_appended(self, label: &str, other: Option<Self>) -> Self {
-        Self { appended: other.map(|it| (label.into(), Box::new(it))), ..self }
+    /// Returns whether a program has probably appended `/status` to a `value` in this report's URL.
+    pub(crate) fn is_likely_appended(&self, value: &str, status: &str) -> bool {
+        let is_number = |it: &str| it.parse::<u32>().is_ok();
+        let is_date = value.split_once('/').is_some_and(|(a, b)| is_number(a) && is_number(b));
+        // As in `status=up&msg=5/5`.
+        let is_comment = !value.is_empty() && (self.path.is_some() || !self.fields.is_empty());
+        is_among("fail down start log", status)
+            || is_among(LEADING_FAILURES, status)
+            || status.parse::<u8>().is_ok() && !is_date && !is_comment
     }
 
-    pub(crate) const fn has_appended(&self) -> bool {
-        self.appended.is_some()
+    /// Adds a meaning that takes precedence over the others.
+    pub(crate) fn or_appended(mut self, other: Option<Appended>) -> Self {
+        self.appended.splice(..0, other);
+        self
     }
 
-    /// Returns the meaning of the request for the `heartbeats` of its name. A value that one of them
-    /// expects has nothing appended.
+    /// Returns the meaning of the request for the `heartbeats` of its name. A value that one of
+    /// them expects has nothing appended.
     pub(crate) fn interpreted(&self, heartbeats: &[Arc<Heartbeat>]) -> &Self {
-        let Some((label, other)) = &self.appended else { return self };
-        let mut expected = heartbeats.iter().filter_map(|it| it.expect.get(label));
-        match expected.any(|it| Some(it) == self.labels.get(label)) {
-            true => self,
-            false => other.interpreted(heartbeats),
-        }
+        let applies = |Appended { label, is_likely, .. }: &&Appended| {
+            let mut expected = heartbeats.iter().filter_map(|it| it.expect.get(label)).peekable();
+            (*is_likely || expected.peek().is_some())
+                && expected.all(|it| Some(it) != self.labels.get(label))
+        };
+        self.appended.iter().find(applies).map_or(self, |it| it.report.interpreted(heartbeats))
     }
 
     /// Sets the meaning of the path.
@@ -226,6 +231,15 @@ fn normalized(name: &str) -> Option<String> {
     (name.len() <= NAME_BYTES_MAX).then(|| name.replace(['_', '-', ' '], ""))
 }
 
+/// Reads the last segment of a URL.
+fn of_status(status: &str) -> Option<Claim> {
+    match status {
+        "start" | "log" => Some(Claim::NoResult),
+        "success" => Some(Claim::ServiceSuccess),
+        _ => of_exit_status(status).or_else(|| of_word(status)),
+    }
+}
+
 /// Reads a number or a signal, which means the same in the path and in a field.
 fn of_exit_status(status: &str) -> Option<Claim> {
     match status.parse::<i64>() {
@@ -278,11 +292,16 @@ fn of_word(word: &str) -> Option<Claim> {
         (SUCCESSES, Claim::Success),
         (FAILURES, Claim::Failure),
         ("firing alerting nodata", Claim::Firing),
+        ("terminated", Claim::Suspect),
         ("execcondition", Claim::NoResult),
     ];
-    let first = word.split([' ', ':']).next().filter(|it| is_among(LEADING_FAILURES, it));
+    let first =
+        word.split([' ', ':', ',', '.', '!']).next().filter(|it| is_among(LEADING_FAILURES, it));
     // In a job's output, `status=error msg=retrying` is a line of its log.
-    let word = normalized(first.filter(|_| !word.contains(['=', '\n'])).unwrap_or(word))?;
+    let is_log = word.contains('\n') || word.split(':').next().is_some_and(|it| it.contains('='));
+    let detail = word.split_once(':').and_then(|(_, it)| it.split(',').next());
+    let counts_none = detail.is_some_and(|it| is_among("0 none", it.trim()));
+    let word = normalized(first.filter(|_| !is_log && !counts_none).unwrap_or(word))?;
     words.into_iter().find(|(all, _)| is_among(all, &word)).map(|(_, claim)| claim)
 }
 

@@ -51,7 +51,17 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=db1/fail?create=1", "db1", Failure),
         ("of=db1&status=up&msg=OK/fail", "db1", Failure),
         ("of=db1&status=down&msg=/var/log", "db1", Failure),
-        ("of=db1&day=2027/01/03", "db1", Beat),
+        ("of=db1&day=2027/01/13", "db1", Beat),
+        ("of=db1&run=ci/812345", "db1", Beat),
+        ("of=db1&dir=/srv/resources", "db1", Beat),
+        ("of=db1&host=10.0.0.1/1", "db1", Failure),
+        ("of=db1&rc=1&dir=a/success", "db1", Failure),
+        ("of=db1&url=a?b=c?status=down", "db1", Failure),
+        ("state=up&of=db1/1", "db1", Failure),
+        ("of=db1/oom-kill", "db1", Failure),
+        ("of=db1/fail&rid=1", "db1", Failure),
+        ("of=db1/fail/", "db1", Failure),
+        ("of=a?status=down&b=c/fail", "a?status=down", Failure),
         ("of=/var/log", "/var/log", Beat),
         ("of=/var/log/fail", "/var/log", Failure),
         ("of=eth0/1", "eth0/1", Beat),
@@ -81,7 +91,7 @@ fn paths_and_queries() {
         ?success=1 ?state=1 ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
         ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
         ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
-        ?status=200+OK ?status=ok&result=17";
+        ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
@@ -90,7 +100,7 @@ fn paths_and_queries() {
         ?result=success&exit_code=1 /success?status=down /000 ?http_code=0 ?http_code= \
         ?status=500+Internal+Server+Error ?status=SIGKILL ?result=ABORTED ?result=1 ?success=no \
         ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=Fatal /FAIL \
-        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+disk+full";
+        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+rc=2 ?status=FAILED!";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
@@ -110,6 +120,7 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (r#"{"exit_code": 1.0}"#, Failure),
         (r#"{"Data": {"ParsedResult": "Fatal"}}"#, Failure),
         (r#"{"Data": {"ParsedResult": "Success"}}"#, Beat),
+        ("message=Report%0AFailed%3A%20full%0ADetails%3A%20IOException", Failure),
         ("message=Backup%20report%0AParsedResult%3A%20Error%0A", Failure),
         (r#"{"status": "failed", "log": "unescaped "quotes""}"#, Failure),
         ("status=down&msg=disk full", Failure),
