@@ -41,7 +41,7 @@ impl Rollback {
         let Ok(texts) = extensions::split(text) else { return found };
         let parse = |text| yaml::load(&decode(text).ok()?).ok()?;
         let Some(mut root) = parse(texts.main) else { return found };
-        for (line, what) in syntax::refused(&decode(texts.main).unwrap_or_default(), &root) {
+        for (line, what) in syntax::refused(&decode(texts.main).unwrap_or_default()) {
             found.obstacles.push(format!("{file}:{line}: Alertmanager refuses {what}"));
         }
         let sources = || templates.iter().filter_map(|it| Some((&it.path, decode(&it.text).ok()?)));
@@ -218,8 +218,9 @@ impl Target {
                 let is_default = self.defined.names().all(|it| *it != *name);
                 self.lacks(&format!("the template {name:?}"), since).filter(|_| is_default)
             }
-            Symbol::TimeBeforeDuration => Some(
-                "Alertmanager's addDuration takes the duration first; swap the arguments".into(),
+            Symbol::ExtendedAddDuration => Some(
+                "Alertmanager's addDuration takes a string such as \"1h\", and then the time"
+                    .into(),
             ),
             _ => None,
         };

@@ -270,6 +270,7 @@ fn a_rollback_finds_add_duration_with_the_time_first() {
     for (text, count) in [
         (r#"{{ addDuration .StartsAt "1h" }}"#, 1),
         (r#"{{ "1h" | addDuration . }}"#, 1),
+        ("{{ .EndsAt | addDuration (.EndsAt.Sub .StartsAt) }}", 1),
         ("{{ $t := now }}{{ addDuration $t . }}", 1),
         ("{{ addDuration (index .Alerts 0).EndsAt .CommonLabels.window }}", 1),
         (r#"{{ addDuration "1h" .StartsAt }}"#, 0),
@@ -281,20 +282,23 @@ fn a_rollback_finds_add_duration_with_the_time_first() {
 }
 
 #[test]
-fn a_rollback_finds_a_question_mark_that_needs_quotes() {
+fn a_rollback_finds_the_yaml_that_an_older_parser_refuses() {
     let text = b"route: {receiver: a}
 receivers:
 - name: a
   webhook_configs:
   - &block
-    url: &url http://a/?b
+    url: &url http://a/?b&c=d
   - &flow {url: http://a/?b}
   - {url: 'http://a/?b'}
   - {url: *url}
-  - {<<: *block}";
+  - &a.b {<<: *block}";
     let config = load_routing(text, &Settings::default()).expect("valid");
     assert_eq!(
         Rollback::of(&config, "m", text, &[], 35).obstacles,
-        ["m:7: Alertmanager refuses an unquoted ? in braces or brackets; add quotes"]
+        [
+            "m:7: Alertmanager refuses an unquoted ? in braces or brackets; add quotes",
+            "m:10: Alertmanager refuses this anchor; use only A-Z, a-z, 0-9, - and _ in its name"
+        ]
     );
 }

@@ -1,46 +1,43 @@
 //! Finds the YAML that campana reads, and that Alertmanager's older parser refuses.
+//!
+//! Whether a character matters depends on its context, which only a parser knows. So each check
+//! substitutes text that is an error in exactly that context, and parses the file again.
 
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 
-use crate::yaml::{self, Form, Node, Value};
+use crate::yaml;
 
 /// The characters that end a line only in YAML 1.1.
 const OLD_BREAKS: [char; 3] = ['\u{85}', '\u{2028}', '\u{2029}'];
 
-/// A line number, and what Alertmanager refuses there.
-type Finding = (u32, &'static str);
-
-/// Checks the decoded `text` of the document `root`.
-pub(super) fn refused(text: &str, root: &Node) -> Vec<Finding> {
-    let (lines, mut found) = (Vec::from_iter(text.lines()), Vec::new());
-    if text.starts_with('\u{feff}') {
-        found.push((1, "a second byte order mark; remove it"));
-    }
-    if text.contains(OLD_BREAKS) && yaml::load(&text.replace(OLD_BREAKS, "\n")).is_err() {
-        let broken = (1..).zip(&lines).filter(|(_, line)| line.contains(OLD_BREAKS));
-        found.extend(broken.map(|(at, _)| (at, "U+0085, U+2028 or U+2029 here; remove it")));
-    }
-    find_question_marks(&lines, root, &mut found);
-    found
+/// Returns the first line of each kind of refused syntax in a valid file, with a description.
+pub(super) fn refused(text: &str) -> Vec<(u32, &'static str)> {
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
+    // Between spaces, `?` introduces a key.
+    let question_marks = replace(text, '?', "x[", |before, after| {
+        before.ends_with(|c: char| !c.is_whitespace() && !"[{,".contains(c))
+            || !after.starts_with(char::is_whitespace)
+    });
+    let anchors = replace(text, '&', "@", |_, after| {
+        let rest = after.trim_start_matches(is_in_name);
+        rest.starts_with(|c: char| !c.is_whitespace() && !",]}".contains(c))
+    });
+    let variants = [
+        (question_marks, "an unquoted ? in braces or brackets; add quotes"),
+        (anchors, "this anchor; use only A-Z, a-z, 0-9, - and _ in its name"),
+        (text.replace(OLD_BREAKS, "\n"), "U+0085, U+2028 or U+2029 before this line; remove it"),
+    ];
+    let changed = variants.into_iter().filter(|(variant, _)| variant != text);
+    let errors = changed.filter_map(|(it, what)| Some((yaml::load(&it).err()?.line, what)));
+    let mark = text.starts_with('\u{feff}').then_some((1, "a second byte order mark; remove it"));
+    errors.chain(mark).collect()
 }
 
-fn find_question_marks(lines: &[&str], parent: &Node, found: &mut Vec<Finding>) {
-    let opening = || lines.get(parent.line as usize - 1)?.chars().nth(parent.column as usize - 1);
-    let items = if let Value::List(items) = &parent.value { &items[..] } else { &[] };
-    // A merged entry is checked where it is written.
-    let entries = parent.entries().iter().filter(|(key, _)| !key.is_merged);
-    for child in entries.flat_map(|(key, value)| [key, value]).chain(items) {
-        // So is an alias, which has the earlier position of its anchor.
-        if (child.line, child.column) < (parent.line, parent.column) {
-            continue;
-        }
-        match &child.value {
-            Value::Scalar(it) if it.form == Form::Plain && it.text.contains('?') => {
-                if matches!(opening(), Some('[' | '{')) {
-                    found.push((child.line, "an unquoted ? in braces or brackets; add quotes"));
-                }
-            }
-            _ => find_question_marks(lines, child, found),
-        }
-    }
+/// Replaces an ASCII character wherever the texts before and after it satisfy a condition.
+fn replace(text: &str, old: char, new: &str, applies: impl Fn(&str, &str) -> bool) -> String {
+    let part = |(at, c): (usize, char)| match c == old && applies(&text[..at], &text[at + 1..]) {
+        true => new,
+        false => &text[at..at + c.len_utf8()],
+    };
+    text.char_indices().map(part).collect()
 }

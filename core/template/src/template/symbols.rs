@@ -21,8 +21,8 @@ pub enum Symbol {
     Field(Arc<str>),
     /// A called template.
     Template(Arc<str>),
-    /// A call of `addDuration` with the time as its first argument.
-    TimeBeforeDuration,
+    /// A call of `addDuration` whose first argument is not a string, such as the time.
+    ExtendedAddDuration,
 }
 
 /// Returns the symbols of all branches and definitions with their lines; none after a syntax error.
@@ -55,8 +55,8 @@ pub(super) fn inspects_receiver(templates: &Templates, root: &Tree) -> bool {
 const TOTAL_FUNCTIONS: &str = "html js markdownEscape print printf reReplaceAll slackEscape title \
     toJson toLower toUpper trimSpace trunc urlquery";
 
-/// The fields, methods and functions whose result is a time.
-const TIMES: &str = "StartsAt EndsAt Add AddDate Local UTC mustToDate now toDate tz";
+/// The fields, methods and functions whose result is a time or a duration.
+const TIMES: &str = "StartsAt EndsAt Add AddDate Local Sub UTC mustToDate now since toDate tz";
 
 fn has_labels(field: &str) -> bool {
     field.ends_with("Labels") || field.ends_with("Annotations")
@@ -118,7 +118,7 @@ impl Found {
             {
                 let second = rest.first().map_or(piped, |it| self.type_of(it));
                 if self.type_of(first) == Some(Type::Time) || second == Some(Type::Text) {
-                    self.all.push((*pos, Symbol::TimeBeforeDuration));
+                    self.all.push((*pos, Symbol::ExtendedAddDuration));
                 }
             }
             piped = command.args.first().and_then(|it| self.type_of(it));
