@@ -242,6 +242,16 @@ export const coverage = {
       assert.deepEqual([await silenced(), await acknowledged()], ["b d", "c"]);
     }),
 
+  "pasted text with a comparison finds its alert, also in history": async (world) =>
+    scene(world, async ({ page, url, alertname, post }) => {
+      const summary = `${alertname} is full VALUE = 0.97`;
+      await post("a", {}, { annotations: { summary } });
+      for (const path of ["/", "/history"]) {
+        await page.goto(`${url}${path}?q=${encodeURIComponent(summary)}`);
+        await page.locator(`.name:has-text("${alertname}")`).waitFor();
+      }
+    }),
+
   "a double key press silences one row": async (world) =>
     scene(world, async ({ page, post, list, silenced, silences }) => {
       for (const id of "ab") await post(id, { cluster: id });

@@ -144,11 +144,15 @@ impl Filters {
         let occurs = |word: &str| {
             candidates().any(|(labels, texts)| holds(labels, word) || holds(texts, word))
         };
-        // A filter that selects an alert stays a filter, whatever other alerts say.
-        let selects = |filter: &str| {
+        let is_sentence = || !plain.words.is_empty() && occurs(&as_word(typed.trim()));
+        // As a word, `instance=db1` would also find db10. So a filter stays one if it selects an
+        // alert, or if it names a label and is not part of a pasted sentence.
+        let is_meant = |filter: &str| {
             let Self { matchers, errors, .. } = Self::parse(mode, &[filter.into()]);
-            errors.is_empty()
-                && candidates().any(|(labels, _)| matchers.iter().all(|it| it.matches(labels)))
+            let matches = |labels: &Labels| matchers.iter().all(|it| it.matches(labels));
+            let names = |labels: &Labels| matchers.iter().any(|it| labels.get(it.name()).is_some());
+            errors.is_empty() && candidates().any(|(labels, _)| matches(labels))
+                || candidates().any(|(labels, _)| names(labels)) && !is_sentence()
         };
         let mut rest = &terms[..];
         while let Some((first, others)) = rest.split_first() {
@@ -169,7 +173,7 @@ impl Filters {
             if terms::is_filter(first) {
                 let filter = as_at_filter(view, first).or_else(|| as_api_filter(mode, first));
                 let filter = filter.as_deref().unwrap_or(first);
-                if selects(filter) || !occurs(&word) {
+                if is_meant(filter) || !occurs(&word) {
                     self.add(mode, filter);
                     continue;
                 }

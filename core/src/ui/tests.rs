@@ -173,6 +173,7 @@ fn pasted_text_is_not_taken_for_a_filter() {
     pasted.iter().for_each(|text| assert_eq!(read(text), ["", text]));
     assert_eq!(read("team=web VALUE = 0.97"), ["team=\"web\"", "VALUE = 0.97"]);
     assert_eq!(read("team=db"), ["team=\"db\"", ""]);
+    assert_eq!(read("team=d"), ["team=\"d\"", ""]);
     assert_eq!(read("older than 24h"), ["@age>24h", ""]);
 }
 

@@ -39,11 +39,12 @@ impl Address {
             _ => (host, None),
         };
         let has_bad_port = port.is_some_and(|port| port.parse::<u16>().is_err());
-        // In `ann:12/34@host`, the user would be taken for the host, and get the password as a path.
+        // In `ann:12/34@host`, the user would be taken for a host, and be sent the password.
         let is_clearly_host = !has_bad_port && (name.contains(['.', '[']) || name == "localhost");
-        if authority.contains(':') && rest.contains('@') && !is_clearly_host {
+        let ends_login = rest.contains('@') && (has_bad_port || !rest.contains("/@"));
+        if authority.contains(':') && ends_login && !is_clearly_host {
             return wrong(
-                "in a password, write / as %2F, ? as %3F and # as %23; in a path, write @ as %40",
+                "in a password, write / as %2F, ? as %3F and # as %23; in a path, @ as %40",
             );
         }
         if name.is_empty() || (name.contains(':') && !name.starts_with('[')) {
@@ -114,7 +115,9 @@ mod tests {
                 assert!(!error.contains("its port"), "{error}");
             }
         }
-        for url in ["http://me:p@ss@h", "http://a.example:1/@team", "https://a/b@c"] {
+        for url in
+            ["http://me:p@ss@h", "http://a:1/@team", "http://a.example:1/b@c", "https://a/b@c"]
+        {
             Address::parse(url).expect(url);
         }
         let url = "http://me:s3/cret@h";

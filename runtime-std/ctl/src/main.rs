@@ -97,7 +97,8 @@ fn run(program: &str, words: &[String]) -> Result<(), Failure> {
         return completion("zsh", program);
     }
     let session = Session::new(program, line, session::read_defaults()?)?;
-    dispatch(&session)
+    let url = [session.text("alertmanager.url").to_owned()];
+    dispatch(&session).map_err(|error| address::without_passwords(error, &url))
 }
 
 fn dispatch(session: &Session) -> Result<(), Failure> {

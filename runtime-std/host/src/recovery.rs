@@ -41,7 +41,7 @@ pub(crate) fn skipped_imports(directory: &Path) -> Vec<Event> {
         part,
         file: directory.join(name).display().to_string(),
         hint: "its modification time is later, which is harmless after a copy or an export; if \
-               Alertmanager has run here since campana, see the manual on a second migration"
+               Alertmanager has run here since campana, see \"second migration\" in MIGRATING.md"
             .into(),
     };
     FILES.into_iter().filter(|it| modified(it.0) > Some(last_used)).map(report).collect()

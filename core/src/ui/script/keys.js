@@ -88,8 +88,8 @@ function onKey(event) {
   }
   const key = keys[event.key];
   const isDouble = event.key === lastPress.key && event.timeStamp - lastPress.timeStamp < DOUBLE_PRESS_MS;
-  lastPress = event;
   if (isDouble && ["i", "s"].includes(event.key)) return;
+  lastPress = event;
   if (key && !(event.repeat && ["i", "s", "Escape"].includes(event.key))) {
     if (event.key !== "Escape") event.preventDefault();
     key();

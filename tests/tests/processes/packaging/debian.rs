@@ -121,10 +121,10 @@ fn a_bridge_is_not_taken_for_an_alertmanager() {
     for (unit, command, is_bridge) in [
         ("alertmanager-discord", "/usr/local/bin/alertmanager-discord", true),
         ("alertmanager2es", "/opt/alertmanager/bridge --url=http://alertmanager:9093", true),
-        ("alertmanager-main", "/opt/alertmanager-0.28.1.linux-amd64 --log.level=info", false),
+        ("alertmanager-slack", "/opt/alertmanager-0.28.1.linux-amd64 --log.level=info", false),
         ("alertmanager-main", "/usr/bin/docker run \\\n  prom/alertmanager:v0.28.1", false),
-        ("alertmanager-main", "/opt/am --storage.path=/data", false),
-        ("alertmanager@", "/opt/start.sh", false),
+        ("alertmanager-sms", "/opt/am --storage.path=/data", false),
+        ("alertmanager-main", "/opt/start.sh", false),
     ] {
         let root = Root::new();
         fs::write(root.path("usr/local/bin/alertmanager-discord"), "").expect("writable");
