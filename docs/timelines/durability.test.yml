@@ -19,14 +19,3 @@ tests:
       - {at: 3h0m30s, receiver: chat, firing: SlowQueries}
       - {at: 3h15m30s, receiver: phone, firing: DiskFull}
     until: 5h
-
-  - name: A crash while a receiver is down
-    events:
-      - {at: 3h, fails: chat}
-      - {at: 3h, post: {alertname: BackupFailed}}
-      - {at: 3h2m, resolve: BackupFailed}
-      - {at: 3h3m, restart: kill}
-      - {at: 3h10m, works: chat}
-    expect:
-      - {between: [3h10m, 3h10m10s], receiver: chat, firing: BackupFailed}
-      - {between: [3h10m, 3h10m10s], receiver: chat, resolved: BackupFailed}

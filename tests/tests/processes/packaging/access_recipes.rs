@@ -140,14 +140,15 @@ fn the_recipes_for_other_programs_work(executable: &Path) {
             .flags(["--config.extensions-file=rules.yml"])
             .start()
     });
-    let [[_, alerting], [_, grafana], [_, karma]] =
-        ["Tokens", "Grafana", "karma"].map(|it| blocks(it, root));
+    let [[_, alerting], [_, karma]] = ["Tokens", "karma"].map(|it| blocks(it, root));
+    let mut senders = include_str!("../../../../docs/SENDERS.md").split("```");
+    let grafana = senders.find_map(|it| it.strip_prefix("yaml\n# Grafana\n")).expect("a recipe");
     let targets = servers.each_ref().map(|it| it.address().to_string()).join(", ");
     deliver(root, &alerting.replace("campana:9093", &targets), &servers.each_ref());
 
     let proxy = "X-Forwarded-Email: sam@example.org\r\nX-Forwarded-Groups: staff,sre".to_owned();
     let grafana = ["jsonData.httpHeaderName1", "secureJsonData.httpHeaderValue1"]
-        .map(|it| lookup(&grafana, &format!("datasources.{it}")))
+        .map(|it| lookup(grafana, &format!("datasources.{it}")))
         .join(": ");
     // karma passes the browser's origin on, and rewrites `Host`.
     let karma = lookup(&karma, "alertmanager.servers.headers.Authorization");
