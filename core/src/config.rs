@@ -234,7 +234,7 @@ impl Config {
     }
 
     /// Returns the time intervals that mute a route's groups at a given time: its active time
-    /// intervals if none of them matches, otherwise its mute time intervals that match.
+    /// intervals if none of them matches, and its mute time intervals that match.
     pub fn muted_by(&self, route: &route::Route, at: Timestamp) -> Vec<Arc<str>> {
         let active = &route.active_time_intervals;
         let muting = self.intervals.holding(&route.mute_time_intervals, at);

@@ -198,6 +198,8 @@ pub(super) fn prefix_of<'m>(mount: &'m Mount, head: &Head<'_>) -> &'m str {
     if external.is_empty() || external == route {
         return route;
     }
+    // A path that is about to be redirected has the prefix of its clean form.
+    let head = &Head { target: &clean_path(head.raw_path()), ..*head };
     let path = unescape_path(head.raw_path()).unwrap_or_default();
     let endpoint = |prefix: &str| route_below(mount, prefix, head).ok().map(|it| it.endpoint);
     let is_external = path.strip_prefix(&**external).is_some_and(|rest| rest.starts_with('/'))

@@ -704,6 +704,7 @@ fn the_external_path_is_served_without_the_proxy() {
         ("https://h/alerts", "/alerts/", "/alerts"),
         ("https://h/alerts", "/alerts/status", "/alerts"),
         ("https://h/alerts", "/alerts/api/v2/status", "/alerts"),
+        ("https://h/alerts", "/alerts//api/v2/status", "/alerts"),
         ("https://h/alerts", "/alerts/alerts/0123456789abcdef", "/alerts"),
         ("https://h/alerts", "/alerts/0123456789abcdef", ""),
         ("https://h/silences", "/silences", ""),

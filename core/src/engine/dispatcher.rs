@@ -241,9 +241,15 @@ impl Dispatcher {
         let lacks_alerts = flush.alerts.len() < group.members.len()
             && route.labels.values().any(|it| route_labels::is_template(it));
         let whole = lacks_alerts.then(|| self.of_group(state, group, flush, &group.members));
-        let whole = whole.as_ref().unwrap_or(&notification);
-        let (labels, errors) =
-            route_labels::render(&route.labels, whole, &templates, state.now.wall);
+        let render = |it| route_labels::render(&route.labels, it, &templates, state.now.wall);
+        let (mut labels, mut errors) = render(whole.as_ref().unwrap_or(&notification));
+        // But they must not push a label over its limits, because it may name the destination.
+        if lacks_alerts && !errors.is_empty() {
+            let (of_unmuted, remaining) = render(&notification);
+            if remaining.len() < errors.len() {
+                (labels, errors) = (of_unmuted, remaining);
+            }
+        }
         for (label, err) in errors {
             failed.push(Event::RouteLabelFailed { group_key: group.key.clone(), label, err });
         }

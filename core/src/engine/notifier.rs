@@ -56,6 +56,7 @@ use super::{
     submission::Submission,
 };
 use crate::{
+    alert::firing::started_after,
     cli::Settings,
     client,
     config::Config,
@@ -761,10 +762,13 @@ impl Notifier {
                 self.reports.push_back(Report::Escalated(plan.log_key.clone()));
             }
             // Other recipients may have their turn now, or resolved alerts have waited for them.
-            // Any other flush would only wait for this member's position, and then repeat a
-            // message whose receipt has failed.
+            // A firing that began meanwhile needs a flush to start its escalation. Any other flush
+            // would only wait for this member's position, and then repeat a failed message.
+            let (alerts, tick) = (&plan.notification.alerts, plan.notification.tick);
             let has_others = self.audiences.get(&open.id).is_some_and(|it| {
                 !plan.hashes.resolved.is_empty()
+                    || matches!(it, Audience::AllBut(_))
+                        && alerts.iter().any(|it| started_after(&it.alert, tick))
                     || matches!(it, Audience::Only(_, revived) if !revived.is_empty())
                     || open.failures > 0
                     || cx.log.get(&plan.log_key).is_some_and(|it| recipients::are_behind(plan, it))

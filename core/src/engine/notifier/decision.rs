@@ -590,6 +590,10 @@ impl Notifier {
         if draft.owed.iter().any(|hash| !has(owed, *hash)) {
             // The next attempt is the first for these alerts.
             open.failed_at = None;
+            if draft.exhausted > 0 && draft.exhausted == owed.len() {
+                // They must not inherit the wait of pages that have ended.
+                cx.log.apply(now.wall, &plan.log_key, Cause::Decided(Arc::default()));
+            }
         }
         if is_behind {
             recipients::revise(cx, plan, &on_call, &mut draft);

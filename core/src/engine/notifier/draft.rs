@@ -57,6 +57,8 @@ pub(super) struct Draft {
     pub(super) owed: Arc<[u64]>,
     /// The alerts that have been owed for too long.
     pub(super) expired: Vec<NotificationAlert>,
+    /// How many of the alerts that were owed have had their last attempt.
+    pub(super) exhausted: usize,
     /// The resolved alerts that were left out because a peer has them as firing.
     pub(super) disputed: Vec<AlertId>,
     /// Until when the warm-up holds something back.
@@ -231,9 +233,12 @@ impl Rules<'_> {
     ) -> Page {
         let (state, peers) = (&self.cx.state, self.peers(copy));
         let record = self.record(copy, Duty::Open);
-        let is_pending = has(self.owed, copy.hash)
+        let is_owed = has(self.owed, copy.hash);
+        let is_exhausted = is_owed && has_ended_before_receipt(self.cx, key, copy);
+        draft.exhausted += usize::from(is_exhausted);
+        let is_pending = is_owed
             && record != Record::Delivered
-            && !has_ended_before_receipt(self.cx, key, copy)
+            && !is_exhausted
             && !peers.is_some_and(|it| it.has_resolved_pending(copy, self.cx.log.pending(key)));
         let is_missed = is_pending && state.now.wall <= copy.alert.ends_at.at + self.gives_up_after;
         draft.expired.extend((is_pending && !is_missed).then(|| copy.clone()));

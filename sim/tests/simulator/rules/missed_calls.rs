@@ -396,3 +396,48 @@ fn the_follow_up_to_a_dead_number_delays_no_page_to_a_working_one() {
         assert!(night.messages.iter().all(|it| !it.is_summary));
     }
 }
+
+/// Plays alerts, each with its group and firings. The last number answers from `wakes_at` on.
+fn night_of(row: Row, wakes_at: f64, alerts: &[(usize, &[(f64, f64)])]) -> Night {
+    let mut schedule = Row { groups: 0, ..row }.schedule();
+    schedule.webhooks[row.numbers.len() - 1].losses = vec![Span::new(0.0, START + wakes_at)];
+    for (index, (group, firings)) in alerts.iter().enumerate() {
+        let firings = firings.iter().map(|(from, until)| Span::new(START + from, START + until));
+        schedule.alerts.push(Alert::new(*group, index, firings.collect()));
+        Sender::prometheus(0..1).post(&mut schedule, index..index + 1, || 0.001);
+    }
+    Night::play(row, &schedule)
+}
+
+#[test]
+fn a_missed_alert_that_has_ended_does_not_use_up_the_redial_of_the_next() {
+    for starts in [110.0, 150.0] {
+        let night = night_of(ASLEEP, 200.0, &[(0, &[(0.0, 50.0)]), (1, &[(starts, DAY)])]);
+        let calls = night.pages(0, 1);
+        assert!(matches!(calls[..], [first, second] if second < first + 75.0), "{calls:?}");
+    }
+}
+
+#[test]
+fn the_receipt_of_an_earlier_firing_does_not_end_the_page_of_a_short_one() {
+    // The last attempt rings from 331 to 391, and the second firing is due at 375.
+    for ends in [385.0, 395.0] {
+        let calls = night_of(ASLEEP, 350.0, &[(0, &[(0.0, 200.0), (345.0, ends)])]).pages(0, 0);
+        assert_eq!(count(&calls, 391.0..410.0), 1, "{calls:?}");
+    }
+}
+
+#[test]
+fn a_firing_that_begins_during_a_resolution_call_escalates_on_time() {
+    let row = Row { numbers: &[Number::Answers, Number::RingsOut], send_resolved: true, ..ASLEEP };
+    let steps = night_of(row, 60.0, &[(0, &[(0.0, 200.0), (345.0, DAY)])]).step(0);
+    assert_eq!(count(&steps, 345.0 + STEP_AFTER..376.0 + STEP_AFTER), 1, "{steps:?}");
+}
+
+#[test]
+fn a_missed_alert_that_has_ended_does_not_hasten_the_fallback_of_the_next() {
+    for (group, due) in [(0, FLUSHES[1]), (1, 140.0)] {
+        let night = night_of(ASLEEP, DAY, &[(0, &[(0.0, 50.0)]), (group, &[(110.0, DAY)])]);
+        assert_eq!(night.fallback(1), [due + FALLBACK_AFTER]);
+    }
+}

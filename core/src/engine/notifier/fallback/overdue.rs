@@ -70,7 +70,10 @@ impl<'a> Overdue<'a> {
         }
         let mut found = Self { failed, wait, pages };
         // Once the receiver is known to be down, further alerts need not wait as long.
-        let has_overdue = found.next().is_some_and(|at| at <= now.instant);
+        let has_overdue = found
+            .pages
+            .iter()
+            .any(|(hash, (due, _))| *due <= now.instant && !is_over(cx, digest, *hash));
         if cx.health.is_failing(&failed.name) && (!open.is_empty() || has_overdue) {
             let saved = digest.after.saturating_sub(FIRST_ATTEMPT_TIME);
             let further = found.pages.iter_mut().filter(|it| !open.contains(it.0));
@@ -108,10 +111,8 @@ impl<'a> Overdue<'a> {
     ) -> bool {
         let (now, hash) = (cx.state.now, entry.nflog_hash);
         let Some(&(due, since)) = self.pages.get(&hash) else { return false };
-        let is_own =
-            |it: &Key| it.receiver == digest.failed || digest.watched.contains(&it.receiver);
         let renewed = match (entry.alert.is_resolved(now.wall), is_open) {
-            (true, false) if has_ended_before_first_receipt(cx, entry, is_own) => None,
+            (true, false) if is_over(cx, digest, hash) => None,
             (false, false) => Some(due),
             (false, true) => current.iter().filter_map(|it| self.due_again(cx, it, entry)).min(),
             (true, _) if current.iter().any(|it| is_left_out(cx, (it, current), entry, since)) => {
@@ -218,4 +219,10 @@ fn watched<'a, 'p>(
     let pages = [(cx.state.now.wall, &*pending.owed), (pending.since, &*pending.oldest)];
     let (_, owed) = pages.into_iter().find(|it| is_own && is_selected(it.0))?;
     Some((config.receiver(&key.receiver)?, owed))
+}
+
+/// Returns whether an alert is pending only in case it fires again.
+fn is_over(cx: &Context<'_>, digest: &Digest, hash: u64) -> bool {
+    let is_own = |it: &Key| it.receiver == digest.failed || digest.watched.contains(&it.receiver);
+    has_ended_before_first_receipt(cx, hash, is_own)
 }

@@ -186,8 +186,11 @@ impl Notifier {
     /// Makes a redial of a delivery that waits for this member's turn with the alerts of a peer's
     /// message. Without the failed receipt, it would have sent nothing.
     fn treat_as_redial(&mut self, key: &Key, message: &Message) {
-        let was_sent =
-            |it: &NotificationAlert| !it.resolved && message.fingerprint(it.hash).is_some();
+        let was_sent = |it: &NotificationAlert| {
+            !it.resolved
+                && message.fingerprint(it.hash).is_some()
+                && !alert::firing::started_after(&it.alert, message.as_of)
+        };
         if let Some(open) = self.open.get_mut(key).filter(|it| it.group.is_some())
             && let Some(plan) = self.deliveries.plan(open.id)
             && self.deliveries.attempts(open.id) == 0
@@ -258,29 +261,34 @@ pub(in crate::engine::notifier) fn repeated_pages(
     })
 }
 
-/// Returns whether an alert was already resolved when a message with it turned out to be lost. That
-/// message was its last attempt.
+/// Returns whether an alert was already resolved when a message about its last firing turned out to
+/// be lost. That message was its last attempt.
 pub(in crate::engine::notifier) fn has_ended_before_receipt(
     cx: &Context<'_>,
     key: &Key,
     copy: &NotificationAlert,
 ) -> bool {
-    cx.lost_messages(key, copy.hash).any(|(id, _)| receipt_at(cx, id) >= copy.alert.ends_at.at)
+    cx.lost_messages(key, copy.hash).any(|(id, message)| {
+        receipt_at(cx, id) >= copy.alert.ends_at.at
+            && !alert::firing::started_after(&copy.alert, message.as_of)
+    })
 }
 
 /// Returns whether an alert has been resolved since before the first of its messages turned out to
 /// be lost. Unless it fires again, that is no reason to page a fallback.
 pub(in crate::engine::notifier) fn has_ended_before_first_receipt(
     cx: &Context<'_>,
-    entry: &alert::Entry,
+    hash: u64,
     is_own: impl Fn(&Key) -> bool,
 ) -> bool {
-    let hash = entry.nflog_hash;
     let lost = cx.records.messages().naming(hash).filter(|(id, it)| {
         it.has_reached_nobody() && is_own(&it.key) && !has_ended(cx, &id.acknowledgement(), hash)
     });
-    entry.alert.is_resolved(cx.state.now.wall)
-        && lost.map(|(id, _)| receipt_at(cx, id)).min() >= Some(entry.alert.ends_at.at)
+    let Some((id, first)) = lost.min_by_key(|(id, _)| receipt_at(cx, *id)) else { return false };
+    let stored = first.fingerprint(hash).and_then(|it| cx.state.alerts.find_hashed(it, hash));
+    stored.map(|it| &cx.state.alert(it).alert).is_some_and(|alert| {
+        alert.is_resolved(cx.state.now.wall) && alert.ends_at.at <= receipt_at(cx, id)
+    })
 }
 
 /// Returns when the last receipt of a lost message was read. Only an acknowledgement changes its
