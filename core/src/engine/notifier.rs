@@ -765,11 +765,18 @@ impl Notifier {
             // A firing that began meanwhile needs a flush to start its escalation. Any other flush
             // would only wait for this member's position, and then repeat a failed message.
             let (alerts, tick) = (&plan.notification.alerts, plan.notification.tick);
-            let has_others = self.audiences.get(&open.id).is_some_and(|it| {
-                !plan.hashes.resolved.is_empty()
-                    || matches!(it, Audience::AllBut(_))
-                        && alerts.iter().any(|it| started_after(&it.alert, tick))
-                    || matches!(it, Audience::Only(_, revived) if !revived.is_empty())
+            let has_resolved = !plan.hashes.resolved.is_empty();
+            let has_others = self.audiences.get(&open.id).is_some_and(|audience| {
+                let has_waited = match audience {
+                    Audience::AllBut(_) => {
+                        has_resolved || alerts.iter().any(|it| started_after(&it.alert, tick))
+                    }
+                    Audience::Only(_, revived) => {
+                        let may_repeat = !plan.hashes.firing.is_empty() && !self.lead(cx).is_zero();
+                        !revived.is_empty() || has_resolved && !may_repeat
+                    }
+                };
+                has_waited
                     || open.failures > 0
                     || cx.log.get(&plan.log_key).is_some_and(|it| recipients::are_behind(plan, it))
             });

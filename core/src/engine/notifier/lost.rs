@@ -1,7 +1,8 @@
-//! Pages whose receipt has failed while their delivery is still retrying another phone number.
+//! Pages whose receipt has failed while their delivery is still open for another phone number.
 //!
 //! A lost SMS or an unanswered call is repeated once per flush, but a refused request is retried
-//! every few seconds. Those retries therefore leave out a number that lacks only a lost page.
+//! every few seconds, and a waiting call is placed as soon as the receipt frees the phone. Those
+//! attempts therefore leave out a number that lacks only a lost page.
 //!
 //! The record ends with the next flush or with the delivery, and is not stored: without it, the
 //! page is only repeated earlier.

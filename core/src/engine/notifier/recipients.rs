@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use campana_integrations::nflog::{DEFERRED, SKIPPED};
 
-use super::{draft::Draft, on_call::OnCall, page::Duty};
+use super::{draft::Draft, follow::receipts::has_missed_call, on_call::OnCall, page::Duty};
 use crate::{
     alert::{Entry, Mark, firing},
     delivery::Plan,
@@ -66,7 +66,17 @@ pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft:
         is_elsewhere && !is_early || on_call.duty(hash) == Duty::Withdrawn || has(&muted, hash)
     };
     let mut deferred = cx.log.deferred(key).to_vec();
-    deferred.iter_mut().for_each(|it| it.pending.retain(|hash| !has_ended(*hash)));
+    for Deferred { recipient, pending, outdated } in &mut deferred {
+        pending.retain(|hash| !has_ended(*hash));
+        // Somebody else has answered. A last attempt would wake this person for nothing, and keep
+        // the number out of the call about a new alert.
+        let over = plan.notification.alerts.iter().filter(|copy| {
+            copy.resolved && has(pending, copy.hash) && has_missed_call(cx, plan, recipient, copy)
+        });
+        let over = sorted(over.map(|it| it.hash).collect());
+        pending.retain(|hash| !has(&over, *hash));
+        *outdated = sorted([&outdated[..], &over].concat());
+    }
     cx.log.apply(cx.state.now.wall, key, Cause::Deferred(deferred));
     for copy in cx.log.get(key).into_iter().flat_map(|it| held(cx, plan, it)) {
         draft.warm_until(cx.state.downtime.warm_up_ends_for(&copy.alert));

@@ -1,7 +1,7 @@
 //! Missed calls and lost SMS, in every combination of the settings and events that affect them.
 //!
-//! Timers have their defaults, and times count from the start of the first alert. Each row is
-//! judged by the messages to the phones, the step and the fallback.
+//! Delivery timers have their defaults, and times count from the start of the first alert. Each row
+//! is judged by the messages to the phones, the step and the fallback.
 
 use std::{ops::Range, sync::Mutex, thread};
 
@@ -11,8 +11,8 @@ use campana_sim::{
     parallel::{attempt, for_each},
     play::play_on_fleet,
     schedule::{
-        Acknowledgement, Alert, Attempt, Config, Medium, Role, Schedule, Selector, Sender, Span,
-        Webhook,
+        Acknowledgement, Alert, Attempt, Config, Fault, Medium, Response, Role, Schedule, Selector,
+        Sender, Span, Webhook,
     },
 };
 
@@ -128,6 +128,8 @@ impl Row {
     fn schedule(self) -> Schedule {
         let mut schedule = empty(1, self.members);
         schedule.settings = default_settings(self.members > 1);
+        // No member fails, and a probe every second would take most of the test's time.
+        schedule.settings.probe_interval = 5.0;
         schedule.settings.limit = Some((5, 900.0));
         schedule.settings.fallback_after = FALLBACK_AFTER;
         schedule.settings.steps[0] = STEP_AFTER;
@@ -397,15 +399,24 @@ fn the_follow_up_to_a_dead_number_delays_no_page_to_a_working_one() {
     }
 }
 
-/// Plays alerts, each with its group and firings. The last number answers from `wakes_at` on.
-fn night_of(row: Row, wakes_at: f64, alerts: &[(usize, &[(f64, f64)])]) -> Night {
+/// The group and the firings of each alert.
+type Alerts<'a> = &'a [(usize, &'a [(f64, f64)])];
+
+/// Returns the schedule of a row with other alerts.
+fn schedule_of(row: Row, alerts: Alerts<'_>) -> Schedule {
     let mut schedule = Row { groups: 0, ..row }.schedule();
-    schedule.webhooks[row.numbers.len() - 1].losses = vec![Span::new(0.0, START + wakes_at)];
     for (index, (group, firings)) in alerts.iter().enumerate() {
         let firings = firings.iter().map(|(from, until)| Span::new(START + from, START + until));
         schedule.alerts.push(Alert::new(*group, index, firings.collect()));
-        Sender::prometheus(0..1).post(&mut schedule, index..index + 1, || 0.001);
+        Sender::prometheus(0..row.members).post(&mut schedule, index..index + 1, || 0.001);
     }
+    schedule
+}
+
+/// Plays a row with other alerts. The last number answers from `wakes_at` on.
+fn night_of(row: Row, wakes_at: f64, alerts: Alerts<'_>) -> Night {
+    let mut schedule = schedule_of(row, alerts);
+    schedule.webhooks[row.numbers.len() - 1].losses = vec![Span::new(0.0, START + wakes_at)];
     Night::play(row, &schedule)
 }
 
@@ -439,5 +450,53 @@ fn a_missed_alert_that_has_ended_does_not_hasten_the_fallback_of_the_next() {
     for (group, due) in [(0, FLUSHES[1]), (1, 140.0)] {
         let night = night_of(ASLEEP, DAY, &[(0, &[(0.0, 50.0)]), (group, &[(110.0, DAY)])]);
         assert_eq!(night.fallback(1), [due + FALLBACK_AFTER]);
+    }
+}
+
+/// The first number answers only about the first alert, which has ended when the second is due.
+fn night_with_two_sleepers(second: impl FnOnce(&mut Webhook)) -> Night {
+    let row = Row { numbers: &[Number::Answers, Number::Answers], ..ASLEEP };
+    let mut schedule = schedule_of(row, &[(0, &[(0.0, 100.0)]), (0, &[(200.0, DAY)])]);
+    schedule.webhooks[0].losses = vec![Span::new(START + 150.0, DAY)];
+    second(&mut schedule.webhooks[1]);
+    Night::play(row, &schedule)
+}
+
+#[test]
+fn a_number_that_missed_an_ended_alert_is_called_about_the_next_with_the_others() {
+    let night = night_with_two_sleepers(|it| it.losses = vec![Span::new(0.0, START + 300.0)]);
+    assert_eq!(night.pages(1, 0), [31.0]);
+    assert_eq!([night.pages(0, 1), night.pages(1, 1)], [[331.0]; 2]);
+}
+
+#[test]
+fn a_number_with_failed_requests_does_not_wait_behind_one_that_never_answers() {
+    let outage = Fault::new(Span::new(0.0, START + 340.0), Response::status(503));
+    let night = night_with_two_sleepers(|it| it.faults = vec![outage]);
+    let (missed, heard) = (night.pages(0, 1), night.pages(1, 1));
+    assert!(missed.len() <= 4 && count(&heard, 340.0..420.0) > 0, "{missed:?} {heard:?}");
+}
+
+#[test]
+fn a_resolved_alert_in_the_group_causes_no_further_messages_to_a_dead_number() {
+    let numbers = &[Number::Answers, Number::FailsAtOnce];
+    for (medium, members, send_resolved) in [Medium::Sms, Medium::Call]
+        .into_iter()
+        .flat_map(|it| [(it, 2, false), (it, 2, true), (it, 3, false), (it, 3, true)])
+    {
+        let row = Row { members, medium, numbers, send_resolved, ..ASLEEP };
+        let mut schedule = schedule_of(row, &[(0, &[(0.0, DAY)]), (0, &[(0.0, 200.0)])]);
+        schedule.end += 300.0;
+        let pages = Night::play(row, &schedule).pages(1, 0);
+        assert!(count(&pages, FLUSHES[2]..DAY) <= members, "{row:?}: {pages:?}");
+    }
+}
+
+#[test]
+fn a_later_members_turn_does_not_replace_the_redial_of_a_busy_phone() {
+    for members in 1..=3 {
+        let row = Row { members, numbers: &[Number::FailsAtOnce], ..ASLEEP };
+        let night = night_of(row, 80.0, &[(0, &[(0.0, DAY)])]);
+        assert_eq!(count(&night.pages(0, 0), 80.0..105.0), 1, "{row:?}: {:?}", night.pages(0, 0));
     }
 }

@@ -24,11 +24,12 @@ use crate::{
         self,
         firing::{End, POST_SPREAD},
     },
+    delivery::Plan,
     engine::{
         context::Context,
         naming::integration_id_of,
         notification_log::{Cause, is_same_integration, keys_like},
-        notifier::{Notifier, Report, lost::Backlog},
+        notifier::{Notifier, Open, Report, lost::Backlog, wait::Wait},
     },
     health::{Check, IntegrationKey},
     id::AlertId,
@@ -168,7 +169,9 @@ impl Notifier {
             }
             // A peer's digest can have alerts that are not in this member's yet.
             self.fallbacks.include(cx.state.now.instant, &key, &pending);
-            if let Some(open) = self.open.get(&key).filter(|it| it.failures > 0) {
+            // It is decided again within seconds, and may be meant for another number.
+            let is_busy = |it: &&Open| it.failures > 0 || it.wait == Some(Wait::Call);
+            if let Some(open) = self.open.get(&key).filter(is_busy) {
                 let before = Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
                 self.lost.entry(open.id).or_default().add(number, &pending, before);
             }
@@ -272,6 +275,21 @@ pub(in crate::engine::notifier) fn has_ended_before_receipt(
         receipt_at(cx, id) >= copy.alert.ends_at.at
             && !alert::firing::started_after(&copy.alert, message.as_of)
     })
+}
+
+/// Returns whether a number has missed a call about an alert's last firing.
+pub(in crate::engine::notifier) fn has_missed_call(
+    cx: &Context<'_>,
+    plan: &Plan,
+    number: &str,
+    copy: &NotificationAlert,
+) -> bool {
+    plan.integration.kind.follower().is_some_and(|it| !it.called_numbers().is_empty())
+        && cx.records.messages().naming(copy.hash).any(|(_, call)| {
+            is_same_integration(&call.key, &plan.log_key)
+                && call.failed().any(|it| it.to == number)
+                && !alert::firing::started_after(&copy.alert, call.as_of)
+        })
 }
 
 /// Returns whether an alert has been resolved since before the first of its messages turned out to

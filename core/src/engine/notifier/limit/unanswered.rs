@@ -114,11 +114,10 @@ impl Notifier {
             let timer = now.instant + due_at.since(now.wall).min(REDIAL_AFTER) + lead;
             Redial { call: id, due_at, timer: Some(timer) }
         };
-        let has_new_pages = || repeated_pages(cx, call).count() < call.alerts.len();
         let is_first_miss = |hash: u64| cx.lost_messages(&call.key, hash).all(|(it, _)| it == id);
         let redial = match earlier {
             None => due(call.as_of + REDIAL_AFTER),
-            Some(it) if call.as_of + POST_SPREAD < it.due_at && has_new_pages() => due(it.due_at),
+            Some(it) if call.as_of + POST_SPREAD < it.due_at => due(it.due_at),
             // The earlier call's alerts are in the gap of a flap, so this one repeats nothing.
             Some(_) if call.alerts.iter().all(|(hash, _)| is_first_miss(*hash)) => {
                 due(call.as_of + REDIAL_AFTER)
