@@ -748,14 +748,7 @@ fn log_flush_end(cx: &ObserverContext<'_>, flush_result: &FlushResult, mut log: 
         log(Event::GroupRemoved { group_key: group.key.clone() });
     }
     if !flush_result.flight.errors.is_empty() {
-        let (flush, route) = (&flush_result.flight, cx.config.tree.route(group.route));
-        log(failures::of_group(
-            cx,
-            &group.key,
-            &route.receiver,
-            flush.alerts,
-            flush.errors.join("\n"),
-        ));
+        log(failures::of_flush(cx, group, &flush_result.flight));
     }
 }
 

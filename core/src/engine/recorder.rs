@@ -7,7 +7,7 @@
 //! Unless stated otherwise, the limits are Alertmanager's.
 
 mod json;
-mod line;
+pub(crate) mod line;
 mod record;
 mod sink;
 pub(crate) mod webhook;
@@ -23,7 +23,7 @@ use core::time::Duration;
 
 use self::{
     json::{Format, Json},
-    line::{BURST_BYTES_MAX, Kind, Line},
+    line::{Kind, Line},
     sink::File,
     webhook::{Context, State, Webhook},
 };
@@ -40,10 +40,6 @@ use crate::{
     rng::Rng,
     time::{self, Deadline, Instant, Now, earliest},
 };
-
-/// Maximum events queued for the outputs, unless they take less than 64 MiB. Further ones are
-/// dropped and counted.
-pub const EVENTS_WAITING_MAX: usize = 8192;
 
 /// Maximum events passed to the outputs at once.
 pub const EVENTS_PER_WRITE_MAX: usize = 1024;
@@ -142,7 +138,7 @@ impl Recorder {
     }
 
     fn push(&mut self, kind: Kind, mut text: String) {
-        if self.waiting.len() >= EVENTS_WAITING_MAX && self.waiting_bytes >= BURST_BYTES_MAX {
+        if line::is_full(self.waiting.len(), self.waiting_bytes) {
             return self.counts.record_dropped(kind.label);
         }
         text.shrink_to_fit();

@@ -326,6 +326,12 @@ impl Groups {
         find(&self.by_labels, &self.table, route.id, packed)
     }
 
+    /// As [`find`](Self::find), at the cost of an allocation.
+    pub(crate) fn look_up(&self, route: &Route, labels: &Labels) -> Option<GroupId> {
+        let mut buffer = Default::default();
+        find(&self.by_labels, &self.table, route.id, route.pack_group_labels(labels, &mut buffer))
+    }
+
     /// Returns whether an alert is a member of its group under a route.
     pub fn holds(&mut self, route: &Route, id: AlertId, labels: &Labels) -> bool {
         let group = self.find(route, labels).and_then(|group| self.table.get(group.0));

@@ -18,6 +18,7 @@ use crate::{
         submission::NO_FLUSH,
     },
     event::Event,
+    group::{FlushInProgress, Group},
     metrics::reason::reason_of,
     nflog::Key,
 };
@@ -61,8 +62,19 @@ pub(super) fn log_receipt(cx: &ObserverContext<'_>, it: &Undelivered, mut log: i
     log(of_group(cx, &key.group_key, &key.receiver, alerts.len(), err));
 }
 
-/// Returns the error of a group's notification.
-pub(super) fn of_group(
+/// Returns the error of a flush, under the receiver that has failed first. That may be a step's.
+pub(super) fn of_flush(cx: &ObserverContext<'_>, group: &Group, flush: &FlushInProgress) -> Event {
+    let err = flush.errors.join("\n");
+    // The released type has room only for the texts of `Finished::failure`.
+    let integration = err.split_once("]: notify retry ").map(|(integration, _)| integration);
+    let receiver = match integration.and_then(|it| it.rsplit_once('/')) {
+        Some((receiver, _)) => receiver.into(),
+        None => cx.config.tree.route(group.route).receiver.clone(),
+    };
+    of_group(cx, &group.key, &receiver, flush.alerts, err)
+}
+
+fn of_group(
     cx: &ObserverContext<'_>,
     group_key: &Arc<str>,
     receiver: &Arc<str>,

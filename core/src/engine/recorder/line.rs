@@ -2,9 +2,17 @@
 
 use alloc::string::String;
 
-/// The size up to which a queue may grow beyond its number of events. One post or flush produces
-/// all its events before any output can take one, and this holds about 80,000 of them.
-pub(super) const BURST_BYTES_MAX: usize = 64 << 20;
+/// Maximum events in a queue, unless they take less than 64 MiB. Further ones are dropped and
+/// counted. One post or flush produces all its events before any output can take one.
+pub const EVENTS_WAITING_MAX: usize = 16_384;
+
+/// This holds about 80,000 ordinary events.
+const BURST_BYTES_MAX: usize = 64 << 20;
+
+/// Returns whether a queue with this many events and bytes has no room for a burst.
+pub(super) const fn is_full(events: usize, bytes: usize) -> bool {
+    events >= EVENTS_WAITING_MAX && bytes >= BURST_BYTES_MAX
+}
 
 /// An event type: its metric label and its JSON key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -16,7 +16,7 @@ use crate::{
     },
     event::SilenceChange,
     group::{FlushResult, Group},
-    id::{AlertId, FlushId},
+    id::{AlertId, FlushId, GroupId},
     inhibit,
     metrics::{Build, Suppressed},
     nflog::{Reason, hashes::has},
@@ -230,14 +230,12 @@ impl Recorder {
         reason: Reason,
     ) {
         let plan = &finished.plan;
-        let Some(id) = cx.groups.flush_in_progress(plan.flight).map(|flush| flush.group) else {
-            return;
-        };
+        let Some(id) = group_of(cx, plan) else { return };
         let Some(group) = cx.groups.get(id).cloned() else { return };
         let known = self.names.get(&id).filter(|(key, _)| *key == group.key);
         let name = known.map(|(_, name)| *name).unwrap_or_else(|| self.nonces.next_uuid());
         self.names.insert(id, (group.key.clone(), name));
-        let muted = self.muted.get(&plan.flight).cloned().unwrap_or_default();
+        let muted = group.flight.and_then(|it| self.muted.get(&it)).cloned().unwrap_or_default();
         let config = cx.config;
         let matchers = &config.tree.route(group.route).matchers;
         let notification = &plan.notification;
@@ -279,4 +277,18 @@ impl Recorder {
             });
         });
     }
+}
+
+/// Returns the group of a notification. A step, a retry, or a flush while an earlier one still
+/// waits for another integration, has no flush in progress. A fallback digest has no group.
+fn group_of(cx: &ObserverContext<'_>, plan: &Plan) -> Option<GroupId> {
+    if let Some(flush) = cx.groups.flush_in_progress(plan.flight) {
+        return Some(flush.group);
+    }
+    let first = plan.notification.alerts.first()?;
+    let entry = cx.alerts.get(cx.alerts.find_hashed(first.fingerprint, first.hash)?)?;
+    let routes = entry.routes.iter().map(|it| cx.config.tree.route(*it));
+    routes
+        .filter_map(|route| cx.groups.look_up(route, &entry.alert.labels))
+        .find(|id| cx.groups.get(*id).is_some_and(|it| it.key == plan.notification.group_key))
 }

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use campana_base::wire::url::{split_authority, split_userinfo};
 
-use super::line::{BURST_BYTES_MAX, Line};
+use super::line::{Line, is_full};
 use crate::{
     client::{
         Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Maximum events queued for a URL that fails or hangs; further ones are dropped and counted. Any
-/// other also takes a burst of 64 MiB.
+/// other also takes a burst.
 pub const EVENTS_PER_OUTPUT_MAX: usize = 1024;
 
 /// After how long without a successful request a URL takes no burst.
@@ -146,8 +146,8 @@ impl Webhook {
             self.target.trying_since = None;
         }
         let is_stalled = self.target.trying_since.is_some_and(|at| now.since(at) > STALLED_AFTER);
-        if self.waiting.len() >= EVENTS_PER_OUTPUT_MAX
-            && (is_stalled || self.bytes >= BURST_BYTES_MAX)
+        if is_stalled && self.waiting.len() >= EVENTS_PER_OUTPUT_MAX
+            || is_full(self.waiting.len(), self.bytes)
         {
             return false;
         }

@@ -3,6 +3,7 @@
 use alloc::string::ToString as _;
 
 use super::*;
+use crate::{cli::Capability, config::join_extensions};
 
 const REAL: &str = include_str!("../../../testdata/events.jsonl");
 
@@ -291,21 +292,56 @@ fn only_a_stalled_output_loses_events_of_a_burst() {
     let numbers = Vec::from_iter((0..10_000).map(|it| it.to_string()));
     let labels = Vec::from_iter(numbers.iter().map(|it| [("alertname", "Sil"), ("i", &**it)]));
     let alerts = Vec::from_iter(labels.iter().map(|it| (&it[..], &[][..], None, None)));
-    let burst = |status| {
+    let burst = |status, comment: &str| {
         let mut rig = rig(&format!("{FILE}  webhook_outputs: [{{url: 'http://h/', batch: true}}]"));
         rig.world.status = status;
-        silence(&mut rig, None, "me", "c", Timestamp::ZERO);
+        silence(&mut rig, None, "me", comment, Timestamp::ZERO);
         rig.until(6000);
         post(&mut rig, &alerts);
         rig.until(7500);
         assert_eq!(recorded(&rig).matches("silenceMutedAlert").count(), alerts.len());
         rig
     };
-    let healthy = burst(200);
+    // These events exceed a queue's bytes.
+    let healthy = burst(200, &"c".repeat(8000));
     let sent = healthy.world.sent.iter().map(|(_, it)| it.matches("silenceMutedAlert").count());
     assert_eq!(sent.sum::<usize>(), alerts.len());
     // The queue has 1,024 events and three more requests have 300, two for each alert.
-    let text = metrics(&burst(HANGS));
+    let text = metrics(&burst(HANGS, "c"));
     let accepted = r#""alert_created",output="webhook:http://h/",result="success"} 662"#;
     assert!(text.contains(accepted), "{text}");
+}
+
+/// Posts an alert to `r`, which escalates to `s` between the first two flushes.
+fn escalating() -> Rig {
+    let mut settings = Settings { config_file: Some("c.yml".into()), ..Settings::default() }
+        .with(Capability::FailureDetails);
+    settings.features.event_recorder = true;
+    let steps = b"escalations: [{receiver: r, steps: [{after: 1s, receiver: s}]}]";
+    let text = join_extensions(format!("{SCENARIO}{FILE}").as_bytes(), "e.yml", steps);
+    let mut rig = Rig::with_options(settings, &String::from_utf8_lossy(&text), Saved::default(), 0);
+    rig.until(100_000);
+    post(&mut rig, &[(&[("alertname", "A")], &[], None, None)]);
+    rig.until(101_500);
+    rig
+}
+
+#[test]
+fn a_notification_between_two_flushes_is_recorded() {
+    let mut rig = escalating();
+    rig.until(102_500);
+    assert_eq!(rig.sent_at(), [101_000, 102_000]);
+    assert_eq!(recorded(&rig).matches("\"firingAlerts\"").count(), 2);
+}
+
+#[test]
+fn the_error_of_a_flush_names_the_step_that_has_failed() {
+    let mut rig = escalating();
+    rig.world.status = 400;
+    rig.until(104_000);
+    let receivers = rig.world.events.iter().filter_map(|event| match event {
+        Event::GroupFailed { receiver, .. } => Some(&**receiver),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(receivers), ["s", "s"]);
 }
