@@ -245,10 +245,8 @@ impl Dispatcher {
         let (mut labels, mut errors) = render(whole.as_ref().unwrap_or(&notification));
         // But they must not push a label over its limits, because it may name the destination.
         if lacks_alerts && !errors.is_empty() {
-            let (of_unmuted, remaining) = render(&notification);
-            if remaining.len() < errors.len() {
-                (labels, errors) = (of_unmuted, remaining);
-            }
+            labels = route_labels::fill(&labels, &errors, &render(&notification).0);
+            errors.retain(|(name, _)| labels.get(name).is_none());
         }
         for (label, err) in errors {
             failed.push(Event::RouteLabelFailed { group_key: group.key.clone(), label, err });

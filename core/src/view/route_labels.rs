@@ -9,7 +9,8 @@ use crate::{
 };
 
 impl View {
-    /// Renders the labels of a group's route as a flush would now. One that fails is left out.
+    /// Renders the labels of a group's route from all its alerts. One that fails has the value
+    /// of the last flush, which may have left out muted alerts.
     pub(crate) fn render_route_labels(&self, group: &Group, now: Timestamp) -> Labels {
         let route = self.config.tree.route(group.route);
         let members = group.members.iter().filter_map(|id| self.alerts.get(id.0));
@@ -25,6 +26,8 @@ impl View {
             tick: now,
             flush: group.flushes,
         };
-        route_labels::render(&route.labels, &notification, &self.config.template_set(), now).0
+        let templates = self.config.template_set();
+        let (labels, failed) = route_labels::render(&route.labels, &notification, &templates, now);
+        route_labels::fill(&labels, &failed, &group.route_labels)
     }
 }

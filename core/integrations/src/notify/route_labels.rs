@@ -69,6 +69,13 @@ pub fn render(
     (Labels::from_pairs(pairs), failed)
 }
 
+/// Completes rendered labels with the values that the `failed` ones have in another rendering.
+#[doc(hidden)]
+pub fn fill(labels: &Labels, failed: &[Failed], other: &Labels) -> Labels {
+    let found = failed.iter().filter_map(|(name, _)| Some((&**name, other.get(name)?)));
+    Labels::from_pairs(labels.iter().chain(found))
+}
+
 /// The reason why a label has no value.
 #[derive(Clone, Debug, thiserror::Error)]
 enum LabelError {

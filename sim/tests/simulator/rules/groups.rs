@@ -174,7 +174,8 @@ fn an_alert_that_was_muted_throughout_its_new_group_is_resolved() {
 
 #[test]
 fn muted_alerts_do_not_push_a_route_label_over_its_limit() {
-    let label = "labels: {hosts: '{{ range .Alerts }}{{ .Labels.instance }}{{ end }}'}";
+    let label = "labels: {hosts: '{{ range .Alerts }}{{ .Labels.instance }}{{ end }}', \
+                 count: '{{ len .Alerts }}'}";
     let rule = "inhibit_rules: [{source_matchers: [instance=a], target_matchers: [instance!=a]}]";
     let mut test = Test::new(1, &config(label, rule), &[]);
     let hosts = (0..200).map(|it| format!("{it:0100}")).chain(["a".into()]);
@@ -182,5 +183,7 @@ fn muted_alerts_do_not_push_a_route_label_over_its_limit() {
     test.post_labels(0, &Vec::from_iter(alerts), 0.0, 600.0);
     test.until(200.0);
     let body = &test.fleet.world.receivers().received("pager")[0].body;
-    assert!(String::from_utf8_lossy(body).contains(r#""routeLabels":{"hosts":"a"}"#));
+    for json in [String::from_utf8_lossy(body).into_owned(), test.get("/api/v2/alerts/groups")] {
+        assert!(json.contains(r#""routeLabels":{"count":"201","hosts":"a"}"#), "{json}");
+    }
 }
