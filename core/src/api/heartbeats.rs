@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 
 use super::{
     Response,
@@ -13,8 +13,10 @@ use super::{
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
-    on_call::job_result::Appended,
-    on_call::{HeartbeatStatus, job_result::JobReport},
+    on_call::{
+        HeartbeatStatus,
+        job_result::{Appended, JobReport},
+    },
     request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
     ui::write_set,
@@ -40,7 +42,9 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
             Some((name, status)) => JobReport::new(name.into(), labels).with_status(status)?,
             None => JobReport::new(path.into(), labels),
         };
-        add_fields(&mut report, &query);
+        // The first name of a second query is marked, so that it is a field but no label.
+        let unmark = |(name, value): (String, _)| (name.trim_start_matches('?').into(), value);
+        add_fields(&mut report, &Vec::from_iter(query.into_iter().map(unmark)));
         Some(report)
     };
     let with_body = |mut report: JobReport| {
@@ -51,23 +55,25 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
     // The meaning of a query if a status ends at an offset.
     let status_before = |query: &str, end: usize| {
         let (own, status) = query[..end].trim_end_matches('/').rsplit_once('/')?;
-        let report = of_url(&[own, &query[end..]].concat())?.with_appended_status(status)?;
+        let report = with_body(of_url(&[own, &query[end..]].concat())?);
         let (label, value) = last_pair(own);
         let is_likely = of_url(query)?.is_likely_appended(&value, status);
-        Some(Appended { label, report: with_body(report), is_likely })
+        Some(Appended { label, report: report.with_appended_status(status)?, is_likely })
     };
     let read = |query: &str| {
         let failure = query.find("/fail&").and_then(|at| status_before(query, at + "/fail".len()));
         let last = status_before(query, query.len());
         Some(with_body(of_url(query)?).or_appended(last).or_appended(failure))
     };
-    let second_query = query.find('?').and_then(|at| {
-        let joined = query.replace('?', "&");
+    // The meaning of the query if a second one begins at an offset.
+    let query_from = |at: usize| {
+        let (own, appended) = query.split_at(at);
+        let joined = [own, &appended.replace('?', "&?")].concat();
         let report = read(&joined)?.or_appended(status_before(&joined, at));
-        let (label, _) = last_pair(&query[..at]);
-        Some(Appended { label, report, is_likely: true })
-    });
-    Some(read(query)?.or_appended(second_query))
+        Some(Appended { label: last_pair(own).0, report, is_likely: !path.contains('/') })
+    };
+    let [last, first] = [query.rfind('?'), query.find('?')].map(|at| at.and_then(query_from));
+    Some(read(query)?.or_appended(last).or_appended(first))
 }
 
 pub(super) fn list(view: &View) -> Response {

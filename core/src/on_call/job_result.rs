@@ -28,12 +28,16 @@ const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved opera
 /// Words are listed without separators. The last line has systemd's `$SERVICE_RESULT`.
 const FAILURES: &str = "down fail failed failure error false no critical unhealthy aborted \
     canceled cancelled triggered partialoutage fatal failing failures errored errors err crit nok \
-    notok ko unsuccessful abort crashed interrupted timedout incomplete partial \
+    notok ko unsuccessful abort crashed exception panic interrupted timedout incomplete partial \
     partialfailure partiallyfailed failedvalidation completedwitherrors backupfailed backuperror \
     protocol timeout exitcode signal coredump watchdog startlimithit resources oomkill";
 
-/// The words that also begin a longer status, such as `Error: disk full`.
-const LEADING_FAILURES: &str = "error failed failure fatal";
+/// The words that make a longer status a failure, such as `Error: disk full` or `job_failed`.
+const FAILURES_IN_TEXT: &str =
+    "error errors fail failed failure failures fatal critical aborted canceled cancelled";
+
+/// How many words of a longer status are read. The rest is its explanation.
+const TEXT_WORDS_MAX: usize = 3;
 
 /// The values of systemd's `$EXIT_STATUS` for a process that a signal has ended.
 const SIGNALS: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE \
@@ -102,6 +106,10 @@ pub(crate) enum Claim {
 }
 
 impl Claim {
+    const fn is_success(self) -> bool {
+        matches!(self, Self::Success | Self::ResultSuccess | Self::ServiceSuccess)
+    }
+
     /// Returns whether this verdict declares an exit status harmless.
     const fn excuses(self, status: Self) -> bool {
         matches!(
@@ -136,7 +144,10 @@ impl JobReport {
     pub(crate) fn with_appended_status(mut self, status: &str) -> Option<Self> {
         match of_status(status)? {
             Claim::Success | Claim::ServiceSuccess => {}
-            Claim::NoResult => self.add_claim("", "", Claim::Notice),
+            Claim::NoResult => {
+                self.fields.retain(|(_, _, claim)| !claim.is_success());
+                self.add_claim("", "", Claim::Notice);
+            }
             claim => self.add_claim("", "", claim),
         }
         Some(self)
@@ -147,10 +158,11 @@ impl JobReport {
         let is_number = |it: &str| it.parse::<u32>().is_ok();
         let is_date = value.split_once('/').is_some_and(|(a, b)| is_number(a) && is_number(b));
         // As in `status=up&msg=5/5`.
-        let is_comment = !value.is_empty() && (self.path.is_some() || !self.fields.is_empty());
-        is_among("fail down start log", status)
-            || is_among(LEADING_FAILURES, status)
-            || status.parse::<u8>().is_ok() && !is_date && !is_comment
+        let is_comment = !value.is_empty() && !self.fields.is_empty();
+        let is_status = is_among("fail failed failure fatal error down start log", status)
+            || status.parse::<u8>().is_ok() && !is_date && !is_comment;
+        // A sender that puts its result into the path appends none.
+        is_status && self.path.is_none()
     }
 
     /// Adds a meaning that takes precedence over the others.
@@ -160,14 +172,21 @@ impl JobReport {
     }
 
     /// Returns the meaning of the request for the `heartbeats` of its name. A value that one of
-    /// them expects has nothing appended.
+    /// them expects has nothing appended, and a meaning that leaves such a value goes first.
     pub(crate) fn interpreted(&self, heartbeats: &[Arc<Heartbeat>]) -> &Self {
         let applies = |Appended { label, is_likely, .. }: &&Appended| {
             let mut expected = heartbeats.iter().filter_map(|it| it.expect.get(label)).peekable();
             (*is_likely || expected.peek().is_some())
                 && expected.all(|it| Some(it) != self.labels.get(label))
         };
-        self.appended.iter().find(applies).map_or(self, |it| it.report.interpreted(heartbeats))
+        let meanings = self.appended.iter().filter(applies);
+        let meanings = meanings.map(|it| (&it.label, it.report.interpreted(heartbeats)));
+        let is_expected = |label: &str, report: &Self| {
+            let mut expected = heartbeats.iter().filter_map(|it| it.expect.get(label));
+            expected.any(|it| Some(it) == report.labels.get(label))
+        };
+        let best = meanings.min_by_key(|(label, report)| !is_expected(label, report));
+        best.map_or(self, |(_, report)| report)
     }
 
     /// Sets the meaning of the path.
@@ -268,7 +287,7 @@ fn of_field(name: &str, value: &str) -> Option<Claim> {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
             Some(Claim::Success) if is_result && value == "success" => Some(Claim::ResultSuccess),
-            None if is_signal(value) => Some(Claim::Suspect),
+            None if is_signal(value) || mentions_failure(value) => Some(Claim::Suspect),
             None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
         };
@@ -295,14 +314,24 @@ fn of_word(word: &str) -> Option<Claim> {
         ("terminated", Claim::Suspect),
         ("execcondition", Claim::NoResult),
     ];
-    let first =
-        word.split([' ', ':', ',', '.', '!']).next().filter(|it| is_among(LEADING_FAILURES, it));
-    // In a job's output, `status=error msg=retrying` is a line of its log.
-    let is_log = word.contains('\n') || word.split(':').next().is_some_and(|it| it.contains('='));
-    let detail = word.split_once(':').and_then(|(_, it)| it.split(',').next());
-    let counts_none = detail.is_some_and(|it| is_among("0 none", it.trim()));
-    let word = normalized(first.filter(|_| !is_log && !counts_none).unwrap_or(word))?;
+    let word = normalized(word)?;
     words.into_iter().find(|(all, _)| is_among(all, &word)).map(|(_, claim)| claim)
+}
+
+/// Returns whether a text begins with a failure that it does not deny, as `0 errors` does.
+fn mentions_failure(text: &str) -> bool {
+    // In a job's output, `status=error msg=retrying` is a line of its log.
+    let is_log = text.split(':').next().is_some_and(|it| it.contains(['=', '\n']));
+    let words = text.split(|c: char| !c.is_alphanumeric());
+    let words = words.filter(|it| !it.is_empty() && !is_among("count rate", it));
+    let words = Vec::from_iter([""].into_iter().chain(words).chain([""]).take(TEXT_WORDS_MAX + 2));
+    !is_log
+        && !is_among(SUCCESSES, words[1])
+        && words.array_windows().any(|[before, word, after]| {
+            is_among(FAILURES_IN_TEXT, word)
+                && !is_among("0 no not without zero", before)
+                && !is_among("0 none null free false", after)
+        })
 }
 
 fn is_signal(word: &str) -> bool {

@@ -69,6 +69,11 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=eth0/1?status=down", "eth0/1", Failure),
         ("of=eth0%2F2", "eth0/2", Beat),
         ("of=a?status=down", "a?status=down", Beat),
+        ("of=a?status=down/fail", "a?status=down", Failure),
+        ("of=a?status=down/0", "a?status=down", Beat),
+        ("of=a?status=down?status=down", "a?status=down", Failure),
+        ("of=db1&rc=1&link=https://h/?of=db2", "db1", Failure),
+        ("rc=0&of=db1/start", "db1", Nothing),
     ] {
         let report = read_report("job", query, b"").expect(query);
         let report = report.interpreted(&all);
@@ -91,7 +96,9 @@ fn paths_and_queries() {
         ?success=1 ?state=1 ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
         ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
         ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
-        ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0";
+        ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0 \
+        ?status=Failed:+0+Passed:+12 ?status=Error+count+0 ?status=no_errors ?status=OK,+1+error \
+        /0?status=Error:+x /0?dir=/var/log/error /0?link=https://h/?status=failed";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
@@ -100,7 +107,9 @@ fn paths_and_queries() {
         ?result=success&exit_code=1 /success?status=down /000 ?http_code=0 ?http_code= \
         ?status=500+Internal+Server+Error ?status=SIGKILL ?result=ABORTED ?result=1 ?success=no \
         ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=Fatal /FAIL \
-        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+rc=2 ?status=FAILED!";
+        ?status=PartiallyFailed ?result=Timed+out ?status=Error:+rc=2 ?status=FAILED! \
+        ?status=Backup+failed. ?status=FAILED_WITH_ERRORS ?status=Finished+with+errors \
+        ?status=Failed:+no+space ?status=Aborted+by+user ?result=Passed:+9,+failed:+3";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
