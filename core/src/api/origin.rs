@@ -73,7 +73,9 @@ impl Origins {
         let is_trusted = |name: &str| {
             let name = name.trim().replace('_', "-");
             let is_same = |it: &str| it.replace('_', "-").eq_ignore_ascii_case(&name);
-            actor.is_some_and(|it| it.identity_headers().chain(["x-forwarded-host"]).any(is_same))
+            // In the response, `*` would allow them all.
+            let others = ["x-forwarded-host", "*"];
+            actor.is_some_and(|it| it.identity_headers().chain(others).any(is_same))
         };
         let wanted = Vec::from_iter(wanted.split(',').filter(|it| !is_trusted(it)));
         let wanted = wanted.join(",").trim().to_ascii_lowercase();

@@ -20,8 +20,8 @@ const REFUSAL_LOG_BYTES_MAX: usize = 512;
 const LABEL_BYTES_MAX: usize = 100;
 
 /// A refused sender may have put its credentials into the query, under a name with such a part.
-const SECRET_NAMES: [&str; 9] =
-    ["auth", "cred", "jwt", "key", "pass", "pw", "secret", "sig", "token"];
+const SECRET_NAMES: [&str; 10] =
+    ["auth", "bearer", "cred", "jwt", "key", "pass", "pw", "secret", "sig", "token"];
 
 const HEARTBEATS: &str = "v2/heartbeats/";
 
@@ -94,10 +94,12 @@ fn describe_report(head: &Head<'_>) -> Option<String> {
     let short = |text: &str| {
         format!("{}", text[..text.floor_char_boundary(LABEL_BYTES_MAX)].escape_debug())
     };
-    let query = parse_query(&head.raw_query().unwrap_or_default().replace('?', "&"));
+    let query = parse_query(head.raw_query().unwrap_or_default());
     let labels = query.iter().map(|(name, value)| {
         let is_secret = SECRET_NAMES.iter().any(|it| name.to_ascii_lowercase().contains(it))
             || value.rsplit_once('@').is_some_and(|(login, _)| login.contains(':'));
+        // A second query can have credentials too.
+        let value = value.split_inclusive('?').next().unwrap_or_default();
         format!("{}=\"{}\"", short(name), short(if is_secret { MASK } else { value }))
     });
     let labels = Vec::from_iter(labels).join(", ");
@@ -143,8 +145,8 @@ mod tests {
             describe_report(&head).expect("a report")
         };
         assert_eq!(
-            describe("host=a%0A%22%1B?Token=hunter2&to=s3://u:p@h"),
-            r#"heartbeat backup/1 with {host="a\n\"\u{1b}", Token="<secret>", to="<secret>"}: "#
+            describe("host=a%0A%22%1B?Token=hunter2&bearer=x&to=s3://u:p?q@h"),
+            r#"heartbeat backup/1 with {host="a\n\"\u{1b}?", bearer="<secret>", to="<secret>"}: "#
         );
         assert!(describe(&"name=€&".repeat(1000)).len() < REFUSAL_LOG_BYTES_MAX + 30);
     }

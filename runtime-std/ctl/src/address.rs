@@ -74,7 +74,7 @@ fn masked(url: &str) -> String {
 
 /// Masks the passwords of the URLs among `arguments` in an error, which may quote a misplaced one.
 pub(crate) fn without_passwords(error: Failure, arguments: &[String]) -> Failure {
-    let urls = arguments.iter().filter_map(|it| it.get(it.find("://")?..));
+    let urls = arguments.iter().map(|it| &it[it.find("://").unwrap_or(0)..]);
     urls.fold(error, |error, url| error.replace(url, &masked(url)))
 }
 
@@ -120,9 +120,11 @@ mod tests {
         {
             Address::parse(url).expect(url);
         }
-        let url = "http://me:s3/cret@h";
-        let error = without_passwords(format!("unexpected {url}"), &[url.to_owned()]);
-        assert_eq!(error, "unexpected http://me:xxxxx@h");
+        for scheme in ["http://", ""] {
+            let url = format!("{scheme}me:s3/cret@h");
+            let error = without_passwords(format!("unexpected {url}"), &[url]);
+            assert_eq!(error, format!("unexpected {scheme}me:xxxxx@h"));
+        }
     }
 
     proptest! {

@@ -129,7 +129,7 @@ pub(super) fn an_allowed_origin_uses_a_token_but_no_identity_header(name: &'stat
         ask(&program, line, &format!("Origin: https://{origin}\r\n{more}"), "")
     };
     let wanted = "Access-Control-Request-Method: GET\r\n\
-        Access-Control-Request-Headers: authorization,x-groups,x-trace,X_User\r\n";
+        Access-Control-Request-Headers: *,authorization,x-groups,x-trace,X_User\r\n";
     let response = send("OPTIONS /api/v2/alerts", "ui", wanted);
     assert_eq!(response.status, 204);
     assert_eq!(response.header("access-control-allow-headers"), Some("authorization,x-trace"));
