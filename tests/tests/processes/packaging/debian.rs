@@ -123,6 +123,8 @@ fn a_bridge_is_not_taken_for_an_alertmanager() {
         ("alertmanager2es", "/opt/alertmanager/bridge --url=http://alertmanager:9093", true),
         ("alertmanager-slack", "/opt/alertmanager-0.28.1.linux-amd64 --log.level=info", false),
         ("alertmanager-main", "/usr/bin/docker run \\\n  prom/alertmanager:v0.28.1", false),
+        ("alertmanager-telegram", "/usr/bin/docker run \\\n  prom/alertmanager:v0.28.1", false),
+        ("alertmanager-teams", "/bin/sh -c \"/opt/am/alertmanager --log.level=info\"", false),
         ("alertmanager-sms", "/opt/am --storage.path=/data", false),
         ("alertmanager-main", "/opt/start.sh", false),
     ] {
