@@ -162,7 +162,7 @@ impl Filters {
                     "younger" | "newer" => Some('<'),
                     _ => None,
                 }
-                && !(plain.words.len() > 3 && occurs(&as_word(&rest[..3].join(" "))))
+                && !(plain.words.len() > 3 && is_sentence())
             {
                 self.add(mode, &format!("@age{sign}{span}"));
                 rest = others;

@@ -175,6 +175,7 @@ fn pasted_text_is_not_taken_for_a_filter() {
     assert_eq!(read("team=db"), ["team=\"db\"", ""]);
     assert_eq!(read("team=d"), ["team=\"d\"", ""]);
     assert_eq!(read("older than 24h"), ["@age>24h", ""]);
+    assert_eq!(read("older than 24h backup"), ["@age>24h", "backup"]);
 }
 
 #[test]
