@@ -301,4 +301,7 @@ receivers:
             "m:10: Alertmanager refuses this anchor; use only A-Z, a-z, 0-9, - and _ in its name"
         ]
     );
+    let text = b"{route: {receiver: a ? b}, receivers: [{name: 'a ? b'}]}";
+    let config = load_routing(text, &Settings::default()).expect("valid");
+    assert_eq!(Rollback::of(&config, "m", text, &[], 35).obstacles.len(), 1);
 }

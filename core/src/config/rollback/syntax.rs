@@ -13,9 +13,10 @@ const OLD_BREAKS: [char; 3] = ['\u{85}', '\u{2028}', '\u{2029}'];
 /// Returns the first line of each kind of refused syntax in a valid file, with a description.
 pub(super) fn refused(text: &str) -> Vec<(u32, &'static str)> {
     let is_in_name = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
-    // Between spaces, `?` introduces a key.
+    // At the start of a line or an entry, `? ` introduces a key.
     let question_marks = replace(text, '?', "x[", |before, after| {
         before.ends_with(|c: char| !c.is_whitespace() && !"[{,".contains(c))
+            || before.trim_end_matches(' ').ends_with(char::is_alphanumeric)
             || !after.starts_with(char::is_whitespace)
     });
     let anchors = replace(text, '&', "@", |_, after| {
