@@ -68,8 +68,8 @@ pub(super) fn revise(cx: &mut Context<'_>, plan: &Plan, on_call: &OnCall, draft:
     let mut deferred = cx.log.deferred(key).to_vec();
     for Deferred { recipient, pending, outdated } in &mut deferred {
         pending.retain(|hash| !has_ended(*hash));
-        // Somebody else has answered. A last attempt would wake this person for nothing, and keep
-        // the number out of the call about a new alert.
+        // An alert that stays resolved needs no further call. A last attempt for one number would
+        // keep it out of the call about a new alert.
         let over = plan.notification.alerts.iter().filter(|copy| {
             copy.resolved && has(pending, copy.hash) && has_missed_call(cx, plan, recipient, copy)
         });

@@ -169,8 +169,10 @@ impl Notifier {
             }
             // A peer's digest can have alerts that are not in this member's yet.
             self.fallbacks.include(cx.state.now.instant, &key, &pending);
-            // It is decided again within seconds, and may be meant for another number.
-            let is_busy = |it: &&Open| it.failures > 0 || it.wait == Some(Wait::Call);
+            // It is decided again within seconds, and may be meant for another number. After a
+            // peer's call, it is this member's own turn instead.
+            let is_busy =
+                |it: &&Open| it.failures > 0 || it.wait == Some(Wait::Call) && !is_from_peer;
             if let Some(open) = self.open.get(&key).filter(is_busy) {
                 let before = Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
                 self.lost.entry(open.id).or_default().add(number, &pending, before);
