@@ -121,7 +121,7 @@ pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
                 result.inspect(|it| report.add("ParsedResult", it));
                 // After an exception, it has no result.
                 let has = |start: &str| text.lines().any(|it| it.starts_with(start));
-                (has("Failed: ") && has("Details: ")).then_some(Claim::Suspect)
+                (has("Failed: ") && !has("Failed: 0") && has("Details: ")).then_some(Claim::Failure)
             }
             _ => None,
         };

@@ -36,7 +36,7 @@ const FAILURES: &str = "down fail failed failure error false no critical unhealt
 const FAILURES_IN_TEXT: &str =
     "error errors fail failed failure failures fatal critical aborted canceled cancelled";
 
-/// How many words of a longer status are read. The rest is its explanation.
+/// How many words of a clause can name a failure. The rest is its explanation.
 const TEXT_WORDS_MAX: usize = 3;
 
 /// The values of systemd's `$EXIT_STATUS` for a process that a signal has ended.
@@ -145,7 +145,8 @@ impl JobReport {
         match of_status(status)? {
             Claim::Success | Claim::ServiceSuccess => {}
             Claim::NoResult => {
-                self.fields.retain(|(_, _, claim)| !claim.is_success());
+                // A value can well end in `/log`, so a reported success stands beside that.
+                self.fields.retain(|(_, _, claim)| status == "log" || !claim.is_success());
                 self.add_claim("", "", Claim::Notice);
             }
             claim => self.add_claim("", "", claim),
@@ -287,7 +288,8 @@ fn of_field(name: &str, value: &str) -> Option<Claim> {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
             Some(Claim::Success) if is_result && value == "success" => Some(Claim::ResultSuccess),
-            None if is_signal(value) || mentions_failure(value) => Some(Claim::Suspect),
+            None if mentions_failure(value) => Some(Claim::Failure),
+            None if is_signal(value) => Some(Claim::Suspect),
             None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
         };
@@ -318,20 +320,35 @@ fn of_word(word: &str) -> Option<Claim> {
     words.into_iter().find(|(all, _)| is_among(all, &word)).map(|(_, claim)| claim)
 }
 
-/// Returns whether a text begins with a failure that it does not deny, as `0 errors` does.
+/// Returns whether one of the first two clauses of a text states a failure.
 fn mentions_failure(text: &str) -> bool {
     // In a job's output, `status=error msg=retrying` is a line of its log.
     let is_log = text.split(':').next().is_some_and(|it| it.contains(['=', '\n']));
-    let words = text.split(|c: char| !c.is_alphanumeric());
-    let words = words.filter(|it| !it.is_empty() && !is_among("count rate", it));
-    let words = Vec::from_iter([""].into_iter().chain(words).chain([""]).take(TEXT_WORDS_MAX + 2));
-    !is_log
-        && !is_among(SUCCESSES, words[1])
-        && words.array_windows().any(|[before, word, after]| {
-            is_among(FAILURES_IN_TEXT, word)
-                && !is_among("0 no not without zero", before)
-                && !is_among("0 none null free false", after)
-        })
+    let is_success = words(text).next().is_some_and(|it| is_among(SUCCESSES, it));
+    !is_log && !is_success && text.split([',', ';']).take(2).any(states_failure)
+}
+
+/// Returns whether a clause begins with a failure that it does not deny.
+fn states_failure(clause: &str) -> bool {
+    let words = Vec::from_iter(words(clause).filter(|it| !is_among("count rate", it)));
+    let is_failure = |word: &&str| is_among(FAILURES_IN_TEXT, word);
+    let Some(at) = words.iter().take(TEXT_WORDS_MAX).position(is_failure) else { return false };
+    let (before, rest) = words.split_at(at);
+    let after = &rest[rest.iter().take_while(|it| is_failure(it)).count()..];
+    // As in `0 files failed` and `no fatal errors`.
+    let is_negated = before.first() == Some(&"0")
+        || before.iter().any(|it| is_among("no non none not nothing without zero", it));
+    // As in `Failed: 0 Passed: 12`, but not in `Error: 0 bytes written`.
+    let is_number = |it: &str| it.parse::<u64>().is_ok();
+    let is_count = |it: &[&str]| matches!(it, [name, n] if !is_number(name) && is_number(n));
+    let counts_none = after.split_first().is_some_and(|(first, others)| {
+        is_among("0 none null free false", first) && others.chunks(2).all(is_count)
+    });
+    !is_negated && !counts_none
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty())
 }
 
 fn is_signal(word: &str) -> bool {

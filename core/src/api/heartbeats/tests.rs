@@ -98,7 +98,9 @@ fn paths_and_queries() {
         ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
         ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0 \
         ?status=Failed:+0+Passed:+12 ?status=Error+count+0 ?status=no_errors ?status=OK,+1+error \
-        /0?status=Error:+x /0?dir=/var/log/error /0?link=https://h/?status=failed";
+        /0?dir=/var/log/error /0?link=https://h/?status=failed ?rc=0&dir=/var/log \
+        ?status=No+critical+errors ?status=0+files+failed ?status=Critical+errors:+0 \
+        ?status=Completed,+nothing+failed ?status=Finished,+non-fatal+warnings";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
@@ -109,7 +111,9 @@ fn paths_and_queries() {
         ?exitCode=1 ?exit-code=1 ?statusCode=500 ?ok=false ?status=Fatal /FAIL \
         ?status=PartiallyFailed ?result=Timed+out ?status=Error:+rc=2 ?status=FAILED! \
         ?status=Backup+failed. ?status=FAILED_WITH_ERRORS ?status=Finished+with+errors \
-        ?status=Failed:+no+space ?status=Aborted+by+user ?result=Passed:+9,+failed:+3";
+        ?status=Failed:+no+space ?status=Aborted+by+user ?result=Passed:+9,+failed:+3 \
+        /0?status=Error:+x ?status=Error:+0+bytes+written ?status=Error:+0.0.0.0:80+refused \
+        ?status=Failed:+free+space+too+low ?result=Passed:+0+Failed:+3";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
