@@ -1,5 +1,6 @@
 // An action covers the alerts and silences that its page showed, and no others.
 
+import { untilRecorded } from "./kubernetes.mjs";
 import { assert, open, see, until } from "./lib.mjs";
 import { expireSilence, postAlerts, postSilence } from "./seed.mjs";
 
@@ -246,6 +247,7 @@ export const coverage = {
     scene(world, async ({ page, url, alertname, post }) => {
       const summary = `${alertname} is full VALUE = 0.97`;
       await post("a", {}, { annotations: { summary } });
+      await untilRecorded(url, `filter=alertname=${alertname}`);
       for (const path of ["/", "/history"]) {
         await page.goto(`${url}${path}?q=${encodeURIComponent(summary)}`);
         await page.locator(`.name:has-text("${alertname}")`).waitFor();

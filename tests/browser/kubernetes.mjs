@@ -78,15 +78,15 @@ export async function seedKubernetes(url) {
   await postAlerts(url, [...all, ...crashes]);
   await post(url, "/api/v2/overrides", { schedule: "shop", person: "ann", createdBy: "hal", duration: "12h" });
   const matchers = [{ name: "alertname", value: "KubeContainerOOMKilled", isRegex: false }];
-  await until(url, "kind=notification&filter=container=orders&receiver=ann-push");
+  await untilRecorded(url, "kind=notification&filter=container=orders&receiver=ann-push");
   await post(url, "/api/v2/acknowledgements", { matchers, createdBy: "ann", comment: "Raising the *limit*" });
   await sleep(20);
   await postAlerts(
     url,
     crashes.map((it) => ({ ...it, endsAt: minutesAgo(0) })),
   );
-  await until(url, "kind=resolved&filter=container=orders");
-  await until(url, "kind=notification&receiver=db-backup");
+  await untilRecorded(url, "kind=resolved&filter=container=orders");
+  await untilRecorded(url, "kind=notification&receiver=db-backup");
 }
 
 // Lets one alert of each rule fire in real time, because history cannot be backdated. Takes six minutes.
@@ -102,7 +102,8 @@ export async function playIncident(url) {
   await Promise.all([...played, sleep(6 * 60000)]);
 }
 
-async function until(url, query) {
+// Waits for an event in history, which is written in batches.
+export async function untilRecorded(url, query) {
   for (let attempt = 0; attempt < 240; attempt += 1) {
     const response = await fetch(`${url}/api/v2/history?${query}`);
     if (response.ok && (await response.json()).events.length) return;
