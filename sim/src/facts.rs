@@ -301,11 +301,19 @@ impl<'a> Facts<'a> {
     /// to acknowledge it.
     pub(crate) fn answered(&self, role: Role, alert: usize, by: f64) -> Vec<&'a Attempt> {
         let own = self.run.attempts.iter().filter(|it| self.role(it.webhook) == role);
+        // The first notification of a thread has no copy there, so its mark is on the edited message.
+        let starts_thread = |it: &Attempt| {
+            let mut thread = own.clone().filter(|other| other.thread == it.thread);
+            it.thread.is_some() && thread.next().is_some_and(|first| std::ptr::eq(first, it))
+        };
         let is_answered = |it: &&Attempt| {
             own.clone().any(|other| {
-                other.answers.iter().filter(|it| it.0 <= by).any(|(at, form)| match form {
-                    Form::OnFirst => it.thread == other.thread && it.at <= *at,
-                    form => form.is_deliberate() && std::ptr::eq(*it, other),
+                other.answers.iter().filter(|it| it.0 <= by).any(|(at, form)| {
+                    if *form == Form::OnFirst || starts_thread(other) {
+                        it.thread == other.thread && it.at <= *at
+                    } else {
+                        form.is_deliberate() && std::ptr::eq(*it, other)
+                    }
                 })
             })
         };
