@@ -273,6 +273,8 @@ fn a_rollback_finds_add_duration_with_the_time_first() {
         ("{{ .EndsAt | addDuration (.EndsAt.Sub .StartsAt) }}", 1),
         ("{{ $t := now }}{{ addDuration $t . }}", 1),
         ("{{ addDuration (index .Alerts 0).EndsAt .CommonLabels.window }}", 1),
+        (r#"{{ addDuration . (printf "%dh" 1) }}"#, 1),
+        (r#"{{ addDuration (printf "%dh" 1) . }}"#, 0),
         (r#"{{ addDuration "1h" .StartsAt }}"#, 0),
         ("{{ .StartsAt | addDuration .Labels.StartsAt }}", 0),
     ] {
@@ -304,4 +306,29 @@ receivers:
     let text = b"{route: {receiver: a ? b}, receivers: [{name: 'a ? b'}]}";
     let config = load_routing(text, &Settings::default()).expect("valid");
     assert_eq!(Rollback::of(&config, "m", text, &[], 35).obstacles.len(), 1);
+}
+
+/// The verdicts are those of amtool 0.33.1.
+#[test]
+fn a_rollback_finds_the_colons_that_an_older_parser_refuses() {
+    for (receiver, count) in [
+        ("{name: :b}", 1),
+        ("{name:\n  :b}", 1),
+        ("{name: # c\n  :b}", 1),
+        ("{name: &x :b}", 1),
+        ("{'name'::b}", 1),
+        ("{name\n  : b}", 1),
+        ("{'name'\n  :b}", 1),
+        ("{'name':'b, :c'}", 0),
+        ("{'name' :b}", 0),
+        ("{name: b::c :d\n  :e}", 0),
+        ("name: :b", 0),
+        ("? name\n  : b", 0),
+        ("name: |\n    : b\n    [:c", 0),
+    ] {
+        let text = format!("route: {{receiver: a}}\nreceivers:\n- name: a\n- {receiver}");
+        let config = load_routing(text.as_bytes(), &Settings::default()).expect("valid");
+        let found = Rollback::of(&config, "m", text.as_bytes(), &[], 35);
+        assert_eq!(found.obstacles.len(), count, "{receiver}");
+    }
 }

@@ -51,7 +51,7 @@ pub(super) fn inspects_receiver(templates: &Templates, root: &Tree) -> bool {
     false
 }
 
-/// The functions that accept every string.
+/// The functions that accept every string, and return one.
 const TOTAL_FUNCTIONS: &str = "html js markdownEscape print printf reReplaceAll slackEscape title \
     toJson toLower toUpper trimSpace trunc urlquery";
 
@@ -141,6 +141,7 @@ impl Found {
         };
         match names.split_last()? {
             (_, [.., map]) if has_labels(map) => Some(Type::Text),
+            (last, []) if TOTAL_FUNCTIONS.split(' ').any(|it| *it == **last) => Some(Type::Text),
             (last, _) => TIMES.split(' ').any(|it| *it == **last).then_some(Type::Time),
         }
     }
