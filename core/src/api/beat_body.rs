@@ -121,7 +121,8 @@ pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
                 result.inspect(|it| report.add("ParsedResult", it));
                 // After an exception, it has no result.
                 let has = |start: &str| text.lines().any(|it| it.starts_with(start));
-                (has("Failed: ") && !has("Failed: 0") && has("Details: ")).then_some(Claim::Failure)
+                let is_count = text.lines().any(|it| it.split(' ').take(2).eq(["Failed:", "0"]));
+                (has("Failed: ") && !is_count && has("Details: ")).then_some(Claim::Failure)
             }
             _ => None,
         };

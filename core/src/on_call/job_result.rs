@@ -288,8 +288,8 @@ fn of_field(name: &str, value: &str) -> Option<Claim> {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
             Some(Claim::Success) if is_result && value == "success" => Some(Claim::ResultSuccess),
-            None if mentions_failure(value) => Some(Claim::Failure),
-            None if is_signal(value) => Some(Claim::Suspect),
+            None if mentions_failure(value) && has_failure_heading(value) => Some(Claim::Failure),
+            None if mentions_failure(value) || is_signal(value) => Some(Claim::Suspect),
             None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
         };
@@ -335,16 +335,40 @@ fn states_failure(clause: &str) -> bool {
     let Some(at) = words.iter().take(TEXT_WORDS_MAX).position(is_failure) else { return false };
     let (before, rest) = words.split_at(at);
     let after = &rest[rest.iter().take_while(|it| is_failure(it)).count()..];
-    // As in `0 files failed` and `no fatal errors`.
-    let is_negated = before.first() == Some(&"0")
-        || before.iter().any(|it| is_among("no non none not nothing without zero", it));
-    // As in `Failed: 0 Passed: 12`, but not in `Error: 0 bytes written`.
+    let is_plural = is_among("errors failures", rest[0]);
     let is_number = |it: &str| it.parse::<u64>().is_ok();
-    let is_count = |it: &[&str]| matches!(it, [name, n] if !is_number(name) && is_number(n));
-    let counts_none = after.split_first().is_some_and(|(first, others)| {
-        is_among("0 none null free false", first) && others.chunks(2).all(is_count)
-    });
-    !is_negated && !counts_none
+    let is_denied_before = match before {
+        // As in `0 files failed`.
+        ["0", ..] => true,
+        // As in `Found 0 errors` and `Tests: 0 failed`, but not in `Disk 0 failed` or in
+        // `Passed: 0 Failed: 3`.
+        [name, "0"] => {
+            (is_plural || !clause.contains(&[name, " 0"].concat()))
+                && !after.first().is_some_and(|it| is_number(it))
+        }
+        _ => before.iter().any(|it| is_among("no non none not nothing without zero", it)),
+    };
+    let is_count = |it: &[&str]| match it {
+        [name, count] => !is_number(name) && is_number(count),
+        _ => it.iter().all(|total| is_number(total)),
+    };
+    let is_denied_after = match after {
+        // As in `Error-free run`, but not in `Error: free space is low`.
+        [first, ..] if is_among("free", first) => !clause.contains(':'),
+        // As in `Errors: 0 in 12 files` and `Failed: 0 Passed: 12`, but not in `Error: 0 bytes`.
+        [first, others @ ..] => {
+            is_among("0 none null false", first) && (is_plural || others.chunks(2).all(is_count))
+        }
+        [] => false,
+    };
+    !is_denied_before && !is_denied_after
+}
+
+/// Returns whether a text begins as `Error: disk full` does. Any other mention of a failure, as in
+/// `Deleted 3 failed jobs`, is too weak to overrule a reported success.
+fn has_failure_heading(text: &str) -> bool {
+    let heading = text.split([':', '!']).next().unwrap_or_default();
+    of_word(heading.trim_end_matches('.')) == Some(Claim::Failure)
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

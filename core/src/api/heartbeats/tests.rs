@@ -100,7 +100,10 @@ fn paths_and_queries() {
         ?status=Failed:+0+Passed:+12 ?status=Error+count+0 ?status=no_errors ?status=OK,+1+error \
         /0?dir=/var/log/error /0?link=https://h/?status=failed ?rc=0&dir=/var/log \
         ?status=No+critical+errors ?status=0+files+failed ?status=Critical+errors:+0 \
-        ?status=Completed,+nothing+failed ?status=Finished,+non-fatal+warnings";
+        ?status=Completed,+nothing+failed ?status=Finished,+non-fatal+warnings \
+        ?status=Completed:+0+errors ?status=Found+0+errors ?status=Tests:+0+failed,+12+passed \
+        ?status=Errors:+none+found ?status=Error-free+run ?status=failed:+0/12 \
+        ?status=Errors:+0+Time:+1.5s /0?result=Deleted+3+failed+jobs ?rc=0&result=error.log";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
@@ -113,7 +116,8 @@ fn paths_and_queries() {
         ?status=Backup+failed. ?status=FAILED_WITH_ERRORS ?status=Finished+with+errors \
         ?status=Failed:+no+space ?status=Aborted+by+user ?result=Passed:+9,+failed:+3 \
         /0?status=Error:+x ?status=Error:+0+bytes+written ?status=Error:+0.0.0.0:80+refused \
-        ?status=Failed:+free+space+too+low ?result=Passed:+0+Failed:+3";
+        ?status=Failed:+free+space+too+low ?result=Passed:+0+Failed:+3 \
+        ?status=Disk+0+failed /0?status=Backup+failed. /0?status=FAILED!";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
@@ -134,6 +138,8 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (r#"{"Data": {"ParsedResult": "Fatal"}}"#, Failure),
         (r#"{"Data": {"ParsedResult": "Success"}}"#, Beat),
         ("message=Report%0AFailed%3A%20full%0ADetails%3A%20IOException", Failure),
+        ("message=Report%0AFailed%3A%200x80070005%0ADetails%3A%20denied", Failure),
+        ("message=Report%0AFailed%3A%200%0ADetails%3A%20none", Beat),
         ("message=Backup%20report%0AParsedResult%3A%20Error%0A", Failure),
         (r#"{"status": "failed", "log": "unescaped "quotes""}"#, Failure),
         ("status=down&msg=disk full", Failure),

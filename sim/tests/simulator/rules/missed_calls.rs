@@ -503,11 +503,16 @@ fn a_later_members_turn_does_not_replace_the_redial_of_a_busy_phone() {
 
 #[test]
 fn a_later_member_calls_a_missed_number_although_requests_for_another_fail() {
-    let row = Row { members: 3, numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
-    let mut schedule = row.schedule();
-    schedule.webhooks[0].losses = vec![Span::new(0.0, START + 60.0)];
-    schedule.webhooks[1].faults = vec![Fault::new(Span::new(0.0, DAY), Response::status(503))];
-    let night = Night::play(row, &schedule);
-    assert_eq!(count(&night.pages(0, 0), 90.0..150.0), 1, "{:?}", night.pages(0, 0));
-    assert_eq!(night.fallback(0), [0.0; 0]);
+    // The time of the ring decides which member reads the receipt.
+    for (members, ring) in [(2, 30.0), (2, 40.0), (2, 55.0), (2, 60.0), (3, 40.0), (3, 60.0)] {
+        let row = Row { members, numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
+        let mut schedule = row.schedule();
+        schedule.webhooks[0].fails_after = Some(ring);
+        schedule.webhooks[0].losses = vec![Span::new(0.0, START + 60.0)];
+        schedule.webhooks[1].faults = vec![Fault::new(Span::new(0.0, DAY), Response::status(503))];
+        let night = Night::play(row, &schedule);
+        let pages = night.pages(0, 0);
+        assert_eq!(count(&pages, 30.0 + ring..150.0), 1, "{members}, {ring}: {pages:?}");
+        assert_eq!(night.fallback(0), [0.0; 0], "{members}, {ring}");
+    }
 }
