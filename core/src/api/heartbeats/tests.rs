@@ -102,7 +102,7 @@ fn paths_and_queries() {
         ?status=No+critical+errors ?status=0+files+failed ?status=Critical+errors:+0 \
         ?status=Completed,+nothing+failed ?status=Finished,+non-fatal+warnings \
         ?status=Completed:+0+errors ?status=Found+0+errors ?status=Tests:+0+failed,+12+passed \
-        ?status=Errors:+none+found ?status=Error-free+run ?status=failed:+0/12 \
+        ?status=Errors:+none+found ?status=Error-free+run ?status=failed:+0%2F12 \
         ?status=Errors:+0+Time:+1.5s /0?result=Deleted+3+failed+jobs ?rc=0&result=error.log";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
