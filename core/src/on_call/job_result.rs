@@ -330,7 +330,7 @@ fn mentions_failure(text: &str) -> bool {
 
 /// Returns whether a clause begins with a failure that it does not deny.
 fn states_failure(clause: &str) -> bool {
-    let words = Vec::from_iter(words(clause).filter(|it| !is_among("count rate", it)));
+    let words = Vec::from_iter(words(clause).filter(|it| !is_among("code count rate", it)));
     let is_failure = |word: &&str| is_among(FAILURES_IN_TEXT, word);
     let Some(at) = words.iter().take(TEXT_WORDS_MAX).position(is_failure) else { return false };
     let (before, rest) = words.split_at(at);
@@ -354,10 +354,11 @@ fn states_failure(clause: &str) -> bool {
     };
     let is_denied_after = match after {
         // As in `Error-free run`, but not in `Error: free space is low`.
-        [first, ..] if is_among("free", first) => !clause.contains(':'),
+        [first, ..] if is_among("free", first) => !clause.contains(&[rest[0], ":"].concat()),
         // As in `Errors: 0 in 12 files` and `Failed: 0 Passed: 12`, but not in `Error: 0 bytes`.
         [first, others @ ..] => {
-            is_among("0 none null false", first) && (is_plural || others.chunks(2).all(is_count))
+            is_among("0 none nil null false", first)
+                && (is_plural || others.chunks(2).all(is_count))
         }
         [] => false,
     };

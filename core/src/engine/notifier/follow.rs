@@ -228,6 +228,9 @@ impl Notifier {
             };
             let id = MessageId::new(sent.code.unwrap_or(0), hash);
             cx.records.write_message(now.wall, id, Some(message));
+            if cx.state.config.queues_calls(key) {
+                self.limits.calls.placed.insert(id, now.instant);
+            }
             let end = Evidence::Ended(End::new(now.wall, now.wall, firing::Cause::Resolved));
             for copy in &ended {
                 cx.records.update_messages(now.wall, copy.hash, end, |_, it, _| it == id);

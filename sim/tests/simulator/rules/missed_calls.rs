@@ -11,8 +11,8 @@ use campana_sim::{
     parallel::{attempt, for_each},
     play::play_on_fleet,
     schedule::{
-        Acknowledgement, Alert, Attempt, Config, Fault, Medium, Response, Role, Schedule, Selector,
-        Sender, Span, Webhook,
+        Acknowledgement, Alert, Attempt, Config, Fault, Medium, Outage, OutageKind::Stop, Response,
+        Role, Schedule, Selector, Sender, Span, Webhook,
     },
 };
 
@@ -503,16 +503,33 @@ fn a_later_members_turn_does_not_replace_the_redial_of_a_busy_phone() {
 
 #[test]
 fn a_later_member_calls_a_missed_number_although_requests_for_another_fail() {
-    // The time of the ring decides which member reads the receipt.
-    for (members, ring) in [(2, 30.0), (2, 40.0), (2, 55.0), (2, 60.0), (3, 40.0), (3, 60.0)] {
+    // The time of the ring decides which member reads the receipt. During a restart of the first
+    // member, the second places the call.
+    let restart = Outage { member: 0, span: Span::new(START + 20.0, START + 45.0), kind: Stop };
+    let rings = [(2, 30.0), (2, 40.0), (2, 55.0), (2, 60.0), (3, 40.0), (3, 60.0)];
+    for ((members, ring), outage) in
+        rings.into_iter().flat_map(|it| [(it, None), (it, Some(restart))])
+    {
         let row = Row { members, numbers: &[Number::RingsOut, Number::Answers], ..ASLEEP };
         let mut schedule = row.schedule();
+        schedule.outages.extend(outage);
         schedule.webhooks[0].fails_after = Some(ring);
         schedule.webhooks[0].losses = vec![Span::new(0.0, START + 60.0)];
         schedule.webhooks[1].faults = vec![Fault::new(Span::new(0.0, DAY), Response::status(503))];
         let night = Night::play(row, &schedule);
-        let pages = night.pages(0, 0);
-        assert_eq!(count(&pages, 30.0 + ring..150.0), 1, "{members}, {ring}: {pages:?}");
-        assert_eq!(night.fallback(0), [0.0; 0], "{members}, {ring}");
+        let (pages, case) = (night.pages(0, 0), format!("{members}, {ring}, {outage:?}"));
+        assert_eq!(count(&pages, 30.0 + ring..150.0), 1, "{case}: {pages:?}");
+        assert_eq!(night.fallback(0), [0.0; 0], "{case}");
+    }
+}
+
+#[test]
+fn failing_requests_for_one_number_do_not_make_the_members_call_the_other_for_ever() {
+    for members in 1..=3 {
+        let row = Row { members, numbers: &[Number::FailsAtOnce, Number::Answers], ..ASLEEP };
+        let mut schedule = row.schedule();
+        schedule.webhooks[1].faults = vec![Fault::new(Span::new(0.0, DAY), Response::status(503))];
+        let pages = Night::play(row, &schedule).pages(0, 0);
+        assert!((1..=3).contains(&count(&pages, 0.0..FLUSHES[1])), "{members}: {pages:?}");
     }
 }

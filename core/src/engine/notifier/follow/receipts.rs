@@ -169,12 +169,10 @@ impl Notifier {
             }
             // A peer's digest can have alerts that are not in this member's yet.
             self.fallbacks.include(cx.state.now.instant, &key, &pending);
-            // It is decided again within seconds, and may be meant for another number. A later
-            // member that has not called yet has its own turn instead, whoever read the receipt.
-            let is_own_turn =
-                |it: &Open| !self.lead(cx).is_zero() && self.deliveries.attempts(it.id) == 0;
-            let is_busy =
-                |it: &&Open| it.failures > 0 || it.wait == Some(Wait::Call) && !is_own_turn(it);
+            // It is decided again within seconds, and may be meant for another number. After a
+            // peer's call, it is this member's own turn instead, whoever has read the receipt.
+            let is_own = self.limits.calls.placed.contains_key(&id);
+            let is_busy = |it: &&Open| it.failures > 0 || it.wait == Some(Wait::Call) && is_own;
             if let Some(open) = self.open.get(&key).filter(is_busy) {
                 let before = Backlog { common: cx.log.owed(&key), deferred: cx.log.deferred(&key) };
                 self.lost.entry(open.id).or_default().add(number, &pending, before);

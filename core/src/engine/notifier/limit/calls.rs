@@ -41,6 +41,8 @@ const PASSED_MAX: u8 = 2;
 #[derive(Debug, Default)]
 pub(in crate::engine::notifier) struct Calls {
     turns: BTreeMap<DeliveryId, Turn>,
+    /// When this member placed its recent calls. After a restart, they count as a peer's.
+    pub(in crate::engine::notifier) placed: BTreeMap<MessageId, Instant>,
     /// When calls were last found in progress.
     pub(in crate::engine::notifier) in_progress: BTreeMap<MessageId, Instant>,
     /// When the receipt of the last call to each number arrived.
@@ -149,6 +151,7 @@ impl Calls {
     pub(super) fn sweep(&mut self, now: Instant, deliveries: &Deliveries) {
         self.turns.retain(|id, _| deliveries.plan(*id).is_some());
         self.in_progress.retain(|_, at| now.since(*at) < EVIDENCE_LIFE);
+        self.placed.retain(|_, at| now.since(*at) < CALL_TIME_MAX);
         self.ended.retain(|_, at| now.since(*at) < CALL_TIME_MAX);
     }
 
