@@ -301,7 +301,7 @@ impl<'a> Facts<'a> {
     /// to acknowledge it.
     pub(crate) fn answered(&self, role: Role, alert: usize, by: f64) -> Vec<&'a Attempt> {
         let own = self.run.attempts.iter().filter(|it| self.role(it.webhook) == role);
-        // The first notification of a thread has no copy there, so its mark is on the edited message.
+        // A thread's first notification has no copy there, so its mark is on the edited message.
         let starts_thread = |it: &Attempt| {
             let mut thread = own.clone().filter(|other| other.thread == it.thread);
             it.thread.is_some() && thread.next().is_some_and(|first| std::ptr::eq(first, it))
