@@ -672,6 +672,9 @@ impl Engine {
     /// Records that one integration is done with a flush, which ends after the last one.
     fn end_delivery(&mut self, now: Now, flush_id: FlushId, error: Option<String>) {
         let state = self.state.lend(now);
+        if error.is_none() && self.nflog.would_lose_page(&state, flush_id) {
+            state.groups.hold(flush_id);
+        }
         if let Some(mut flush_result) =
             state.groups.delivered(now.instant, flush_id, error, state.alerts)
         {

@@ -21,7 +21,8 @@ use super::{Change, NotificationLog};
 use crate::{
     cow::Sorted,
     delivery::Plan,
-    id::DeliveryId,
+    engine::state::StateRef,
+    id::{DeliveryId, FlushId},
     nflog::{
         FollowUp, Key, Notified, Pending,
         hashes::{has, sorted, union, with, without},
@@ -158,6 +159,24 @@ impl NotificationLog {
     /// Returns whether an alert is pending under a key, for any of its recipients.
     pub(in crate::engine) fn is_pending(&self, key: &Key, hash: u64) -> bool {
         has(self.owed(key), hash) || self.get(key).is_some_and(|it| it.defers(hash))
+    }
+
+    /// Returns whether the success of a flush's last delivery would remove an alert from the group
+    /// that has to carry its page. A reload can make a page pending after the flush has begun.
+    #[inline]
+    pub(in crate::engine) fn would_lose_page(&self, state: &StateRef<'_>, id: FlushId) -> bool {
+        let Some(flush) = state.groups.flush_in_progress(id) else { return false };
+        if flush.resolved.is_empty() || flush.pending > 1 || flush.held || !flush.errors.is_empty()
+        {
+            return false;
+        }
+        let leaving = flush.resolved.iter().filter_map(|(alert, posted_at)| {
+            state.alerts.get(*alert).filter(|it| it.alert.updated_at == *posted_at)
+        });
+        let group = state.groups.get(flush.group).expect("a flushing group exists");
+        self.used_keys(state.config, state.config.tree.route(group.route), group.key.clone())
+            .map(|key| self.owed(&key))
+            .any(|owed| !owed.is_empty() && leaving.clone().any(|it| has(owed, it.nflog_hash)))
     }
 
     /// Returns whether the entry of a key may be another integration's, and so ends no page.

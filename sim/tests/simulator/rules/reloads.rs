@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{
     DAY, INHIBIT, Test, config,
     escalation::{STEPS, escalating, firing},
-    responds,
+    responds, without_resolved,
 };
 
 #[test]
@@ -80,4 +80,28 @@ fn a_reload_does_not_end_a_rate_limit() {
     test.fleet.reload(&text).expect("valid");
     test.until(60.0);
     test.assert_delivered("pager", &[(41, "+A/a")]);
+}
+
+#[test]
+fn a_page_that_a_reload_moves_into_a_flush_in_progress_is_delivered() {
+    let [old, new] = ["{matchers: [instance=a], continue: true},", ""].map(|first| {
+        config(
+            &format!("routes: [{first} {{receiver: chat, group_wait: 30s, group_interval: 1m}}]"),
+            "- {name: chat, webhook_configs: [{url: 'http://chat/'}]}\n",
+        )
+    });
+    // With 300 alerts, the reload regroups in the background.
+    for others in [0, 300] {
+        let mut test = Test::new(1, &without_resolved(&old), &[]);
+        test.set("pager", responds(503, None, 0.0));
+        test.set("chat", responds(200, None, 5.0));
+        // The first alert is too short for the chat, whose flush is about to remove it.
+        test.post_at(0.0, "A/a", 0.0, 10.0);
+        (0..=others).for_each(|it| test.post(0, &format!("A/{it}"), 0.0, DAY));
+        test.until(32.0);
+        test.fleet.reload(&without_resolved(&new)).expect("valid");
+        test.until(600.0);
+        let pages = test.delivered("chat").into_iter().filter(|(_, it)| it.contains("+A/a"));
+        assert_eq!(Vec::from_iter(pages.map(|(at, _)| at)), [90], "{others} other alerts");
+    }
 }
