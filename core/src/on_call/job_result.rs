@@ -288,8 +288,10 @@ fn of_field(name: &str, value: &str) -> Option<Claim> {
         return match of_word(value) {
             Some(Claim::Success) if is_service => Some(Claim::ServiceSuccess),
             Some(Claim::Success) if is_result && value == "success" => Some(Claim::ResultSuccess),
-            None if mentions_failure(value) && has_failure_heading(value) => Some(Claim::Failure),
-            None if mentions_failure(value) || is_signal(value) => Some(Claim::Suspect),
+            None if mentions_failure(value) => {
+                Some(if has_failure_heading(value) { Claim::Failure } else { Claim::Suspect })
+            }
+            None if is_signal(value) => Some(Claim::Suspect),
             None if value.is_empty() && (is_exit || is_service || is_http) => Some(Claim::Suspect),
             claim => claim,
         };
@@ -325,7 +327,27 @@ fn mentions_failure(text: &str) -> bool {
     // In a job's output, `status=error msg=retrying` is a line of its log.
     let is_log = text.split(':').next().is_some_and(|it| it.contains(['=', '\n']));
     let is_success = words(text).next().is_some_and(|it| is_among(SUCCESSES, it));
-    !is_log && !is_success && text.split([',', ';']).take(2).any(states_failure)
+    let is_failure = |clause| counts_failures(clause).unwrap_or_else(|| states_failure(clause));
+    !is_log && !is_success && text.split([',', ';']).take(2).any(is_failure)
+}
+
+/// Returns whether a list of counts has any failures, as `Errors: 0 Failed: 3` has and
+/// `Done: 0 errors 2 warnings` has not. Returns `None` for any other clause.
+fn counts_failures(clause: &str) -> Option<bool> {
+    let words = Vec::from_iter(words(clause));
+    let (title, pairs @ [[first, _], _, ..]) = words.as_rchunks() else { return None };
+    let is_count_first = first.parse::<u64>().is_ok();
+    // Otherwise a number may belong to the word before it, as in `Disk 0 failed 3 times`.
+    let before_colon = clause.rsplit_once(':').map(|(before, _)| before.trim());
+    let is_ambiguous = is_count_first && before_colon != title.first().copied();
+    if is_ambiguous || title.iter().any(|it| is_among(FAILURES_IN_TEXT, it)) {
+        return None;
+    }
+    pairs.iter().try_fold(false, |has_failures, &[first, second]| {
+        let (count, name) = if is_count_first { (first, second) } else { (second, first) };
+        let count = count.parse::<u64>().ok()?;
+        Some(has_failures || count > 0 && is_among(FAILURES_IN_TEXT, name))
+    })
 }
 
 /// Returns whether a clause begins with a failure that it does not deny.
@@ -341,7 +363,7 @@ fn states_failure(clause: &str) -> bool {
         // As in `0 files failed`.
         ["0", ..] => true,
         // As in `Found 0 errors` and `Tests: 0 failed`, but not in `Disk 0 failed` or in
-        // `Passed: 0 Failed: 3`.
+        // `Passed: 0 Failed: 3 (see log)`.
         [name, "0"] => {
             (is_plural || !clause.contains(&[name, " 0"].concat()))
                 && !after.first().is_some_and(|it| is_number(it))
