@@ -376,7 +376,9 @@ fn states_failure(clause: &str) -> bool {
     };
     let is_denied_after = match after {
         // As in `Error-free run`, but not in `Error: free space is low`.
-        [first, ..] if is_among("free", first) => !clause.contains(&[rest[0], ":"].concat()),
+        [first, ..] if is_among("free", first) => {
+            !clause.split_once(first).is_some_and(|(before, _)| before.trim_end().ends_with(':'))
+        }
         // As in `Errors: 0 in 12 files` and `Failed: 0 Passed: 12`, but not in `Error: 0 bytes`.
         [first, others @ ..] => {
             is_among("0 none nil null false", first)

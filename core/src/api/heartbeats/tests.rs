@@ -122,7 +122,8 @@ fn paths_and_queries() {
         ?status=Failed:+free+space+too+low ?result=Passed:+0+Failed:+3 \
         ?status=Disk+0+failed ?status=Error+code:+2 /0?status=Backup+failed. /0?status=FAILED! \
         ?status=Errors:+0+Failed:+3 ?status=0+passed+3+failed ?status=Disk+0+failed+3+times \
-        ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes";
+        ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes \
+        ?status=Fatal+error:+free+space+is+low";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
