@@ -345,7 +345,9 @@ fn counts_failures(clause: &str) -> Option<bool> {
     }
     pairs.iter().try_fold(false, |has_failures, &[first, second]| {
         let (count, name) = if is_count_first { (first, second) } else { (second, first) };
-        let count = count.parse::<u64>().ok()?;
+        // A date, a time or `0 of 12` is not a list of counts.
+        let is_name = name.starts_with(char::is_alphabetic) && !is_among("of", name);
+        let count = count.parse::<u64>().ok().filter(|_| is_name)?;
         Some(has_failures || count > 0 && is_among(FAILURES_IN_TEXT, name))
     })
 }

@@ -106,7 +106,7 @@ fn paths_and_queries() {
         ?status=Errors:+0+Time:+1.5s /0?result=Deleted+3+failed+jobs ?rc=0&result=error.log \
         ?status=Backup:+error+free ?status=Error+code:+0 ?status=Error:+nil \
         ?status=Done:+0+errors+2+warnings ?status=Tests:+0+failed+12+passed \
-        ?status=Files:+12+Errors:+0+Done";
+        ?status=Files:+12+Errors:+0+Done ?status=0+of+120+failed ?status=No+errors+2027-01-03";
     let failures = "/fail /1 /-1 /200 /203 /KILL /RTMIN+3 /killed /dumped /oom-kill /timeout \
         /exit-code /TRIGGERED ?status=TRIGGERED ?status=down&status=up /0?status=down ?state=2 \
         ?status=503 ?status=199 ?status=300 ?http_code=000 ?exit_code=200 ?rc=203 ?success=0 \
@@ -123,7 +123,7 @@ fn paths_and_queries() {
         ?status=Disk+0+failed ?status=Error+code:+2 /0?status=Backup+failed. /0?status=FAILED! \
         ?status=Errors:+0+Failed:+3 ?status=0+passed+3+failed ?status=Disk+0+failed+3+times \
         ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes \
-        ?status=Fatal+error:+free+space+is+low";
+        ?status=Fatal+error:+free+space+is+low ?status=Backup+FAILED+(00:12:45)";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
