@@ -1,6 +1,10 @@
 //! Telegram: a bot sends a message to a chat.
 
+mod links;
+mod visible;
+
 use alloc::{
+    borrow::Cow,
     boxed::Box,
     format,
     string::{String, ToString as _},
@@ -10,6 +14,10 @@ use core::time::Duration;
 
 use serde_json::Value as Json;
 
+use self::{
+    links::LINK_BYTES_MAX,
+    visible::{visible_html_text, visible_markdown_len},
+};
 use super::{
     constraint::{
         Constraint::{Chars, Required},
@@ -36,8 +44,11 @@ use crate::{
 
 /// The maximum number of characters in a message, as documented by Telegram.
 const MESSAGE_CHARS_MAX: usize = 4096;
+/// The maximum size of a message with its markup, which the Bot API server enforces.
+const MESSAGE_BYTES_MAX: usize = 32_768;
 /// Why a longer message in HTML is not sent: it cannot be cut without breaking its tags.
 const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
+const TOO_LARGE: &str = "larger than Telegram's limit of 32768 bytes";
 
 /// The first line of an escalation step, which also precedes the fallback for a long message.
 const STEP: &str = r#"{{ template "__campana_step_text" . }}"#;
@@ -111,33 +122,45 @@ impl TelegramConfig {
         if self.is_only_markup(&message) {
             message = render.repair_message("message", String::new(), &form);
         }
-        let fits = |text: &str| {
-            let length = match (&*self.parse_mode, is_plain) {
-                _ if text.len() <= MESSAGE_CHARS_MAX => return true,
-                ("HTML", _) => visible_html_text(text).chars().count(),
-                ("Markdown" | "MarkdownV2", false) => visible_markdown_len(text),
-                _ => text.chars().count(),
-            };
-            length <= MESSAGE_CHARS_MAX
-        };
-        let message = render.shorten("message", &self.message, &form, message, &fits);
-        let visible = match (&*self.parse_mode, is_plain) {
-            ("HTML", true) => visible_html_text(&message),
-            ("HTML", false) if visible_html_text(&message).chars().count() > MESSAGE_CHARS_MAX => {
+        let fits = |text: &str| self.excess(&links::limit(text, form.markup), is_plain).is_none();
+        let mut message = render.shorten("message", &self.message, &form, message, &fits);
+        if is_plain && form.is_html() {
+            message = visible_html_text(&message);
+            return Ok(render.repair("message (visible text)", message, ""));
+        }
+        if let Cow::Owned(limited) = links::limit(&message, form.markup) {
+            render.warn(format!(
+                "link targets must be at most {LINK_BYTES_MAX} bytes in total; sent the longest \
+                 links as text"
+            ));
+            message = limited;
+        }
+        Ok(match self.excess(&message, is_plain) {
+            None => message,
+            Some(why) if form.is_html() => {
                 let step = render.optional("step", STEP, "");
                 let form =
                     FieldFormat { bytes_max: form.bytes_max.saturating_sub(step.len()), ..form };
-                return Ok(step + &render.replace("message", TOO_LONG, &form));
+                step + &render.replace("message", why, &form)
             }
-            ("HTML", false) => return Ok(message),
-            ("Markdown" | "MarkdownV2", false)
-                if visible_markdown_len(&message) <= MESSAGE_CHARS_MAX =>
-            {
-                return Ok(message);
-            }
-            _ => message,
+            Some(_) => render.repair("message (visible text)", message, ""),
+        })
+    }
+
+    /// Returns the limit on its length that a rendered message exceeds, if any.
+    fn excess(&self, message: &str, is_plain: bool) -> Option<&'static str> {
+        if message.len() <= MESSAGE_CHARS_MAX {
+            return None;
+        }
+        let chars = match (&*self.parse_mode, is_plain) {
+            ("HTML", _) => visible_html_text(message).chars().count(),
+            ("Markdown" | "MarkdownV2", false) => visible_markdown_len(message),
+            _ => message.chars().count(),
         };
-        Ok(render.repair("message (visible text)", visible, ""))
+        if chars > MESSAGE_CHARS_MAX {
+            return Some(TOO_LONG);
+        }
+        (!is_plain && message.len() > MESSAGE_BYTES_MAX).then_some(TOO_LARGE)
     }
 
     /// Returns whether a message is empty once Telegram has parsed it, such as `<b></b>`.
@@ -256,11 +279,16 @@ impl Service for TelegramConfig {
     }
 }
 
+/// The errors that a message without markup avoids. Sizes are among them because the limit on links
+/// is approximate, and only Telegram's parser knows exactly which characters are visible.
+const MARKUP_ERRORS: [&str; 4] =
+    ["can't parse entities", "ENTITIES_TOO_LONG", "message is too long", "text is too long"];
+
 /// An error after which Telegram accepts the message if it is sent differently.
 enum RecoverableError {
     /// The group was upgraded, and now has this chat ID.
     Moved(String),
-    /// Telegram cannot parse the markup, for this reason.
+    /// Telegram cannot parse the markup, or the message is too large with it, for this reason.
     Markup(String),
 }
 
@@ -271,69 +299,8 @@ impl RecoverableError {
             return Some(Self::Moved(id.to_string()));
         }
         let why = json["description"].as_str()?;
-        why.contains("can't parse entities").then(|| Self::Markup(why.to_string()))
-    }
-}
-
-/// Returns the visible text of an HTML message, to which Telegram's limit applies. Tags are
-/// removed, and an entity is one character.
-fn visible_html_text(html: &str) -> String {
-    let mut seen = String::with_capacity(html.len());
-    let mut rest = html;
-    while let Some(c) = rest.chars().next() {
-        if c == '<'
-            && let Some(end) = rest.find('>')
-        {
-            rest = &rest[end + 1..];
-            continue;
-        }
-        let entity = rest.find(';').filter(|_| c == '&');
-        if let Some(end) = entity
-            && let Some(meant) = entity_char(&rest[1..end])
-        {
-            seen.push(meant);
-            rest = &rest[end + 1..];
-            continue;
-        }
-        seen.push(c);
-        rest = &rest[c.len_utf8()..];
-    }
-    seen
-}
-
-/// Counts the visible characters of a message in either of Telegram's Markdown dialects, excluding
-/// markup characters and link targets.
-fn visible_markdown_len(text: &str) -> usize {
-    let mut count = 0;
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        match c {
-            '\\' => count += usize::from(chars.next().is_some()),
-            ']' if chars.next_if_eq(&'(').is_some() => {
-                while chars.next().is_some_and(|c| c != ')') {}
-            }
-            '*' | '_' | '`' | '[' | ']' | '~' | '|' => {}
-            _ => count += 1,
-        }
-    }
-    count
-}
-
-/// Decodes an entity of Telegram's HTML, which supports four named entities and all numeric ones.
-fn entity_char(name: &str) -> Option<char> {
-    match name {
-        "lt" => Some('<'),
-        "gt" => Some('>'),
-        "amp" => Some('&'),
-        "quot" => Some('"'),
-        _ => {
-            let number = name.strip_prefix('#')?;
-            let code = match number.strip_prefix(['x', 'X']) {
-                Some(hex) => u32::from_str_radix(hex, 16),
-                None => number.parse::<u32>(),
-            };
-            char::from_u32(code.ok()?)
-        }
+        let blames_markup = MARKUP_ERRORS.iter().any(|error| why.contains(error));
+        blames_markup.then(|| Self::Markup(why.to_string()))
     }
 }
 
@@ -367,35 +334,5 @@ fn classify(context: &AttemptContext<'_>, response: &HttpResponse) -> Outcome {
         retry_after: retry_after
             .map(|wait| wait.min(RETRY_AFTER_MAX))
             .or_else(|| context.retry_after(response)),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_visible_text_counts_toward_the_limit() {
-        for (html, seen) in [
-            ("", ""),
-            ("plain ü", "plain ü"),
-            (
-                "<b>bold</b> and <a href=\"https://example.com/?a=1&amp;b=2\">a link</a>",
-                "bold and a link",
-            ),
-            ("a &lt; b &amp;&amp; c &gt; d &#8212; &#x2014;", "a < b && c > d — —"),
-            // Anything that is neither an entity nor a tag is text.
-            ("R&D; a & b < c", "R&D; a & b < c"),
-        ] {
-            assert_eq!(visible_html_text(html), seen);
-        }
-        for (markdown, chars) in [
-            ("plain ü", 7),
-            (r"*bold* and [a link](https://example.com/?a=1)", 15),
-            (r"1\.5 \> 1 ||hidden||", 14),
-            ("not closed ](", 11),
-        ] {
-            assert_eq!(visible_markdown_len(markdown), chars, "{markdown}");
-        }
     }
 }
