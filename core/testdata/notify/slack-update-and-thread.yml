@@ -8,6 +8,8 @@
 #! after 1
 #! answer 200 {"ok":false,"error":"is_archived"}
 #! header content-type application/json
+#! answer 200 {"ok":true,"ts":"19.5","channel":"C2"}
+#! header content-type application/json
 route: {receiver: x}
 receivers:
 - name: x

@@ -7,6 +7,8 @@
 #! answer 200 {"ok":false,"error":"is_archived"}
 #! header content-type application/json
 #! secret xoxb-s3cret
+#! answer 200 {"ok":true,"ts":"19.5","channel":"C2"}
+#! header content-type application/json
 route: {receiver: x}
 receivers:
 - name: x

@@ -339,12 +339,34 @@ impl Service for SlackConfig {
         let mut responses: Vec<&HttpResponse> = context.answers.iter().collect();
         let refused = responses.iter().position(|response| content_error(response).is_some());
         let refusal = refused.and_then(|index| content_error(responses.remove(index)));
-        let (known, responses) = match (self.posted(context), &*responses) {
-            // Alertmanager fails here, and so does every later notification of the group.
-            (Some(_), [response, responses @ ..]) if is_gone(response) => (None, responses),
-            (known, responses) => (known, responses),
-        };
-        let steps = self.steps(known.is_some());
+        let mut known = self.posted(context);
+        let mut steps = self.steps(known.is_some());
+        let mut keep = SavedState::default();
+        let mut failure = None;
+        for response in responses {
+            let Some((&step, later_steps)) = steps.split_first() else { break };
+            match self.classify(context, response) {
+                (Outcome::Delivered, posted) => {
+                    if step != Step::Reply && self.reuses_message() {
+                        keep.store = posted.as_ref().map(PostedMessage::store);
+                    }
+                    steps = later_steps;
+                }
+                // Slack has many errors for a message that is deleted, too old, locked or archived.
+                // Alertmanager fails here, and so does every later notification of the group.
+                (Outcome::Fail { error, .. }, _) if step != Step::Post => {
+                    context.warn(format!(
+                        "cannot edit or reply to the group's message: {error}; sent a new message"
+                    ));
+                    known = None;
+                    steps = self.steps(false);
+                }
+                (outcome, _) => {
+                    failure = Some(outcome);
+                    break;
+                }
+            }
+        }
         let channel = match &known {
             Some(known) => known.channel.clone(),
             None if is_authorized(&context.job.integration.http) => {
@@ -352,25 +374,15 @@ impl Service for SlackConfig {
             }
             None => render.webhook_channel(&self.channel),
         };
-        let mut keep = SavedState::default();
-        for (step, response) in steps.iter().zip(responses) {
-            let (outcome, posted) = self.classify(context, response);
-            if outcome != Outcome::Delivered {
-                let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
-                return Ok(NextAction::Done(outcome, keep));
-            }
-            if *step != Step::Reply && self.reuses_message() {
-                keep.store = posted.as_ref().map(PostedMessage::store);
-            }
+        if let Some(outcome) = failure {
+            let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
+            return Ok(NextAction::Done(outcome, keep));
         }
-        let Some(&step) = steps.get(responses.len()) else {
+        let Some(&step) = steps.first() else {
             return Ok(NextAction::Done(Outcome::Delivered, keep));
         };
-        let (ts, target_channel) = match &known {
-            Some(message) => (&*message.ts, &message.channel),
-            None => ("", &channel),
-        };
-        let body = self.body(&mut render, target_channel, step, ts, refusal);
+        let ts = known.as_ref().map_or("", |message| &message.ts);
+        let body = self.body(&mut render, &channel, step, ts, refusal);
         render.finish()?;
         let url = match step {
             Step::Edit => UPDATE,
@@ -413,28 +425,12 @@ fn content_error(response: &HttpResponse) -> Option<&'static str> {
     BAD_CONTENT.into_iter().find(|code| *code == error)
 }
 
-/// Slack's error codes for a message that can no longer be updated or replied to: it is deleted,
-/// too old, or in a deleted channel.
-const GONE: [&str; 5] = [
-    "message_not_found",
-    "thread_not_found",
-    "edit_window_closed",
-    "cant_update_message",
-    "channel_not_found",
-];
-
 /// Slack's error codes for a rate limit.
 pub(super) const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
 
 /// Slack's error codes for a transient server failure.
 pub(super) const TRANSIENT: [&str; 4] =
     ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
-
-/// Returns whether Slack refused to update or reply to a message, so that a new one is needed.
-fn is_gone(response: &HttpResponse) -> bool {
-    let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
-    response.status == 200 && json["error"].as_str().is_some_and(|error| GONE.contains(&error))
-}
 
 fn action(action: &SlackAction, render: &mut Render<'_>) -> String {
     let mut text = |template: &str| render.optional("actions", template, "");

@@ -69,7 +69,9 @@ impl Follow for SlackConfig {
         };
         let body = read(context, response, "ok")?;
         match body["error"].as_str() {
-            Some("message_not_found" | "is_archived") => found.status = Status::Gone,
+            Some("message_not_found" | "is_archived" | "is_inactive") => {
+                found.status = Status::Gone
+            }
             Some("missing_scope") => {
                 return Err(fail("missing_scope; give the Slack app the scope reactions:read"));
             }

@@ -1,0 +1,34 @@
+#! stored threadTs 1.0
+#! stored channelId C1
+#! answer 200 {"ok":false,"error":"is_archived"}
+#! header content-type application/json
+#! answer 200 {"ok":true,"ts":"2.0","channel":"C2"}
+#! header content-type application/json
+#! after 1
+#! answer 200 {"ok":false,"error":"is_inactive"}
+#! header content-type application/json
+#! answer 200 {"ok":true,"ts":"3.0","channel":"C2"}
+#! header content-type application/json
+#! after 1
+#! answer 200 {"ok":false,"error":"restricted_action_thread_locked"}
+#! header content-type application/json
+#! answer 200 {"ok":true,"ts":"4.0","channel":"C2"}
+#! header content-type application/json
+#! after 1
+#! answer 200 {"ok":false,"error":"restricted_action_non_threadable_channel"}
+#! header content-type application/json
+#! answer 200 {"ok":true,"ts":"5.0","channel":"C2"}
+#! header content-type application/json
+#! after 1
+#! answer 200 {"ok":false,"error":"cannot_reply_to_message"}
+#! header content-type application/json
+#! answer 200 {"ok":true,"ts":"6.0","channel":"C2"}
+#! header content-type application/json
+#! after 1
+#! answer 200 {"ok":false,"error":"internal_error"}
+#! header content-type application/json
+route: {receiver: x}
+receivers:
+- name: x
+  slack_configs:
+  - {app_token: xoxb-s3cret, channel: '#c', title: t, username: u, title_link: '', fallback: '', color: '', post_updates_to_thread: true}
