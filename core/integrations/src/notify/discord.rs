@@ -1,10 +1,11 @@
 //! Discord: posts an embed to a channel's webhook.
 
+mod rate_limit;
+
 use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
-use core::time::Duration;
 
 use super::{
     constraint::{
@@ -18,7 +19,7 @@ use super::{
     service::{AttemptContext, NextAction, Service},
 };
 use crate::{
-    client::{Cause, HttpConfig, Outcome, Request, request::RETRY_AFTER_MAX, secret::SecretUrl},
+    client::{Cause, HttpConfig, Outcome, Request, secret::SecretUrl},
     schema::{Context, Url, schema},
     yaml::{Abort, Cursor},
 };
@@ -99,10 +100,11 @@ impl Service for DiscordConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         if let [response, ..] = context.answers {
             let mut outcome = context.judge_body(response, &[]);
             if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
-                *retry_after = retry_after.or_else(|| wait_in_body(&response.body));
+                *retry_after = rate_limit::wait(url, response).or(*retry_after);
             }
             return Ok(outcome.into());
         }
@@ -126,7 +128,6 @@ impl Service for DiscordConfig {
         body.text("content", &content).raw("embeds", &json::list(has_embed.then_some(embed)));
         body.some_text("username", &render.repair("username", self.username.clone(), ""));
         body.some_text("avatar_url", &render.repair("avatar_url", self.avatar_url.clone(), ""));
-        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(with_wait_param(url), body.done()).into())
     }
 }
@@ -139,11 +140,4 @@ fn with_wait_param(url: &str) -> String {
         return url.to_string();
     }
     Url::new(url).extended("", &[("wait", "true")])
-}
-
-/// Reads `retry_after`, in seconds, from the body of a 429 response.
-fn wait_in_body(body: &[u8]) -> Option<Duration> {
-    let json: serde_json::Value = serde_json::from_slice(body).ok()?;
-    let wait = Duration::try_from_secs_f64(json["retry_after"].as_f64()?).ok()?;
-    Some(wait.min(RETRY_AFTER_MAX))
 }
