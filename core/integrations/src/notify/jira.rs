@@ -6,6 +6,7 @@
 
 mod field;
 mod issue;
+mod search_lag;
 
 use alloc::{
     collections::BTreeMap,
@@ -32,7 +33,7 @@ use super::{
 };
 use crate::{
     client::{
-        HttpConfig, HttpResponse, Outcome, Request,
+        Cause, HttpConfig, HttpResponse, Outcome, Request,
         outcome::fail,
         redactor::{ERROR_DETAIL_BYTES_MAX, shorten},
         url,
@@ -150,18 +151,19 @@ impl JiraConfig {
         let label = quote(&label(context));
         jql += &format!("project={project} and labels={label} ");
         jql += "order by status ASC,resolutiondate DESC";
-        let body = Object::new()
-            .raw("fields", r#"["status"]"#)
-            .text("jql", &jql)
-            .number("maxResults", 2)
-            .done();
+        let mut body = Object::new();
+        body.raw("fields", r#"["status"]"#).text("jql", &jql).number("maxResults", 2);
+        if let Some(id) = search_lag::recent_issue(context).filter(|_| self.is_cloud()) {
+            body.raw("reconcileIssues", &json::list([id.to_string()]));
+        }
         let url = if self.is_cloud() {
             self.url("search/jql").replacen("/rest/api/2/", "/rest/api/3/", 1)
         } else {
             self.url("search")
         };
-        let mut request = self.request("POST", url, Some(body));
+        let mut request = self.request("POST", url, Some(body.done()));
         request.prefix = SEARCH_PREFIX.to_string();
+        request.reads_answer = true;
         Ok(request.into())
     }
 
@@ -286,16 +288,16 @@ impl JiraConfig {
             _ => "",
         };
         if transition.is_empty() {
-            return Ok(Outcome::Delivered.into());
+            return Ok(self.delivered(context, issue.id));
         }
         let url = self.url(&format!("{}/transitions", issue.path()));
         let Some(known) = responses.first() else {
-            return Ok(self.request("GET", url, None).into());
+            return Ok(Request { reads_answer: true, ..self.request("GET", url, None) }.into());
         };
         require_success(context, known, "")?;
         if let Some(made) = responses.get(1) {
             require_success(context, made, "")?;
-            return Ok(Outcome::Delivered.into());
+            return Ok(self.delivered(context, issue.id));
         }
         let known: Json = serde_json::from_slice(&known.body)
             .map_err(|error| fail(format!("failed to read the issue's transitions: {error}")))?;
@@ -311,6 +313,14 @@ impl JiraConfig {
         let body = Object::new().raw("transition", &Object::new().text("id", id).done()).done();
         Ok(self.request("POST", url, Some(body)).into())
     }
+
+    /// Ends an attempt that has written the issue with this ID.
+    fn delivered(&self, context: &AttemptContext<'_>, id: Option<i64>) -> NextAction {
+        match id.filter(|_| self.is_cloud()) {
+            Some(id) => NextAction::Done(Outcome::Delivered, search_lag::remember(context, id)),
+            None => Outcome::Delivered.into(),
+        }
+    }
 }
 
 /// Jira's limits for the summary and the description. They also size a fallback message.
@@ -320,6 +330,10 @@ const DESCRIPTION_MAX: usize = 32_767;
 const NO_LABEL: &str = "template-failed";
 /// The prefix of errors from the search request.
 const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
+/// The values of `X-Seraph-LoginReason` for wrong credentials, a locked account, and an account
+/// without access.
+const FAILED_LOGINS: [&str; 3] =
+    ["AUTHENTICATED_FAILED", "AUTHENTICATION_DENIED", "AUTHORISATION_FAILED"];
 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
@@ -348,8 +362,11 @@ impl Service for JiraConfig {
         require_success(context, search_response, SEARCH_PREFIX)?;
         let found = Issue::read(&search_response.body)
             .map_err(|error| fail(format!("failed to look up existing issues: {error}")))?;
-        if found.is_none() && !context.is_firing() {
-            return Ok(Outcome::Delivered.into());
+        if found.is_none() {
+            require_login(search_response)?;
+            if !context.is_firing() {
+                return Ok(Outcome::Delivered.into());
+            }
         }
         let refused =
             responses.first().map(|it| self.refused_fields(context, it)).unwrap_or_default();
@@ -359,7 +376,7 @@ impl Service for JiraConfig {
         };
         require_success(context, write_response, &write_prefix(found.as_ref()))?;
         match found {
-            None => Ok(Outcome::Delivered.into()),
+            None => Ok(self.delivered(context, issue::created_id(&write_response.body))),
             Some(issue) if context.news.is_step() => {
                 let Some((comment, responses)) = responses.split_first() else {
                     return Ok(self.comment_on_step(context, &issue).into());
@@ -396,6 +413,21 @@ fn require_success(
         Outcome::Delivered => Ok(()),
         outcome => Err(outcome.with_prefix(prefix)),
     }
+}
+
+/// Fails like status 401 if Jira rejected the credentials of a search. It then searches as an
+/// anonymous user, and responds with 200 and no issues.
+fn require_login(search_response: &HttpResponse) -> Result<(), Outcome> {
+    let headers = search_response.headers.iter();
+    let mut reasons = headers
+        .filter(|(name, _)| name == "x-seraph-loginreason")
+        .flat_map(|(_, value)| value.split(',').map(str::trim));
+    let Some(reason) = reasons.find(|reason| FAILED_LOGINS.contains(reason)) else { return Ok(()) };
+    let error = format!(
+        "{SEARCH_PREFIX}the login failed (X-Seraph-LoginReason: {reason}); check the credentials \
+         in http_config, and whether the token has expired"
+    );
+    Err(Outcome::Fail { error, cause: Cause::of_status(401) })
 }
 
 /// Returns the label by which the group's issue is found again.

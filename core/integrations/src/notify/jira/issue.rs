@@ -15,6 +15,8 @@ use crate::notify::json::{self, Object};
 /// An existing issue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Issue {
+    /// Its numeric ID, if the response has one.
+    pub(super) id: Option<i64>,
     /// Its key, such as `OPS-7`.
     pub(super) key: String,
     /// Whether its status category is `done`.
@@ -38,7 +40,7 @@ impl Issue {
         let key = issue["key"].as_str().filter(|key| !key.is_empty());
         let key = key.ok_or(SearchError::MissingKey)?.to_string();
         let is_done = issue["fields"]["status"]["statusCategory"]["key"] == "done";
-        Ok(Some(Self { key, is_done }))
+        Ok(Some(Self { id: id(issue), key, is_done }))
     }
 
     /// Returns the issue's path relative to the API URL.
@@ -47,6 +49,15 @@ impl Issue {
         escape(&mut path, &self.key, is_unreserved);
         path
     }
+}
+
+/// Returns the ID in the response to the creation of an issue.
+pub(super) fn created_id(body: &[u8]) -> Option<i64> {
+    id(&serde_json::from_slice(body).ok()?)
+}
+
+fn id(issue: &Json) -> Option<i64> {
+    issue["id"].as_i64().or_else(|| issue["id"].as_str()?.parse().ok())
 }
 
 /// Removes insignificant whitespace from JSON, keeping the order of keys and escaping as in all
