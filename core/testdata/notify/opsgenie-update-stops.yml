@@ -1,3 +1,4 @@
+#! reason repeat interval elapsed
 #! answer 202 {}
 #! answer 500 oops
 route: {receiver: x}

@@ -19,10 +19,11 @@ use super::{
     json::{self, Object},
     pair,
     render::Render,
-    service::{AttemptContext, NextAction, Service},
+    service::{AttemptContext, NO_RESPONSE, NextAction, Service},
 };
 use crate::{
-    client::{HttpConfig, Outcome, Request, Secret},
+    client::{HttpConfig, HttpResponse, Outcome, Request, Secret, outcome::retry},
+    nflog::Reason,
     schema::{Context, Url, schema},
     template::Set,
     yaml::{Abort, Cursor},
@@ -36,6 +37,8 @@ const MOST_URGENT: &str = "P1";
 const TYPES: [&str; 5] = ["team", "teams", "user", "escalation", "schedule"];
 /// The query parameter that identifies an alert by its alias.
 const BY_ALIAS: &[(&str, &str)] = &[("identifierType", "alias")];
+/// The only server error that a retry cannot help with.
+const NOT_IMPLEMENTED: u16 = 501;
 
 schema! {
     /// Creates and closes one alert per group in Opsgenie or Jira Service Management. An API key is
@@ -221,6 +224,7 @@ impl Service for OpsgenieConfig {
         ("responders.type", &[OneOf(&["team", "teams", "user", "escalation", "schedule"])]),
     ];
     const PAGES: bool = true;
+    const SEES_TRANSPORT_ERRORS: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.opsgenie_api_url, "OpsGenie")?;
@@ -249,12 +253,14 @@ impl Service for OpsgenieConfig {
     }
 
     fn turn(&self, context: &AttemptContext<'_>) -> Result<NextAction, Outcome> {
-        if let [.., response] = context.answers {
-            let outcome = context.judge_body(response, &[]);
-            let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };
-            if outcome != Outcome::Delivered || context.answers.len() >= requests {
-                return Ok(outcome.into());
-            }
+        match context.answers {
+            [] => {}
+            [response] => require_success(context, response)?,
+            [.., update] => check_update(context, update)?,
+        }
+        let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };
+        if context.answers.len() >= requests {
+            return Ok(Outcome::Delivered.into());
         }
         let mut render = context.render(0);
         let (part, body) = self.request(context, &mut render);
@@ -274,6 +280,34 @@ impl Service for OpsgenieConfig {
         }
         Ok(request.header("Authorization", format!("GenieKey {}", key.trim())).into())
     }
+}
+
+/// Returns the attempt's outcome as an error unless the response is a success.
+fn require_success(context: &AttemptContext<'_>, response: &HttpResponse) -> Result<(), Outcome> {
+    if response.status == NO_RESPONSE {
+        return Err(retry(String::from_utf8_lossy(&response.body)));
+    }
+    match context.judge_body(response, &[]) {
+        Outcome::Delivered => Ok(()),
+        outcome => Err(outcome),
+    }
+}
+
+/// Checks the response to an update of the message or description. The alert exists by then, so a
+/// refusal is only a warning: Jira Service Management documents no such updates.
+fn check_update(context: &AttemptContext<'_>, response: &HttpResponse) -> Result<(), Outcome> {
+    // A new alert already has the text. An open one gets it only through the update.
+    let has_news = context.job.reason != Reason::FirstNotification;
+    let is_supported = response.status != NOT_IMPLEMENTED;
+    match require_success(context, response) {
+        Err(outcome @ Outcome::Retry { .. }) if has_news && is_supported => return Err(outcome),
+        Err(Outcome::Retry { error, .. } | Outcome::Fail { error, .. }) => context.warn(format!(
+            "the alert was sent, but updating its text failed: {error}; remove update_alerts if \
+             the service does not support it"
+        )),
+        Ok(()) | Err(Outcome::Delivered) => {}
+    }
+    Ok(())
 }
 
 /// Splits at commas and drops empty items. As in Alertmanager, only the whole string is trimmed,
