@@ -191,6 +191,29 @@ fn run_with_news(job: &Job, news: News) -> Transcript {
     }
 }
 
+/// A broken body must be retried only if success cannot be known without it.
+#[test]
+fn only_services_that_confirm_in_the_body_wait_for_it() {
+    let waits = |(list, settings, _): &&(&str, &str, &str)| {
+        let config = read(&config(list, settings));
+        let job = job(&config, &config.receivers[0].integrations[0]);
+        let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
+        let mut step = attempt.step(&job, SessionInput::Start);
+        if *list == "wechat_configs" {
+            let body = br#"{"access_token":"t"}"#.into();
+            let token = HttpResponse { status: 200, headers: Vec::new(), body };
+            step = attempt.step(&job, SessionInput::Sent(Ok(token)));
+        }
+        matches!(step, Step::Send(exchange) if exchange.reads_answer)
+    };
+    let waiting: Vec<_> =
+        KINDS.iter().filter(waits).map(|(list, ..)| list.trim_end_matches("_configs")).collect();
+    assert_eq!(
+        waiting.join(" "),
+        "slack wechat sns telegram jira rocketchat dingtalk feishu matrix ntfy twilio"
+    );
+}
+
 /// Checks what happens to a notification if the template of a field fails.
 fn try_broken(list: &str, field: &str, text: &str) {
     let config = read(text);

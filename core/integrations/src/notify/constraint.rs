@@ -14,7 +14,6 @@ use alloc::{
 };
 use core::fmt;
 
-use super::fallback_message::Markup;
 use crate::template::{truncate_bytes, truncate_chars};
 
 /// The maximum length of a rejected value in a warning.
@@ -44,8 +43,6 @@ pub enum Constraint {
     Utf16(usize),
     /// A maximum length in bytes; truncated.
     Bytes(usize),
-    /// Only ASCII, up to this length; other characters become `?`, and the rest is truncated.
-    Ascii(usize),
     /// One of these values, after correcting case and whitespace; otherwise the substitute.
     OneOf(&'static [&'static str]),
     /// As `OneOf`; otherwise this value.
@@ -97,11 +94,6 @@ impl Constraint {
             Self::Chars(max) => truncated(truncate_chars(text, max).0.into_owned()),
             Self::Utf16(max) => truncated(truncate_utf16(text, max)),
             Self::Bytes(max) => truncated(truncate_bytes(text, max).0.into_owned()),
-            Self::Ascii(max) if text.is_ascii() && text.trim().len() <= max => None,
-            Self::Ascii(max) => {
-                let spaced = text.trim().replace(char::is_whitespace, " ");
-                changed(Markup::Ascii.write_truncated(&spaced, max), "shortened to ASCII")
-            }
             Self::OneOf(values) | Self::OneOfOr(values, _) | Self::Exactly(values)
                 if values.contains(&text) =>
             {
@@ -146,7 +138,7 @@ impl Constraint {
     pub(super) fn is_too_long(self, text: &str) -> bool {
         match self {
             Self::Bytes(max) => text.len() > max,
-            Self::Chars(max) | Self::Ascii(max) => text.len() > max && text.chars().count() > max,
+            Self::Chars(max) => text.len() > max && text.chars().count() > max,
             Self::Utf16(max) => text.len() > max && text.encode_utf16().count() > max,
             _ => false,
         }
@@ -203,7 +195,6 @@ impl fmt::Display for Constraint {
             Self::Chars(max) => write!(f, "at most {max} characters"),
             Self::Utf16(max) => write!(f, "at most {max} UTF-16 code units"),
             Self::Bytes(max) => write!(f, "at most {max} bytes"),
-            Self::Ascii(max) => write!(f, "at most {max} ASCII characters"),
             Self::OneOf(values) | Self::OneOfOr(values, _) | Self::Exactly(values) => {
                 let names = values.iter().map(|it| if it.is_empty() { "empty" } else { it });
                 write!(f, "one of {}", names.collect::<Vec<_>>().join(", "))

@@ -252,10 +252,10 @@ impl Service for RocketchatConfig {
         };
         let path = path.trim_end_matches('/');
         let url = format!("{path}/api/v1/chat.postMessage{query}");
-        Ok(Request::post_json(url, body)
+        let request = Request::post_json(url, body)
             .header("X-Auth-Token", context.inline_or_file(&self.token, &self.token_file))
-            .header("X-User-Id", context.inline_or_file(&self.token_id, &self.token_id_file))
-            .into())
+            .header("X-User-Id", context.inline_or_file(&self.token_id, &self.token_id_file));
+        Ok(Request { reads_answer: true, ..request }.into())
     }
 }
 

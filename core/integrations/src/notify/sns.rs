@@ -29,7 +29,7 @@ use campana_base::wire::url::{escape_query, split_userinfo};
 
 use super::{
     constraint::{
-        Constraint::{Ascii, OneLine, Required, Valid},
+        Constraint::{OneLine, Required, Utf16, Valid},
         Rule,
     },
     destination::Identity,
@@ -181,7 +181,7 @@ impl SnsConfig {
             put("MessageGroupId", context.key_hash());
         }
         put(key, target);
-        let line = FieldFormat::line(Markup::Ascii, SUBJECT_MAX);
+        let line = FieldFormat::line(Markup::Plain, SUBJECT_MAX);
         let subject = render.message("subject", &self.subject, &line);
         if !subject.trim().is_empty() {
             put("Subject", subject.trim().replace('\t', " "));
@@ -315,7 +315,7 @@ impl Service for SnsConfig {
 
     const CONSTRAINTS: &'static [Rule] = &[
         ("message", &[Required]),
-        ("subject", &[OneLine, Ascii(SUBJECT_MAX)]),
+        ("subject", &[OneLine, Utf16(SUBJECT_MAX)]),
         ("attributes (name)", &[Valid("a valid SNS attribute name", is_sns_attribute)]),
     ];
 
@@ -478,6 +478,7 @@ fn request(
         .header("Accept-Encoding", "gzip")
         .header("Amz-Sdk-Request", attempt.as_str());
     request.content_type = "application/x-www-form-urlencoded";
+    request.reads_answer = true;
     if let Some(keys) = keys {
         let stamp = sign::stamp(context.now);
         let mut headers = Vec::from([

@@ -190,7 +190,8 @@ impl WechatConfig {
         let body = self.message(&mut render);
         render.finish()?;
         let url = self.api_url.extended("message/send", &[(TOKEN, token.expose())]);
-        let request = Request::post_json(url, body).secret(token.expose());
+        let mut request = Request::post_json(url, body).secret(token.expose());
+        request.reads_answer = true;
         if !is_new {
             return Ok(request.into());
         }
