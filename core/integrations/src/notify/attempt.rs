@@ -347,14 +347,14 @@ impl Attempt {
     /// Records the login result of a mail session. Returns whether the session is to be repeated
     /// with a new access token, since a token can be revoked before it expires.
     fn learn_from_login(&mut self, job: &Job, fed: &SessionInput) -> bool {
-        let is_accepted = match fed {
-            SessionInput::Sent(Ok(_)) if self.is_mailing => true,
+        let refusal = match fed {
+            SessionInput::Sent(Ok(_)) if self.is_mailing => None,
             SessionInput::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => {
-                false
+                Some(&*error.message)
             }
             _ => return false,
         };
-        if !is_accepted && self.session.token.is_some() {
+        if refusal.is_some() && self.session.token.is_some() {
             self.session.forget_token(&job.sender());
             if !core::mem::replace(&mut self.has_replaced_token, true) {
                 return true;
@@ -362,7 +362,7 @@ impl Attempt {
         }
         if let Some(login) = self.login(job) {
             let session = &mut self.session;
-            session.remember(login.record(is_accepted, &session.memory, session.now));
+            session.remember(login.record(refusal, &session.memory, session.now));
         }
         false
     }

@@ -530,12 +530,12 @@ impl Service for EmailConfig {
         }
         let mut mail = self.mail(context)?;
         let login = self.login_state(context.files);
-        if let Some(until) = login.and_then(|it| it.paused_until(context.memory, context.now)) {
-            let wait = until.since(context.now).as_secs() + 1;
+        if let Some(pause) = login.and_then(|login| login.pause(context.memory, context.now)) {
+            let wait = pause.until.since(context.now).as_secs() + 1;
             return Err(retry(format!(
-                "the mail server refused the login of {}; retrying in {wait} s, or as soon as the \
-                 credentials change",
-                self.auth_username
+                "{}; the mail server refused the login of {}; retrying in {wait} s, or as soon as \
+                 the credentials change",
+                pause.refusal, self.auth_username
             )));
         }
         if self.auth_oauth2.is_some() && context.token.is_none() {

@@ -20,8 +20,15 @@ use crate::{
 /// and a longer pause would delay mail once the account works again.
 pub const REFUSED_LOGIN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
+/// The stored result of a login that worked. That of a refused one is its error message.
 const ACCEPTED: &str = "accepted";
-const REFUSED: &str = "refused";
+
+/// The pause of an account after a refused login.
+pub(super) struct Pause<'a> {
+    pub(super) until: Timestamp,
+    /// The error of that login, with the server's reply and without credentials.
+    pub(super) refusal: &'a str,
+}
 
 /// An account with one set of credentials. Other credentials have a result of their own, so a
 /// corrected password is tried at once and one receiver's typo does not pause the others.
@@ -40,9 +47,10 @@ impl LoginState {
         Self { account, token_account, entry }
     }
 
-    /// Returns the end of the pause, if the account is paused.
-    pub(super) fn paused_until(&self, memory: &SecretCache, now: Timestamp) -> Option<Timestamp> {
-        self.valid_until(REFUSED, memory, now)
+    /// Returns the pause, if the account is paused.
+    pub(super) fn pause<'a>(&self, memory: &'a SecretCache, now: Timestamp) -> Option<Pause<'a>> {
+        let (result, until) = self.recent_result(memory, now)?;
+        (result != ACCEPTED).then_some(Pause { until, refusal: result })
     }
 
     /// Returns how a session is serialized, unless the login has recently worked.
@@ -51,7 +59,7 @@ impl LoginState {
         memory: &SecretCache,
         now: Timestamp,
     ) -> Option<Exclusive> {
-        let is_untested = self.valid_until(ACCEPTED, memory, now).is_none();
+        let is_untested = !matches!(self.recent_result(memory, now), Some((ACCEPTED, _)));
         is_untested.then(|| Exclusive {
             account: self.account.clone(),
             token_account: self.token_account.clone(),
@@ -59,21 +67,26 @@ impl LoginState {
         })
     }
 
-    /// Returns the memory with the result of a login.
+    /// Returns the memory with the result of a login: the error message if it was refused.
     pub(in crate::notify) fn record(
         &self,
-        is_accepted: bool,
+        refusal: Option<&str>,
         memory: &SecretCache,
         now: Timestamp,
     ) -> SecretCache {
-        let result = Secret::new(if is_accepted { ACCEPTED } else { REFUSED });
+        let result = Secret::new(refusal.unwrap_or(ACCEPTED));
         memory.with(&self.entry, result, now + REFUSED_LOGIN_PAUSE_MAX)
     }
 
-    fn valid_until(&self, result: &str, memory: &SecretCache, now: Timestamp) -> Option<Timestamp> {
-        let (known, until) = memory.entry(&self.entry)?;
+    /// Returns the stored result and its expiry, unless it has expired.
+    fn recent_result<'a>(
+        &self,
+        memory: &'a SecretCache,
+        now: Timestamp,
+    ) -> Option<(&'a str, Timestamp)> {
+        let (result, until) = memory.entry(&self.entry)?;
         // A wall clock that was set back does not lengthen the pause.
         let is_current = now < *until && until.since(now) <= REFUSED_LOGIN_PAUSE_MAX;
-        (is_current && known.expose() == result).then_some(*until)
+        is_current.then(|| (result.expose(), *until))
     }
 }

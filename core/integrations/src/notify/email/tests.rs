@@ -205,6 +205,7 @@ fn a_refused_login_is_not_repeated_at_once() {
         let is_tried = match attempt.step(job, SessionInput::Start) {
             Step::Mail(_) => true,
             Step::Done(Outcome::Retry { error, cause: Cause::Other, .. }) => {
+                assert!(error.starts_with("PLAIN auth: 535 5.7.8 no; "), "{error}");
                 assert!(error.contains("refused the login of u"), "{error}");
                 false
             }
