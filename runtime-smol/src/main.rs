@@ -7,7 +7,6 @@ mod exchange;
 mod gossip;
 mod listen;
 mod mailbox;
-mod mailer;
 mod node;
 mod pace;
 mod resolver;
@@ -43,8 +42,8 @@ use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
     body::BufferPool, connections::Connections, dialer::Dialer, exchange::Client, gossip::Gossip,
-    listen::Listeners, mailbox::Mailbox, mailer::Mailer, node::Runtime, resolver::Resolver,
-    serve::Server, stream_protocol::Driver,
+    listen::Listeners, mailbox::Mailbox, node::Runtime, resolver::Resolver, serve::Server,
+    stream_protocol::Driver,
 };
 
 /// Maximum open client connections. At the limit, the connection that has been idle longest is
@@ -134,7 +133,6 @@ fn serve(started: Started) -> Result<(), Event> {
     let dialer: &'static Dialer = leak(Dialer { resolver, egress: settings.egress().clone(), log });
     let journal = journal.map_err(|e| startup_failed("threads", &e))?;
     let resources = Resources { clock, log, journal, access: started.access };
-    let driver = leak(Driver::new(dialer));
     let runtime = Runtime {
         senders,
         compute,
@@ -142,8 +140,7 @@ fn serve(started: Started) -> Result<(), Event> {
             .map_err(|e| startup_failed("threads", &e))?,
         mailbox,
         client: leak(Client::new(senders, dialer)),
-        driver,
-        mailer: leak(Mailer::new(senders, driver)),
+        driver: leak(Driver::new(dialer)),
         gossip,
         clock,
     };

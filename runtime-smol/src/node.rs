@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, sync::atomic::Ordering::Relaxed};
 
 use campana_core::{
-    client::{Exchange, smtp::Session, stream_protocol::StreamProtocol},
+    client::{Exchange, stream_protocol::StreamProtocol},
     cluster::StreamCommand,
     engine::{Engine, Input, RequestResult, Snapshot},
     id::{ResolveId, SendId, StreamId},
@@ -16,9 +16,7 @@ use campana_host::{
 };
 use smol::{Executor, Task, channel};
 
-use crate::{
-    exchange::Client, gossip::Gossip, mailbox::Mailbox, mailer::Mailer, stream_protocol::Driver,
-};
+use crate::{exchange::Client, gossip::Gossip, mailbox::Mailbox, stream_protocol::Driver};
 
 /// The executors and clients that execute the node's outputs.
 pub(crate) struct Runtime {
@@ -31,7 +29,6 @@ pub(crate) struct Runtime {
     pub(crate) mailbox: &'static Mailbox,
     pub(crate) client: &'static Client,
     pub(crate) driver: &'static Driver,
-    pub(crate) mailer: &'static Mailer,
     /// The gossip sockets; `None` without clustering.
     pub(crate) gossip: Option<&'static Gossip>,
     pub(crate) clock: Clock,
@@ -97,16 +94,8 @@ impl Backend for Runtime {
     ) -> Task<()> {
         let &Self { senders, mailbox, driver, clock, .. } = self;
         senders.spawn(async move {
-            driver.run(&mut *protocol, None, clock.system(deadline)).await;
+            driver.run(&mut *protocol, clock.system(deadline)).await;
             mailbox.push(Input::Sent(id, protocol.result()));
-        })
-    }
-
-    fn start_mail(&self, id: SendId, session: Box<Session>, deadline: Instant) -> Task<()> {
-        let &Self { senders, mailbox, mailer, clock, .. } = self;
-        senders.spawn(async move {
-            let result = mailer.deliver(session, clock.system(deadline)).await;
-            mailbox.push(Input::Sent(id, result));
         })
     }
 

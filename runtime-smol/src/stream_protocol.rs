@@ -37,44 +37,28 @@ impl Driver {
         Self { dialer }
     }
 
-    /// Runs a session on `stream`, or else on a new connection, until it has its result or the
-    /// deadline `at` passes (`None`: no deadline). Returns the connection unless it failed.
-    pub(crate) async fn run(
-        &self,
-        session: &mut dyn StreamProtocol,
-        stream: Option<Box<dyn Stream>>,
-        at: Option<Instant>,
-    ) -> Option<Box<dyn Stream>> {
+    /// Runs a session until it has its result or the deadline `at` passes (`None`: no deadline).
+    pub(crate) async fn run(&self, session: &mut dyn StreamProtocol, at: Option<Instant>) {
         let over = async {
             at.map_or_else(Timer::never, Timer::at).await;
             Err(send_error::deadline_exceeded())
         };
-        match future::or(self.perform_io(session, stream), over).await {
-            Ok(stream) => Some(stream),
-            Err(broken) => {
-                let (host, port) = session.place();
-                session.broken(&send_error::at(host, port, broken));
-                None
-            }
+        if let Err(broken) = future::or(self.perform_io(session), over).await {
+            let (host, port) = session.place();
+            session.broken(&send_error::at(host, port, broken));
         }
     }
 
     /// Performs the session's I/O until it is done or an operation fails.
-    async fn perform_io(
-        &self,
-        session: &mut dyn StreamProtocol,
-        stream: Option<Box<dyn Stream>>,
-    ) -> Result<Box<dyn Stream>, SendError> {
+    async fn perform_io(&self, session: &mut dyn StreamProtocol) -> Result<(), SendError> {
         let (host, port) = session.place();
-        let mut stream = match stream {
-            Some(stream) => stream,
-            None => Box::new(Socket::new(self.dialer.connect(host, port).await?)),
-        };
+        let socket = Socket::new(self.dialer.connect(host, port).await?);
+        let mut stream: Box<dyn Stream> = Box::new(socket);
         let mut buffer = [0; READ_BYTES];
         let mut timeout = ReadTimeout { timer: Timer::never(), fires_at: None };
         loop {
             match session.next() {
-                IoRequest::Done(_) => return Ok(stream),
+                IoRequest::Done(_) => return Ok(()),
                 IoRequest::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
                 IoRequest::Read(within) => {
                     let late = timeout.expire(Instant::now() + within);

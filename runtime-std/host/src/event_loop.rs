@@ -92,7 +92,7 @@ pub trait Backend {
         deadline: Instant,
     ) -> Self::Delivery;
 
-    /// Starts an SMTP session. A backend that reuses SMTP connections overrides this.
+    /// Starts an SMTP session, by default like any other stream protocol.
     fn start_mail(&self, id: SendId, session: Box<Session>, deadline: Instant) -> Self::Delivery {
         self.start_stream_protocol(id, session, deadline)
     }

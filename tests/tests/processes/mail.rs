@@ -2,7 +2,6 @@
 //! servers that reject, stall or disconnect.
 
 mod accounts;
-mod reuse;
 
 use std::{
     fs,

@@ -7,13 +7,11 @@
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
 //! the server works. The session's result is then an [`HttpResponse`] with that code as its status.
 //!
-//! Commands are pipelined only on a reused connection. Unsolicited bytes could be mistaken for the
-//! reply to the next command, so they end the session. This also prevents plaintext injection
-//! before STARTTLS.
+//! Each email has its own connection, and commands are not pipelined. Some relays accept a second
+//! email on a connection and then lose or repeat one, which no reply reveals.
 
 mod auth;
 pub(crate) mod reply;
-mod reuse;
 #[cfg(test)]
 mod tests;
 
@@ -27,8 +25,7 @@ use core::{fmt, mem, time::Duration};
 pub use self::auth::{Login, Mechanism};
 use self::{
     auth::AuthExchange,
-    reply::{Buffer, Reply},
-    reuse::Reuse,
+    reply::{Buffer, Reply, ReplyError},
 };
 pub use super::stream_protocol::IoRequest;
 use super::{
@@ -102,7 +99,6 @@ pub struct Session {
     refused: Vec<Refused>,
     /// Whether other recipients got the mail in an earlier session.
     is_follow_up: bool,
-    reuse: Reuse,
     result: Option<Result<HttpResponse, SendError>>,
 }
 
@@ -195,7 +191,6 @@ struct Extensions {
     start_tls: bool,
     eight_bit: bool,
     utf8: bool,
-    pipelining: bool,
     /// The mechanisms in the server's order; `None` without AUTH.
     auth: Option<Vec<String>>,
 }
@@ -210,7 +205,6 @@ impl Extensions {
                 "STARTTLS" => extensions.start_tls = true,
                 "8BITMIME" => extensions.eight_bit = true,
                 "SMTPUTF8" => extensions.utf8 = true,
-                "PIPELINING" => extensions.pipelining = true,
                 "AUTH" => {
                     let words = rest.split_ascii_whitespace().map(str::to_ascii_uppercase);
                     extensions.auth = Some(words.collect());
@@ -240,7 +234,6 @@ impl Session {
             accepted: Vec::new(),
             refused: Vec::new(),
             is_follow_up: false,
-            reuse: Reuse::default(),
             result: None,
         }
     }
@@ -314,11 +307,15 @@ impl Session {
                 }
                 State::Reading(stage) => match self.buffer.take() {
                     Ok(None) => {
-                        let timeout = self.reuse.timeout(&stage);
+                        let timeout = stage.timeout();
                         self.state = State::Reading(stage);
                         return IoRequest::Read(timeout);
                     }
                     Ok(Some(reply)) => self.on_reply(stage, &reply),
+                    Err(ReplyError::MissingCode) if self.can_fall_back_to_helo(&stage) => {
+                        self.buffer = Buffer::default();
+                        self.send_helo();
+                    }
                     Err(error) => self.end(&stage, &error.to_string()),
                 },
                 State::Finished => return IoRequest::Done(self.result()),
@@ -346,7 +343,17 @@ impl Session {
                 String::from("establish TLS connection to server")
             }
             State::Upgrading | State::Handshaking => Stage::StartTls.operation(),
-            State::Writing(_, stage) | State::Reading(stage) => stage.operation(),
+            State::Writing(_, stage) => stage.operation(),
+            State::Reading(stage) => {
+                let operation = stage.operation();
+                // The server's last line counts even if its line break never came.
+                self.buffer.put(b"\n");
+                if let Ok(Some(reply)) = self.buffer.take() {
+                    self.on_reply(stage, &reply);
+                    self.state = State::Finished;
+                }
+                operation
+            }
             State::Finished => return,
         };
         if self.result.is_none() {
@@ -378,20 +385,20 @@ impl Session {
 
     /// Handles a reply.
     fn on_reply(&mut self, stage: Stage, reply: &Reply) {
-        // After these stages, extra bytes from the server are harmless.
-        let is_last = matches!(stage, Stage::Content | Stage::Quit);
-        let is_pipelined = self.reuse.is_pipelined;
-        let has_more = is_pipelined && matches!(stage, Stage::Mail | Stage::Rcpt(_));
-        if !self.buffer.is_empty() && !is_last && !has_more {
-            return self.end(&stage, "the server sent an unexpected reply");
-        }
         let code = reply.code;
-        if self.reuse.gives_up(&stage, code) {
-            // After a pipelined DATA, QUIT could be taken for content. Closing discards the email.
-            if !has_more {
-                self.send("QUIT", Stage::Quit);
-            }
-            return;
+        // Nothing that followed the reply may be read as the reply to the next command. That
+        // includes plaintext that was injected before a TLS handshake.
+        let early_reply = self.buffer.discard_after(reply);
+        let is_surplus_harmless = matches!(stage, Stage::StartTls | Stage::Content | Stage::Quit);
+        if let Some(early_reply) = early_reply
+            && !is_surplus_harmless
+            && code < 400
+        {
+            let error = format!(
+                "the server replies ahead of the commands, so it cannot confirm a delivery: \
+                 {early_reply}"
+            );
+            return self.end(&stage, &error);
         }
         match stage {
             Stage::Greeting if code == 220 => self.greet(),
@@ -399,10 +406,7 @@ impl Session {
                 self.extensions = Extensions::read(reply);
                 self.secure();
             }
-            Stage::Ehlo if code != 421 && !self.is_secured => {
-                let hello = self.settings.hello.clone();
-                self.send(&format!("HELO {hello}"), Stage::Helo);
-            }
+            Stage::Ehlo if code != 421 && self.can_fall_back_to_helo(&stage) => self.send_helo(),
             Stage::Helo if code == 250 => self.secure(),
             Stage::StartTls if code == 220 => self.state = State::Upgrading,
             Stage::Auth(exchange) => self.on_auth_reply(exchange, reply),
@@ -418,9 +422,7 @@ impl Session {
                 self.send_rcpt_to(number + 1);
             }
             Stage::Data if code == 354 => {
-                let content = self.reuse.content.take();
-                let content = content.unwrap_or_else(|| dot_stuffed(&self.mail.content));
-                self.state = State::Writing(content, Stage::Content);
+                self.state = State::Writing(dot_stuffed(&self.mail.content), Stage::Content);
             }
             Stage::Content if code == 250 => {
                 let body = reply.text().into_bytes();
@@ -430,7 +432,7 @@ impl Session {
                 let left = self.refused.iter().filter(|it| TOO_MANY_RECIPIENTS.contains(&it.code));
                 let left: Vec<String> = left.map(|it| it.address.clone()).collect();
                 if left.is_empty() {
-                    self.quit_or_keep_open();
+                    self.send("QUIT", Stage::Quit);
                 } else {
                     self.mail.to = left;
                     self.send_mail_from();
@@ -454,6 +456,17 @@ impl Session {
     fn greet(&mut self) {
         let hello = self.settings.hello.clone();
         self.send(&format!("EHLO {hello}"), Stage::Ehlo);
+    }
+
+    /// Returns whether `stage` is an EHLO that the server may not know. One that has offered
+    /// STARTTLS does know it.
+    fn can_fall_back_to_helo(&self, stage: &Stage) -> bool {
+        let follows_start_tls = self.is_secured && self.settings.security == Security::Required;
+        matches!(stage, Stage::Ehlo) && !follows_start_tls
+    }
+
+    fn send_helo(&mut self) {
+        self.send(&format!("HELO {}", self.settings.hello), Stage::Helo);
     }
 
     /// Sends STARTTLS if it is required, and otherwise proceeds to authentication.
@@ -522,20 +535,12 @@ impl Session {
         let eight_bit = if self.extensions.eight_bit { " BODY=8BITMIME" } else { "" };
         let utf8 = if self.extensions.utf8 { " SMTPUTF8" } else { "" };
         let line = ["MAIL FROM:<", &self.mail.from, ">", eight_bit, utf8].concat();
-        if self.reuse.is_pipelined {
-            let recipients = self.mail.to.iter().map(|to| rcpt_to(to));
-            let lines: Vec<String> = [line].into_iter().chain(recipients).collect();
-            let lines: Vec<&str> = lines.iter().map(String::as_str).chain(["DATA"]).collect();
-            return self.send_all(&lines, Stage::Mail);
-        }
         self.send(&line, Stage::Mail);
     }
 
     fn send_rcpt_to(&mut self, number: usize) {
         match self.mail.to.get(number) {
-            Some(_) if self.reuse.is_pipelined => self.state = State::Reading(Stage::Rcpt(number)),
-            None if self.reuse.is_pipelined => self.state = State::Reading(Stage::Data),
-            Some(to) => self.send(&rcpt_to(to), Stage::Rcpt(number)),
+            Some(to) => self.send(&format!("RCPT TO:<{to}>"), Stage::Rcpt(number)),
             None if self.accepted.is_empty() => self.refuse_all(),
             None => self.send("DATA", Stage::Data),
         }
@@ -573,15 +578,10 @@ impl Session {
     }
 
     fn send(&mut self, line: &str, stage: Stage) {
-        self.send_all(&[line], stage);
-    }
-
-    /// Sends commands in one write. `stage` is that of the first.
-    fn send_all(&mut self, lines: &[&str], stage: Stage) {
-        if lines.iter().any(|line| memchr::memchr3(b'\r', b'\n', 0, line.as_bytes()).is_some()) {
+        if memchr::memchr3(b'\r', b'\n', 0, line.as_bytes()).is_some() {
             return self.fail(format!("{}: a line break in a command", stage.operation()));
         }
-        self.state = State::Writing((lines.join("\r\n") + "\r\n").into_bytes(), stage);
+        self.state = State::Writing([line, "\r\n"].concat().into_bytes(), stage);
     }
 
     /// Sends a line with credentials, which are redacted from errors if the server echoes them.
@@ -628,10 +628,6 @@ impl Session {
         let text = shorten(self.redactor.hide(text), ERROR_DETAIL_BYTES_MAX);
         SendError { kind: SendErrorKind::Connection, message: format!("{operation}: {text}") }
     }
-}
-
-fn rcpt_to(address: &str) -> String {
-    ["RCPT TO:<", address, ">"].concat()
 }
 
 /// Returns the content as sent after DATA: dot-stuffed, and terminated by a line with a single dot.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_tests::{
-    mail_sink::{LaterMails, MailSink},
+    mail_sink::MailSink,
     sink::{CA, Sink},
 };
 use serde_json::{Value, json};
@@ -39,14 +39,14 @@ pub(super) fn slack(subject: &Subject) -> Values {
 }
 
 pub(super) fn email(subject: &Subject) -> Values {
-    let sink = MailSink::open(LaterMails::Accepted, true).map_err(|e| e.to_string())?;
+    let sink = MailSink::open().map_err(|e| e.to_string())?;
     let receiver = json!({"name": "team", "email_configs": [{
         "smarthost": sink.address().to_string(), "require_tls": false,
         "from": "alerts@example.test", "to": "team@example.test",
     }]});
     let each = measure(subject, &receiver, || sink.count())?;
     let unfolded = |mail: &String| mail.replace("=\r\n", "");
-    check(&sink.record().mails.iter().map(unfolded).collect::<Vec<_>>(), subject.size(GROUPS))?;
+    check(&sink.mails().iter().map(unfolded).collect::<Vec<_>>(), subject.size(GROUPS))?;
     Ok(vec![each])
 }
 

@@ -1,5 +1,3 @@
-mod reuse;
-
 use alloc::{
     borrow::ToOwned as _,
     format,
@@ -49,14 +47,6 @@ fn mail() -> Mail {
 /// commands and the result. When the script ends, the server closes the connection.
 fn run_session(
     mut session: Session,
-    script: &[&str],
-) -> (Vec<String>, Result<HttpResponse, SendError>) {
-    advance(&mut session, script)
-}
-
-/// As [`run_session`], for a session that is inspected afterwards.
-fn advance(
-    session: &mut Session,
     script: &[&str],
 ) -> (Vec<String>, Result<HttpResponse, SendError>) {
     let mut script = script.iter();
@@ -277,13 +267,48 @@ fn tls_starts_as_configured() {
 }
 
 #[test]
-fn plaintext_injected_before_tls_is_rejected() {
-    let session = Session::new(settings(Security::Required, None), mail());
-    let script = ["220 x\r\n", "250-x\r\n250 STARTTLS\r\n", "220 go\r\n250 injected\r\n"];
-    let (_, result) = run_session(session, &script);
-    assert_eq!(text(result), "send STARTTLS command: the server sent an unexpected reply");
-    let (_, result) = plain(&["220 x\r\n", "250 x\r\n250 x\r\n250 x\r\n"]);
-    assert_eq!(text(result), "send EHLO command: the server sent an unexpected reply");
+fn plaintext_injected_before_tls_is_discarded() {
+    let start = ["220 x\r\n", "250-x\r\n250 STARTTLS\r\n"];
+    for injected in ["250-injected\r\n250 8BITMIME\r\n", "250-injected\r\n250-8BITMIME\r\n25"] {
+        let session = Session::new(settings(Security::Required, None), mail());
+        let go = format!("220 go\r\n{injected}");
+        let script = [&start[..], &[&go, "TLS", "250 x\r\n", "550 no\r\n"]].concat();
+        let (commands, result) = run_session(session, &script);
+        assert_eq!(commands[3..], ["EHLO am.example", "MAIL FROM:<a@b>", "QUIT"]);
+        assert_eq!(text(result), "send MAIL command: 550 no");
+    }
+}
+
+#[test]
+fn a_reply_ahead_of_its_command_ends_the_session() {
+    let ahead = "the server replies ahead of the commands, so it cannot confirm a delivery";
+    let (_, result) = plain(&["220 x\r\n", "250 x\r\n250 y\r\n250 z\r\n"]);
+    assert_eq!(text(result), format!("send EHLO command: {ahead}: 250 y"));
+    let ok = "250 x\r\n";
+    let (commands, result) = plain(&["220 x\r\n", ok, ok, ok, ok, "354 go\r\n250 ok\r\n"]);
+    assert_eq!(commands.last().map(String::as_str), Some("DATA"));
+    assert_eq!(text(result), format!("send DATA command: {ahead}: 250 ok"));
+}
+
+#[test]
+fn a_refusal_is_reported_whatever_follows_it() {
+    for refusal in ["535 no\r\n421 bye\r\n", "535 no"] {
+        let (_, result) = log_in(login(PASSWORD, ""), "PLAIN", &[refusal]);
+        assert_eq!(text(result), "PLAIN auth: 535 no");
+    }
+}
+
+#[test]
+fn only_the_code_of_the_first_line_ends_a_reply() {
+    let greeting = "554-a\r\n\r\nplain\r\n220 b\r\n554 c\r\n";
+    let expected = "create SMTP client: 554 a; ; plain; 220 b; c";
+    for split in 1..greeting.len() {
+        let (first, second) = greeting.split_at(split);
+        assert_eq!(text(plain(&[first, second]).1), expected, "{split}");
+    }
+    let ok = "250 x\r\n";
+    let (_, result) = plain(&["220 x\r\n", ok, ok, ok, ok, "354 x\r\n", "250-x\r\n550 no"]);
+    assert_eq!(text(result), "delivery failure: EOF: the server closed the connection");
 }
 
 #[test]
@@ -295,7 +320,6 @@ fn a_malformed_reply_ends_the_session() {
         ("22\r\n", "does not begin with a code"),
         ("020 x\r\n", "does not begin with a code"),
         ("220x\r\n", "does not begin with a code"),
-        ("220-a\r\n250 b\r\n", "the code changes"),
         (&long, "too long"),
     ] {
         let (commands, result) = plain(&[greeting]);
@@ -547,6 +571,7 @@ proptest! {
         let mut session = Session::new(settings, mail());
         let mut script = script.into_iter();
         let mut accepted = false;
+        let mut is_content_sent = false;
         let is_accepted =
             |result: &Result<HttpResponse, _>| matches!(result, Ok(it) if it.status == 250);
         for _ in 0..1000 {
@@ -564,12 +589,19 @@ proptest! {
                     }
                     return Ok(());
                 }
-                IoRequest::Read(_) => session.feed(&script.next().unwrap_or_default()),
+                IoRequest::Read(_) => {
+                    session.feed(&script.next().unwrap_or_default());
+                    // A reply without a line break is complete when the connection closes.
+                    accepted |= is_content_sent && is_accepted(&session.result());
+                }
                 IoRequest::Pack(_) => panic!("emails are not compressed"),
                 IoRequest::StartTls => {}
                 // The session succeeds if and only if the server accepted the email for a
                 // recipient.
-                IoRequest::Write(_) => accepted |= is_accepted(&session.result()),
+                IoRequest::Write(bytes) => {
+                    is_content_sent = bytes.ends_with(b"\r\n.\r\n");
+                    accepted |= is_accepted(&session.result());
+                }
             }
         }
         prop_assert!(false, "it does not end");
