@@ -114,6 +114,9 @@ impl Http {
         let mut two = http2::Builder::new(Tasks(executor));
         // Capitalize header names as Go does, for clients that are case-sensitive.
         one.max_header_size(HEADER_BYTES_MAX).title_case_headers(true);
+        // Senders such as `nc -N` close their side after the request, which looks like a client
+        // that has gone. Every request therefore runs to its end, under its own time limits.
+        one.half_close(true);
         two.max_header_list_size(HEADER_BYTES_MAX as u32)
             .max_concurrent_streams(HTTP2_STREAMS_MAX)
             .initial_stream_window_size(HTTP2_WINDOW_BYTES)

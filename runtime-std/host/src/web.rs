@@ -209,8 +209,10 @@ fn authenticates(web: &Web) -> bool {
 }
 
 fn make(web: &Web, has_http2: bool, log: Log) -> Result<Option<Handshake>, String> {
+    // HTTP/1.1 comes first. Clients send `"`, `<` and `>` in a query unescaped, and only its
+    // request lines can be repaired before the HTTP library rejects them.
     let protocols: &[&[u8]] =
-        if has_http2 && web.http2 { &[b"h2", trust::HTTP1] } else { &[trust::HTTP1] };
+        if has_http2 && web.http2 { &[trust::HTTP1, b"h2"] } else { &[trust::HTTP1] };
     let Some(tls) = &web.tls else { return Ok(None) };
     let settings = trust::server(tls, protocols, &|event| log.write(event))?;
     Ok(Some(Handshake { settings, verifies_clients: tls.client_auth.is_verified() }))

@@ -4,6 +4,7 @@
 mod access;
 mod egress;
 mod eviction;
+mod half_close;
 mod http2;
 mod identities;
 mod limits;
@@ -79,6 +80,9 @@ on_both! {
     origins::an_allowed_origin_uses_the_api,
     origins::an_allowed_origin_uses_a_token_but_no_identity_header,
     targets::targets_need_no_escapes,
+    targets::targets_need_no_escapes_over_tls,
+    half_close::half_closed_requests_are_served,
+    half_close::departed_clients_free_their_connections,
     long::long_responses_arrive_complete,
     long::a_stalled_reader_blocks_no_other_client,
     egress::denied_addresses_are_not_contacted,
@@ -295,8 +299,7 @@ mod tls {
             let chosen = connection.conn.alpn_protocol().unwrap_or_default();
             Ok::<_, String>(String::from_utf8_lossy(chosen).into_owned())
         };
-        let best = if name == "campana" { "h2" } else { "http/1.1" };
-        assert_eq!(chosen(&program, &["h2", "http/1.1"]), Ok(best.to_owned()));
+        assert_eq!(chosen(&program, &["h2", "http/1.1"]), Ok("http/1.1".to_owned()));
         assert_eq!(chosen(&program, &["http/1.1"]), Ok("http/1.1".to_owned()));
         assert_eq!(chosen(&program, &[]), Ok(String::new()));
 
@@ -308,14 +311,13 @@ mod tls {
         };
         let url = |path: &str| format!("https://{}{path}", program.address());
         let response = curl(&[&url("/-/healthy")]);
-        let version = if name == "campana" { "2" } else { "1.1" };
-        assert_eq!(response, format!("OK {version} 200\n"));
-        // Requests with bodies, one that is too large, and many concurrent ones on one connection.
+        assert_eq!(response, "OK 1.1 200\n");
+        // Requests with bodies, one that is too large, and many concurrent ones.
         let json = ["-H", "Content-Type: application/json", "-d"];
         let alerts = r#"[{"labels": {"alertname": "Two"}}]"#;
         let to = url("/api/v2/alerts");
         let post = [&json[..], &[alerts, &to]].concat();
-        assert_eq!(curl(&post), format!(" {version} 200\n"));
+        assert_eq!(curl(&post), " 1.1 200\n");
         let large = test.pki().path("large");
         fs::write(&large, vec![b'['; 40 << 20]).expect("the directory is writable");
         let large = format!("@{}", large.display());
@@ -324,17 +326,20 @@ mod tls {
         assert!(response.ends_with("413\n") || response.ends_with(" 000\n"), "{response}");
         let many = vec![to.clone(); 40];
         // With HTTP/1.1 each needs a handshake, and on a busy machine 40 of those time out.
-        let at_once = if version == "2" { "40" } else { "4" };
-        let many: Vec<&str> = ["-Z", "--parallel-max", at_once]
+        let many: Vec<&str> = ["-Z", "--parallel-max", "4"]
             .into_iter()
             .chain(many.iter().map(String::as_str))
             .collect();
         let response = curl(&many);
         assert_eq!(response.matches("\"alertname\":\"Two\"").count(), 40, "{response}");
         assert_eq!(response.matches(" 200\n").count(), 40, "{response}");
+        if name == "campana" {
+            smol::block_on(http2::check_requests(&test, program.address()));
+        }
         // This comes last, because the first server would reload the changed file.
         let one = test.start(&format!("{TLS}http_server_config: {{http2: false}}\n"));
         assert_eq!(chosen(&one, &["h2", "http/1.1"]), Ok("http/1.1".to_owned()));
+        assert!(chosen(&one, &["h2"]).is_err());
     }
 
     pub(super) fn a_bad_file_is_explained(name: &'static str) {

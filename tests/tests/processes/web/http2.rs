@@ -1,10 +1,12 @@
-//! An HTTP/2 client for the tests.
+//! A client that offers only HTTP/2, and the requests that it must be able to make.
 #![allow(clippy::disallowed_methods, reason = "the client uses the global executor")]
 
 use std::{future::Future, net::SocketAddr};
 
 use futures_rustls::TlsConnector;
+use http_body_util::{BodyExt as _, Full};
 use hyper::{
+    Request,
     body::{Body, Bytes},
     client::conn::http2::{Builder, SendRequest},
     rt::Executor,
@@ -41,4 +43,24 @@ where
     let (sender, connection) = settings.handshake(io).await.expect("the handshake succeeds");
     smol::spawn(connection).detach();
     sender
+}
+
+/// Sends a body, one that is too large, and many concurrent requests, all on one connection.
+pub(super) async fn check_requests(test: &Test, to: SocketAddr) {
+    let sender = connect::<Full<Bytes>>(test, to, &Builder::new(Tasks)).await;
+    let send = |method: &str, body: Vec<u8>| {
+        let request = Request::builder().method(method).uri(format!("https://{to}/api/v2/alerts"));
+        let request = request.header("content-type", "application/json");
+        sender.clone().send_request(request.body(body.into()).expect("a valid request"))
+    };
+    let alerts = br#"[{"labels": {"alertname": "Multiplexed"}}]"#;
+    assert_eq!(send("POST", alerts.to_vec()).await.expect("a response").status(), 200);
+    assert_eq!(send("POST", vec![b'['; 40 << 20]).await.expect("a response").status(), 413);
+    let pending: Vec<_> = (0..40).map(|_| send("GET", Vec::new())).collect();
+    for response in pending {
+        let response = response.await.expect("a response");
+        assert_eq!(response.status(), 200);
+        let body = response.into_body().collect().await.expect("a body").to_bytes();
+        assert!(String::from_utf8_lossy(&body).contains("Multiplexed"));
+    }
 }
