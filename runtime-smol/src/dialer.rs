@@ -20,7 +20,7 @@ use campana_host::{
     send_error, trust,
 };
 use futures_rustls::{TlsConnector, client::TlsStream};
-use rustls::{ClientConfig, pki_types::ServerName};
+use rustls::ClientConfig;
 use smol::{
     future,
     io::{AsyncRead, AsyncWrite},
@@ -92,7 +92,7 @@ pub(crate) async fn encrypt(
     config: Arc<ClientConfig>,
     name: &str,
 ) -> Result<TlsStream<Box<dyn Stream>>, String> {
-    let name = ServerName::try_from(name.to_owned()).map_err(|_| "tls: invalid server name")?;
+    let name = trust::server_name(name);
     let handshake = async {
         let result = TlsConnector::from(config).connect(name, stream).await;
         result.map_err(|e| format!("tls: {}", send_error::handshake(&e)))

@@ -102,8 +102,7 @@ pub(crate) fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
         gossip_tls(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())?;
     server.event().iter().for_each(|event| log.write(event));
     let name = client.server_name.as_deref().filter(|name| !name.is_empty());
-    let name = name.map(|name| ServerName::try_from(name.to_owned())).transpose();
-    let name = name.map_err(|e| format!("server_name: {e}"))?;
+    let name = name.map(trust::server_name);
     if let Some(min) = client.min_version.filter(|min| *min < TlsVersion::Tls12) {
         let setting = format!("tls_client_config.min_version: {}", min.as_str());
         let reason = "campana does not support TLS 1.0 and 1.1".into();

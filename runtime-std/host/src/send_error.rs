@@ -4,6 +4,8 @@ use std::io;
 
 use campana_core::client::{SendError, SendErrorKind};
 
+use crate::trust::NameError;
+
 /// Returns the error for an unreachable peer or a broken connection.
 pub fn connection(message: impl Into<String>) -> SendError {
     SendError { kind: SendErrorKind::Connection, message: message.into() }
@@ -92,22 +94,20 @@ pub fn handshake(e: &io::Error) -> String {
             format!("{text} (the certificate is not signed by a trusted CA)")
         }
         Some(Error::InvalidCertificate(CertificateError::BadSignature)) => {
-            format!("{text} (the signature is wrong, or by an RSA key below 2048 bits)")
+            format!(
+                "{text} (the peer or its CA has an RSA key below 2048 bits, which campana does not \
+                 support, or the signature is wrong)"
+            )
         }
         Some(Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithm)) => {
             format!("{text} (campana does not support signatures with SHA-1 or MD5)")
         }
         Some(Error::InvalidCertificate(CertificateError::Other(other))) => {
-            let cause = match other.0.downcast_ref::<webpki::Error>() {
-                Some(webpki::Error::EndEntityUsedAsCa) => {
-                    "an issuer lacks CA:TRUE or the key usage keyCertSign"
-                }
-                Some(webpki::Error::PathLenConstraintViolated) => {
-                    "the chain is longer than a CA's pathlen allows"
-                }
-                _ => return text,
+            let cause = match other.0.downcast_ref::<NameError>() {
+                Some(error) => Some(error.to_string()),
+                None => other.0.downcast_ref().and_then(chain_defect).map(str::to_owned),
             };
-            format!("invalid peer certificate: {cause}")
+            cause.map_or(text, |cause| format!("invalid peer certificate: {cause}"))
         }
         Some(Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
             format!("{text} (the peer does not use TLS on this port)")
@@ -118,4 +118,26 @@ pub fn handshake(e: &io::Error) -> String {
         ),
         _ => text,
     }
+}
+
+/// Explains an error about a certificate chain for which rustls prints only an identifier.
+fn chain_defect(error: &webpki::Error) -> Option<&'static str> {
+    use webpki::Error as Pki;
+    Some(match error {
+        Pki::EndEntityUsedAsCa => "an issuer lacks CA:TRUE or the key usage keyCertSign",
+        Pki::PathLenConstraintViolated => "the chain is longer than a CA's pathlen allows",
+        Pki::MaximumPathDepthExceeded => {
+            "the chain is too long: campana follows at most 6 intermediate CAs; add the issuer of \
+             the peer's certificate to ca_file"
+        }
+        Pki::UnsupportedCriticalExtension => {
+            "the chain has an unsupported critical extension, such as certificatePolicies, \
+             policyConstraints or inhibitAnyPolicy in an intermediate CA"
+        }
+        Pki::NameConstraintViolation => {
+            "a CA's name constraints exclude a name in the chain, or restrict directory names, \
+             email addresses or URIs, which campana does not support"
+        }
+        _ => return None,
+    })
 }

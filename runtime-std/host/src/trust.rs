@@ -2,6 +2,7 @@
 
 mod cache;
 mod leaf;
+mod name;
 mod pem;
 mod provider;
 mod report;
@@ -26,13 +27,14 @@ use rustls::{
     version::{TLS12, TLS13},
 };
 
-pub use self::report::Report;
+pub(crate) use self::name::NameError;
 use self::{
     cache::Cache,
     pem::{KeyPair, Pem},
     roots::Roots,
     verify::{ClientVerifier, ServerVerifier},
 };
+pub use self::{name::server_name, report::Report};
 use crate::files;
 
 /// The ALPN identifier of HTTP/1.1.
@@ -90,7 +92,8 @@ fn client_with(
     let build = |parts: &Parts| {
         let provider = provider::complete();
         let algorithms = provider.signature_verification_algorithms;
-        let verifier = ServerVerifier { roots: parts.roots.clone(), algorithms };
+        let server_name = tls.server_name.clone();
+        let verifier = ServerVerifier { roots: parts.roots.clone(), server_name, algorithms };
         let builder = ClientConfig::builder_with_provider(Arc::new(provider))
             .with_protocol_versions(&versions)
             .map_err(|e| e.to_string())?

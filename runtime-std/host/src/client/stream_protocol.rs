@@ -21,7 +21,7 @@ use campana_core::client::{
     egress::Egress,
     stream_protocol::{IoRequest, StreamProtocol},
 };
-use rustls::{ClientConnection, StreamOwned, pki_types::ServerName};
+use rustls::{ClientConnection, StreamOwned};
 
 /// Bytes of a server's replies that are read at once; most replies are shorter.
 const READ_BYTES: usize = 2048;
@@ -93,9 +93,7 @@ impl Mailer {
         let protocol = session.protocol();
         let config = trust::client(&wanted, protocol.as_slice(), &|it| self.log.write(it))
             .map_err(|e| connection(format!("tls: {e}")))?;
-        let name = wanted.server_name.as_deref().unwrap_or_default().to_owned();
-        let name =
-            ServerName::try_from(name).map_err(|_| connection("tls: invalid server name"))?;
+        let name = trust::server_name(wanted.server_name.as_deref().unwrap_or_default());
         let mut tls =
             ClientConnection::new(config, name).map_err(|e| connection(format!("tls: {e}")))?;
         socket.limit(Some(CONNECT_WAIT));

@@ -4,6 +4,8 @@
 //! Such a certificate is re-encoded as a plain version 3 certificate, so that webpki still makes
 //! every check. The issuer's signature is verified over the original bytes.
 
+use std::net::IpAddr;
+
 use der::{Decode as _, Encode as _, Tag, TagNumber, Tagged as _, asn1::AnyRef};
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
@@ -22,6 +24,13 @@ const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
 
 /// The object identifier 2.5.29.15.
 const KEY_USAGE: &[u8] = &[0x55, 0x1d, 0x0f];
+
+/// The object identifier 2.5.29.17.
+const SUBJECT_ALT_NAME: &[u8] = &[0x55, 0x1d, 0x11];
+
+/// The tags of two kinds of subject alternative name.
+const DNS_NAME: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber::N2 };
+const IP_ADDRESS: Tag = Tag::ContextSpecific { constructed: false, number: TagNumber::N7 };
 
 /// The object identifier 2.5.29.32.
 const CERTIFICATE_POLICIES: &[u8] = &[0x55, 0x1d, 0x20];
@@ -90,6 +99,25 @@ pub(super) fn path_length(certificate: &[u8]) -> Option<usize> {
     let constraints: Vec<AnyRef<'_>> =
         extension(certificate, BASIC_CONSTRAINTS)?.decode_as().ok()?;
     usize::try_from(constraints.get(1)?.decode_as::<u32>().ok()?).ok()
+}
+
+/// Returns the DNS names of a certificate, including those that are not valid host names.
+pub(super) fn dns_names(certificate: &[u8]) -> impl Iterator<Item = &[u8]> {
+    alternative_names(certificate, DNS_NAME)
+}
+
+/// Returns the IP addresses of a certificate.
+pub(super) fn addresses(certificate: &[u8]) -> impl Iterator<Item = IpAddr> {
+    alternative_names(certificate, IP_ADDRESS).filter_map(|bytes| {
+        let version_4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+        version_4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
+    })
+}
+
+fn alternative_names(certificate: &[u8], kind: Tag) -> impl Iterator<Item = &[u8]> {
+    let names: Option<Vec<AnyRef<'_>>> =
+        extension(certificate, SUBJECT_ALT_NAME).and_then(|names| names.decode_as().ok());
+    names.into_iter().flatten().filter(move |name| name.tag() == kind).map(AnyRef::value)
 }
 
 /// Returns the value of an extension.

@@ -5,20 +5,15 @@ use std::sync::Arc;
 use campana_core::config::ServerTls;
 use rustls::{
     DigitallySignedStruct, DistinguishedName, Error, SignatureScheme,
-    client::{
-        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-        verify_server_name,
-    },
+    client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature},
     pki_types::{CertificateDer, ServerName, UnixTime},
-    server::{
-        ParsedCertificate,
-        danger::{ClientCertVerified, ClientCertVerifier},
-    },
+    server::danger::{ClientCertVerified, ClientCertVerifier},
 };
 
 use super::{
     leaf::Leaf,
+    name,
     roots::{Purpose, Roots},
 };
 
@@ -27,6 +22,8 @@ use super::{
 pub(super) struct ServerVerifier {
     /// `None` accepts every certificate.
     pub(super) roots: Option<Arc<Roots>>,
+    /// The configured name, of which rustls may know only a stand-in.
+    pub(super) server_name: Option<Arc<str>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -35,13 +32,13 @@ impl ServerCertVerifier for ServerVerifier {
         &self,
         end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
+        connected: &ServerName<'_>,
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         if let Some(roots) = &self.roots {
             roots.verify(end_entity, intermediates, Purpose::Server, now, &self.algorithms)?;
-            verify_server_name(&ParsedCertificate::try_from(&Leaf::new(end_entity).der)?, name)?;
+            name::verify(end_entity, connected, self.server_name.as_deref())?;
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -14,6 +14,8 @@ campana_tests::on_both! {
     mail_accepts_the_same_certificates: "needs aiosmtpd and openssl",
     the_variables_replace_one_half_of_the_trust_store_each: "needs python3 and user namespaces",
     old_versions_and_suites_are_named_as_the_cause: "needs python3",
+    server_names_are_matched_as_in_go: "needs python3",
+    chains_that_only_go_accepts_are_refused_with_the_cause: "needs python3 and openssl",
     unusable_files_are_named_with_the_mistake: "needs openssl",
 }
 
@@ -184,7 +186,7 @@ fn mail_accepts_the_same_certificates(executable: &Path) {
         let tls = json!({"ca_file": "relay.pem", "server_name": name});
         json!({"smarthost": smarthost, "from": "am@b.test", "to": to, "tls_config": tls})
     };
-    let emails = [email("good@b.test", "127.0.0.1"), email("bad@b.test", "other.test")];
+    let emails = [email("good@b.test", "[127.0.0.1]"), email("bad@b.test", "other.test")];
     let program = site.launcher(executable, json!({"email_configs": emails})).start();
     post(&program, &["A"]);
     assert_eq!(relay.mail(&program)["to"], json!(["good@b.test"]));
@@ -250,6 +252,119 @@ fn old_versions_and_suites_are_named_as_the_cause(executable: &Path) {
     let causes = ["no common TLS version", "not CBC cipher suites", "with max_version TLS11"];
     for (index, cause) in causes.into_iter().enumerate() {
         wait(cause, &program, || servers.error(index, &program).is_some_and(|e| e.contains(cause)));
+    }
+}
+
+/// A `server_name`, the only name of a certificate, and whether they match.
+const NAMES: [(&str, &str, bool); 17] = [
+    ("hook.a.test:443", "HOOK.a.test:443", true),
+    ("hook.a.test:443", "hook.a.test", false),
+    ("hook.a.test:443", "*.a.test", false),
+    ("hook.a.test ", "hook.a.test", false),
+    ("My Hook", "my hook", true),
+    ("My Hook", "100::", false),
+    ("*.a.test", "*.a.test", true),
+    ("*.a.test", "hook.a.test", false),
+    ("*.a.test", "campana-wildcard.a.test", false),
+    ("*.test", "*.test", true),
+    ("hook.a.test.", "*.a.test", true),
+    ("hook.a.test.", "hook.a.test.", true),
+    ("hook.a.test", "hook.a.test.", false),
+    ("[::1]", "::1", true),
+    ("[::1]", "127.0.0.1", false),
+    ("::ffff:127.0.0.1", "127.0.0.1", true),
+    ("127.0.0.1:443", "127.0.0.1", false),
+];
+
+fn server_names_are_matched_as_in_go(executable: &Path) {
+    let site = Site::new();
+    site.pki().authority("stranger");
+    let mut cases = Vec::new();
+    for (index, (name, listed, is_match)) in NAMES.into_iter().enumerate() {
+        let cert = format!("named{index}");
+        site.pki().issue("ca", &cert, &[listed]);
+        let trusting = |ca: &str| json!({"ca_file": ca, "server_name": name});
+        if is_match {
+            cases.push((cert.clone(), trusting("ca.pem"), None));
+            cases.push((cert, trusting("stranger.pem"), Some("not signed by a trusted CA")));
+        } else {
+            cases.push((cert.clone(), trusting("ca.pem"), Some("not valid for name")));
+            cases.push((cert, json!({"insecure_skip_verify": true, "server_name": name}), None));
+        }
+    }
+    check_outcomes(executable, &site, &cases);
+}
+
+/// Also checks the remedies that the manual gives.
+fn chains_that_only_go_accepts_are_refused_with_the_cause(executable: &Path) {
+    let site = Site::new();
+    let trusting = |name: &str| json!({"ca_file": format!("{name}.pem")});
+    let append = |leaf: &str, issuer: &str| {
+        let chain = [leaf, issuer].map(|name| site.read(&format!("{name}.pem"))).concat();
+        site.write(&format!("{leaf}.pem"), &chain);
+    };
+    let mut cases = Vec::new();
+    let directory = "nameConstraints=permitted;dirName:place\n[place]\nCN=hook";
+    for (index, (extension, cause)) in [
+        ("certificatePolicies=critical,1.2.3", "certificatePolicies"),
+        ("inhibitAnyPolicy=critical,0", "inhibitAnyPolicy"),
+        ("policyConstraints=critical,inhibitPolicyMapping:0", "policyConstraints"),
+        (directory, "name constraints"),
+        ("nameConstraints=critical,permitted;email:a.test", "name constraints"),
+        ("nameConstraints=critical,permitted;URI:a.test", "name constraints"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let (middle, leaf) = (format!("middle{index}"), format!("leaf{index}"));
+        let extensions = format!("{}\n{extension}", CA.extensions);
+        site.issue(&middle, Spec { extensions: &extensions, ..LEAF });
+        let names = "IP:127.0.0.1,email:ops@a.test,URI:spiffe://a.test/hook";
+        site.issue(&leaf, Spec { issuer: Some(&middle), names, ..LEAF });
+        append(&leaf, &middle);
+        let remedy = if extension.starts_with("nameConstraints") { &leaf } else { &middle };
+        cases.push((leaf.clone(), trusting(remedy), None));
+        cases.push((leaf, trusting("ca"), Some(cause)));
+    }
+    let mut issuer = "ca".to_owned();
+    for level in 1..=8 {
+        let name = format!("level{level}");
+        site.issue(&name, Spec { issuer: Some(&issuer), ..CA });
+        append(&name, &issuer);
+        issuer = name;
+    }
+    cases.push(("level7".into(), trusting("ca"), None));
+    cases.push(("level8".into(), trusting("ca"), Some("at most 6 intermediate CAs")));
+    cases.push(("level8".into(), trusting("level1"), None));
+    site.pki().issue("ca", "wildcard", &["*.svc"]);
+    let tls = json!({"ca_file": "ca.pem", "server_name": "hook.svc"});
+    cases.push(("wildcard".into(), tls, Some("set server_name to '*.svc'")));
+    site.openssl(
+        "req -x509 -newkey rsa:1024 -nodes -keyout short.key -out short.pem -subj /CN=short \
+         -addext subjectAltName=IP:127.0.0.1",
+    );
+    site.issue("below-short", Spec { issuer: Some("short"), ..LEAF });
+    for cert in ["short", "below-short"] {
+        cases.push((cert.into(), trusting("short"), Some("RSA key below 2048 bits")));
+    }
+    check_outcomes(executable, &site, &cases);
+}
+
+/// Notifies one server per case: its certificate, the `tls_config`, and a part of the error.
+fn check_outcomes(executable: &Path, site: &Site, cases: &[(String, Value, Option<&str>)]) {
+    let servers: Vec<_> = cases.iter().map(|(cert, ..)| json!({"cert": cert})).collect();
+    let servers = site.serve(&servers);
+    let hooks: Value =
+        cases.iter().enumerate().map(|(index, (_, tls, _))| servers.webhook(index, tls)).collect();
+    let program = site.launcher(executable, json!({"webhook_configs": hooks})).start();
+    post(&program, &["A"]);
+    for (index, (cert, tls, expected)) in cases.iter().enumerate() {
+        let case = format!("{cert} with {tls}");
+        let has_arrived = || !servers.received(index).is_empty();
+        wait(&case, &program, || has_arrived() || servers.error(index, &program).is_some());
+        let error = servers.error(index, &program).unwrap_or_default();
+        assert_eq!(has_arrived(), expected.is_none(), "{case}: {error}");
+        assert!(error.contains(expected.unwrap_or_default()), "{case}: {error}");
     }
 }
 

@@ -103,7 +103,10 @@ fn gossip_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {
                 "cert_file": cert, "key_file": key, "client_ca_file": "ca.pem",
                 "client_auth_type": "RequireAndVerifyClientCert",
             },
-            "tls_client_config": {"cert_file": cert, "key_file": key, "ca_file": "ca.pem"},
+            "tls_client_config": {
+                "cert_file": cert, "key_file": key, "ca_file": "ca.pem",
+                "server_name": "[127.0.0.1]",
+            },
         });
         site.leaf(name);
         site.write(&format!("{name}.yml"), &settings.to_string());
