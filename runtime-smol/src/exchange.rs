@@ -1,15 +1,15 @@
 //! The HTTP client for receivers, with a connection pool.
 //!
-//! A connection is driven by the task whose request it carries, which avoids a switch between
-//! tasks; an idle connection is not polled. HTTP/2 is used if the server offers it over TLS, with
-//! one request at a time per connection, as with HTTP/1.1.
+//! An idle connection is not polled. HTTP/2 is used if the server offers it over TLS, with one
+//! request at a time per connection, as with HTTP/1.1.
+
+mod downgrades;
+mod link;
+mod normalized;
 
 use std::{
-    future::{Future, poll_fn},
     mem,
-    pin::{Pin, pin},
     sync::{Arc, Mutex, PoisonError},
-    task::{Context, Poll},
     time::Instant,
 };
 
@@ -17,18 +17,18 @@ use async_io::Timer;
 use campana_core::client::{
     Exchange, HttpResponse, Redirects, SendError, SendErrorKind,
     connection_plan::{ConnectionPlan, PoolKey, Tunnel, TunnelStep},
+    response::BodyCollector,
 };
 use campana_host::{
     compress,
-    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
+    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX, TUNNEL_READ_BYTES},
     send_error::{self, connection, invalid, io_message},
     trust,
 };
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::Full;
 use hyper::{
     Request, Response, Uri,
     body::{Bytes, Incoming},
-    client::conn::{TrySendError, http1, http2},
     header::{self, HeaderName, HeaderValue},
 };
 use rustls::ClientConfig;
@@ -37,9 +37,13 @@ use smol::{
     io::{self, AsyncReadExt as _, AsyncWriteExt as _},
 };
 
+use self::{
+    downgrades::Downgrades,
+    link::{Link, Tasks},
+};
 use crate::{
     dialer::{self, Dialer, Stream},
-    wire::{ForceRead, Socket, Wire},
+    wire::Socket,
 };
 
 /// The ALPN identifier of HTTP/2.
@@ -54,6 +58,7 @@ pub(crate) struct Client {
     executor: &'static Executor<'static>,
     dialer: &'static Dialer,
     idle: Mutex<Vec<Idle>>,
+    downgrades: Downgrades,
 }
 
 /// Discards the idle connections to a host when a request to it fails or times out: whatever
@@ -100,7 +105,7 @@ impl PartialEq for Key {
 impl Client {
     /// Makes a client whose housekeeping runs on `executor`.
     pub(crate) fn new(executor: &'static Executor<'static>, dialer: &'static Dialer) -> Self {
-        Self { executor, dialer, idle: Mutex::default() }
+        Self { executor, dialer, idle: Mutex::default(), downgrades: Downgrades::default() }
     }
 
     /// Sends a request and follows redirects. Fails at the deadline `at` (`None`: no deadline) or
@@ -143,28 +148,38 @@ impl Client {
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
         let http = &exchange.http;
+        let peer = plan.peer();
+        let is_downgraded = plan.https && self.downgrades.contains(&peer);
         let mut tls = None;
         if plan.needs_tls() {
-            let protocols = if http.enable_http2 { ALPN_WITH_HTTP2 } else { ALPN_HTTP1 }.to_vec();
+            let offers_http2 = http.enable_http2 && !is_downgraded;
+            let protocols = if offers_http2 { ALPN_WITH_HTTP2 } else { ALPN_HTTP1 }.to_vec();
             let config = self.dialer.tls_config(http.tls.clone().unwrap_or_default(), protocols);
             tls = Some(config.await.map_err(connection)?);
         }
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
-        let key = Key { peer: plan.peer(), tls, server_name };
+        let key = Key { peer, tls, server_name };
         let mut late = at.map_or_else(Timer::never, Timer::at);
         let failure_guard = FailureGuard { client: self, peer: &key.peer };
-        let (mut link, response) =
-            with_deadline(&mut late, self.begin(exchange, plan, &key)).await?;
-        let mut http_response = head(&response);
-        match with_deadline(&mut late, link.read(response, &mut http_response.body)).await {
-            Ok(complete) => {
+        let begun = with_deadline(&mut late, self.begin(exchange, plan, &key, at)).await;
+        if is_downgraded && begun.is_err() {
+            self.downgrades.forget(&key.peer);
+        }
+        let (mut link, response) = begun?;
+        let mut collector = BodyCollector::new(exchange, head(&response));
+        let body = async {
+            let read = link.read(response.into_body(), &mut collector, at).await;
+            read.map_err(|e| self.failure(&key, &e))
+        };
+        match with_deadline(&mut late, body).await {
+            Ok(()) => {
                 mem::forget(failure_guard);
-                if complete && !link.over {
+                if !link.is_over() {
                     self.keep(key, link);
                 }
-                Ok(http_response)
+                Ok(collector.finish())
             }
-            Err(e) => exchange.broken_off(http_response, e),
+            Err(e) => collector.break_off(e),
         }
     }
 
@@ -174,6 +189,7 @@ impl Client {
         exchange: &Exchange,
         plan: &ConnectionPlan,
         key: &Key,
+        at: Option<Instant>,
     ) -> Result<(Link, Response<Incoming>), SendError> {
         let mut request = request(exchange, plan)?;
         loop {
@@ -185,15 +201,23 @@ impl Client {
             if kept && !link.is_alive().await {
                 continue;
             }
-            if matches!(link.sender, Sender::Http2(_)) {
+            if link.is_http2() {
                 set_absolute_uri(&mut request, plan)?;
             }
-            match link.send(request).await {
+            match link.send(request, at).await {
                 Ok(response) => return Ok((link, response)),
-                Err((_, Some(unsent))) if kept => request = unsent,
-                Err((e, _)) => return Err(connection(e)),
+                Err(mut e) => match e.take_message() {
+                    Some(unsent) if kept => request = unsent,
+                    _ => return Err(self.failure(key, e.error())),
+                },
             }
         }
+    }
+
+    /// Converts the error of an exchange, and learns from it whether HTTP/2 works.
+    fn failure(&self, key: &Key, e: &hyper::Error) -> SendError {
+        self.downgrades.on_error(&key.peer, e);
+        connection(error_text(e))
     }
 
     fn take(&self, key: &Key) -> Option<Link> {
@@ -265,114 +289,6 @@ fn head(response: &Response<Incoming>) -> HttpResponse {
     HttpResponse { status: response.status().as_u16(), headers, body: Vec::new() }
 }
 
-/// A connection and its request sender.
-struct Link {
-    sender: Sender,
-    connection: Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>,
-    /// Whether the connection has ended.
-    over: bool,
-    force_read: ForceRead,
-}
-
-/// The executor for hyper's HTTP/2 background tasks.
-#[derive(Clone, Copy)]
-struct Tasks(&'static Executor<'static>);
-
-impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
-    fn execute(&self, work: F) {
-        self.0.spawn(work).detach();
-    }
-}
-
-/// The request sender for each HTTP version.
-enum Sender {
-    Http1(http1::SendRequest<Full<Bytes>>),
-    Http2(http2::SendRequest<Full<Bytes>>),
-}
-
-type SendResult = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
-
-impl Sender {
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<hyper::Result<()>> {
-        match self {
-            Self::Http1(sender) => sender.poll_ready(cx),
-            Self::Http2(sender) => sender.poll_ready(cx),
-        }
-    }
-
-    fn try_send(
-        &mut self,
-        request: Request<Full<Bytes>>,
-    ) -> Pin<Box<dyn Future<Output = SendResult> + Send>> {
-        match self {
-            Self::Http1(sender) => Box::pin(sender.try_send_request(request)),
-            Self::Http2(sender) => Box::pin(sender.try_send_request(request)),
-        }
-    }
-}
-
-impl Link {
-    /// Waits for a future that needs the connection to make progress.
-    async fn drive<F: Future>(&mut self, future: F) -> F::Output {
-        let mut future = pin!(future);
-        poll_fn(|cx| {
-            if !self.over {
-                self.over = self.connection.as_mut().poll(cx).is_ready();
-            }
-            future.as_mut().poll(cx)
-        })
-        .await
-    }
-
-    /// Returns whether a pooled connection can take a request.
-    async fn is_alive(&mut self) -> bool {
-        self.force_read.arm();
-        poll_fn(|cx| {
-            self.over = self.over || self.connection.as_mut().poll(cx).is_ready();
-            let ready = !self.over && matches!(self.sender.poll_ready(cx), Poll::Ready(Ok(())));
-            Poll::Ready(ready)
-        })
-        .await
-    }
-
-    /// Sends a request. If nothing was written, the request is returned with the error.
-    async fn send(
-        &mut self,
-        request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, (String, Option<Request<Full<Bytes>>>)> {
-        let response = self.sender.try_send(request);
-        self.drive(response).await.map_err(|mut e| (error_text(e.error()), e.take_message()))
-    }
-
-    /// Reads a body, keeps up to `RESPONSE_BYTES_MAX` bytes, and returns whether it was read to the
-    /// end.
-    async fn read(
-        &mut self,
-        response: Response<Incoming>,
-        body: &mut Vec<u8>,
-    ) -> Result<bool, SendError> {
-        let mut incoming = response.into_body();
-        let mut seen = 0;
-        while let Some(frame) = self.drive(incoming.frame()).await {
-            let frame = match frame {
-                Ok(frame) => frame,
-                // Everything that would be kept has already arrived.
-                Err(_) if body.len() == RESPONSE_BYTES_MAX => return Ok(false),
-                Err(e) => return Err(connection(error_text(&e))),
-            };
-            if let Some(data) = frame.data_ref() {
-                seen += data.len();
-                let room = RESPONSE_BYTES_MAX - body.len();
-                body.extend_from_slice(&data[..data.len().min(room)]);
-            }
-            if seen > RESPONSE_DRAIN_MAX {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-}
-
 /// Awaits `work`, or fails with a timeout when the timer fires.
 async fn with_deadline<T>(
     late: &mut Timer,
@@ -404,30 +320,12 @@ async fn connect(client: &Client, plan: &ConnectionPlan, key: &Key) -> Result<Li
     if plan.https {
         (stream, is_http2) = encrypt(stream, key, &plan.host).await.map_err(connection)?;
     }
-    let stream = Wire::new(stream);
-    let failed = |e: hyper::Error| connection(error_text(&e));
-    if is_http2 {
-        let handshaken = http2::handshake(Tasks(client.executor), stream).await;
-        let (sender, connection) = handshaken.map_err(failed)?;
-        return Ok(Link {
-            sender: Sender::Http2(sender),
-            connection: Box::pin(connection),
-            over: false,
-            force_read,
-        });
-    }
-    let (sender, connection) = http1::Builder::new()
-        // Capitalize header names as Go does, for receivers that are case-sensitive.
-        .title_case_headers(true)
-        .handshake(stream)
-        .await
-        .map_err(failed)?;
-    Ok(Link {
-        sender: Sender::Http1(sender),
-        connection: Box::pin(connection),
-        over: false,
-        force_read,
-    })
+    let link = if is_http2 {
+        Link::http2(stream, force_read, Tasks(client.executor)).await
+    } else {
+        Link::http1(stream, force_read).await
+    };
+    link.map_err(|e| connection(error_text(&e)))
 }
 
 /// Performs the TLS handshake, and also returns whether the server chose HTTP/2.
@@ -450,7 +348,7 @@ async fn open_tunnel(
     plan: &ConnectionPlan,
 ) -> Result<(), SendError> {
     let broken = |e: io::Error| plan.broken(&io_message(&e));
-    let mut buffer = [0; 512];
+    let mut buffer = [0; TUNNEL_READ_BYTES];
     let mut received = 0;
     loop {
         match tunnel.step(&buffer[..received])? {

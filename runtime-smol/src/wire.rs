@@ -32,6 +32,18 @@ thread_local! {
     static BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; BUFFER_BYTES]);
 }
 
+/// Reads once into the thread's buffer, and passes the bytes to `take`; none at the end of the
+/// stream.
+pub(crate) fn read_with(
+    stream: &mut (impl AsyncRead + Unpin),
+    cx: &mut Context<'_>,
+    take: impl FnOnce(&[u8]),
+) -> Poll<io::Result<()>> {
+    BUFFER.with_borrow_mut(|buffer| {
+        Pin::new(stream).poll_read(cx, buffer).map_ok(|count| take(&buffer[..count]))
+    })
+}
+
 /// A TCP socket that remembers whether it was drained.
 #[derive(Debug)]
 pub(crate) struct Socket {

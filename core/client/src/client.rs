@@ -14,12 +14,16 @@ pub mod grpc;
 #[doc(hidden)]
 pub mod header;
 pub mod http;
+#[doc(hidden)]
+pub mod http1;
 pub mod oauth2;
 pub mod outcome;
 pub mod proxy;
 pub mod redactor;
 pub(crate) mod redirect;
 pub mod request;
+#[doc(hidden)]
+pub mod response;
 pub mod secret;
 pub mod secret_cache;
 pub mod session;

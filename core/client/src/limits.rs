@@ -7,6 +7,7 @@ pub use crate::client::{
     redactor::ERROR_DETAIL_BYTES_MAX,
     redirect::REDIRECTS_MAX,
     request::RETRY_AFTER_MAX,
+    response::RESPONSE_BYTES_MAX,
     session::LIGHT_RESPONSE_BYTES_MAX,
     smtp::{SMTP_ACCEPT_WAIT, SMTP_QUIT_WAIT, SMTP_REPLY_WAIT, reply::SMTP_REPLY_BYTES_MAX},
 };

@@ -9,11 +9,13 @@ use async_io::Async;
 use campana_core::{
     client::{HttpConfig, Secret, egress::Egress},
     event::{Format, Level},
+    limits::RESPONSE_BYTES_MAX,
 };
 use campana_host::log::Log;
+use http_body_util::BodyExt as _;
 
 use super::*;
-use crate::resolver::Resolver;
+use crate::{resolver::Resolver, wire::Wire};
 
 /// Serves connections in sequence, with one of the given responses per request, and returns the
 /// requests. An empty response closes the connection.
@@ -145,7 +147,7 @@ fn redirects_are_followed_as_configured() {
     stay.http = Arc::new(HttpConfig { follow_redirects: false, ..HttpConfig::default() });
     assert_eq!(send(client(), stay).expect("a response").status, 302);
 
-    let (url, _) = server(vec![(0..12).map(|_| to(302, "/a")).collect()]);
+    let (url, _) = server(vec![(0..12).map(|n| to(302, &format!("/{n}"))).collect()]);
     let error = send(client(), exchange(&url)).expect_err("no end");
     assert_eq!(error.message, "stopped after 10 redirects");
 }

@@ -7,7 +7,7 @@ use std::{
     fmt,
     io::{self, Read as _, Write as _},
     sync::Arc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use campana_core::client::{
@@ -17,7 +17,7 @@ use campana_core::client::{
     http::TlsConfig,
     proxy::Proxy,
 };
-use rustls::{ClientConfig, ClientConnection, StreamOwned, pki_types::ServerName};
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use ureq::{
     Agent, Error, Timeout,
     config::Config,
@@ -34,13 +34,14 @@ use ureq::{
 mod dialer;
 mod exchange;
 mod leases;
+mod normalized;
 mod socket;
 mod stream_protocol;
 
 pub use self::{exchange::Client, stream_protocol::Mailer};
-use self::{leases::Leases, socket::Socket};
+use self::{leases::Leases, normalized::Normalized, socket::Socket};
 use crate::{
-    dial::CONNECT_WAIT,
+    dial::{CONNECT_WAIT, TUNNEL_READ_BYTES},
     send_error::{connection, deadline_exceeded, handshake, invalid, io_message},
     trust,
 };
@@ -138,7 +139,7 @@ impl Connector for Connections {
             let prefix = format!("http://{}", plan.authority);
             stream = Relayed { stream, prefix, is_next: true }.boxed();
         }
-        Ok(Some(stream))
+        Ok(Some(Normalized::new(stream).boxed()))
     }
 }
 
@@ -155,8 +156,8 @@ impl Connections {
             Some(settings) => settings.clone(),
             None => trust::client(&TlsConfig::default(), &[], &|_| {}).map_err(|e| other(&e))?,
         };
-        let name = self.settings.server_name.as_deref().unwrap_or(host).to_owned();
-        let name = ServerName::try_from(name).map_err(|_| other("tls: invalid server name"))?;
+        let name = self.settings.server_name.as_deref().unwrap_or(host);
+        let name = trust::server_name(name);
         let mut conn = ClientConnection::new(settings, name)?;
         let mut sock = TransportAdapter::new(stream, details.current_time.clone());
         sock.set_timeout(step_timeout(details.timeout, deadline));
@@ -179,7 +180,8 @@ fn step_timeout(request: NextTimeout, deadline: Option<Instant>) -> NextTimeout 
     }
 }
 
-/// Establishes a tunnel through the proxy to the target.
+/// Establishes a tunnel through the proxy to the target. A proxy may need long to reach the target,
+/// so only the request's deadline limits this.
 fn open_tunnel(
     stream: Box<dyn Transport>,
     mut tunnel: Tunnel,
@@ -189,10 +191,14 @@ fn open_tunnel(
 ) -> Result<Box<dyn Transport>, Error> {
     let broken = |e: io::Error| error(plan.broken(&to_send_error(Error::Io(e)).message));
     let mut stream = TransportAdapter::new(stream, details.current_time.clone());
-    stream.set_timeout(step_timeout(details.timeout, deadline));
-    let mut buffer = [0; 512];
+    let mut buffer = [0; TUNNEL_READ_BYTES];
     let mut received = 0;
     loop {
+        stream.set_timeout(match deadline.map(|at| at.saturating_duration_since(Instant::now())) {
+            Some(Duration::ZERO) => return Err(error(plan.broken(&deadline_exceeded().message))),
+            Some(rest) => NextTimeout { after: rest.into(), ..details.timeout },
+            None => details.timeout,
+        });
         match tunnel.step(&buffer[..received]).map_err(error)? {
             TunnelStep::Open => return Ok(stream.into_inner()),
             TunnelStep::Write(bytes) => {
@@ -291,7 +297,11 @@ impl Transport for Encrypted {
     }
 
     fn is_open(&mut self) -> bool {
-        self.stream.get_mut().get_mut().is_open()
+        // Bytes that were read from the socket and not used would precede the next response.
+        let state = self.stream.conn.process_new_packets();
+        let has_plaintext = !state.is_ok_and(|state| state.plaintext_bytes_to_read() == 0);
+        let socket = self.stream.get_mut().get_mut();
+        !has_plaintext && socket.buffers().input().is_empty() && socket.is_open()
     }
 
     fn is_tls(&self) -> bool {

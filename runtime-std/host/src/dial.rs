@@ -27,18 +27,21 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// Unanswered TCP keepalive probes after which the kernel closes a connection.
 const KEEPALIVE_PROBES_MAX: u32 = 3;
 
-/// Maximum bytes of a receiver's response that are kept for error messages and classification. The
-/// rest is read and discarded, so that the connection can be reused.
-pub const RESPONSE_BYTES_MAX: usize = 64 * 1024;
-
-/// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
-pub const RESPONSE_DRAIN_MAX: usize = 256 * 1024;
+/// The size of a read during a proxy handshake. As in Go, a body that follows the response to
+/// `CONNECT` is dropped if it comes in the same read.
+pub const TUNNEL_READ_BYTES: usize = 4096;
 
 /// Maximum idle connections to receivers that are kept for reuse; the oldest are closed.
 pub const IDLE_SENDS_MAX: usize = 128;
 
 /// How long an idle connection to a receiver is kept.
 pub const IDLE_SEND_AGE: Duration = Duration::from_secs(300);
+
+/// Returns whether a write has failed because the peer has closed the connection. What the peer
+/// sent before can still be read.
+pub fn is_closed_by_peer(e: &io::Error) -> bool {
+    matches!(e.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset)
+}
 
 /// Starts to connect a non-blocking socket with `TCP_NODELAY` and keepalive. The socket becomes
 /// writable when the attempt has ended.

@@ -70,25 +70,6 @@ impl Exchange {
         self.body = format!("{before}{input}.{signature}{after}").into_bytes().into();
         Ok(self)
     }
-
-    /// Handles a response whose body was cut off or timed out.
-    ///
-    /// If the status alone decides the outcome, the response is returned with an empty body, since
-    /// a partial body explains nothing.
-    ///
-    /// # Errors
-    /// `error`, if the response is a 2xx whose body is needed.
-    pub fn broken_off(
-        &self,
-        response: HttpResponse,
-        error: SendError,
-    ) -> Result<HttpResponse, SendError> {
-        if self.reads_answer && (200..300).contains(&response.status) {
-            let message = format!("could not read response body: {}", error.message);
-            return Err(SendError { kind: error.kind, message });
-        }
-        Ok(HttpResponse { body: Vec::new(), ..response })
-    }
 }
 
 /// A JWT assertion awaiting its signature. The request body is `before`, `input`, a dot, the

@@ -48,6 +48,8 @@ const APPS_SCRIPT_HOSTS: (&str, &str) = ("script.google.com", "script.googleuser
 /// A 303 means that the server has processed the request, so sending it again would duplicate it.
 /// Whatever happens to the following GET, the result is a success, unless it shows that the server
 /// wanted a login instead.
+///
+/// No body is sent twice to the same URL, because a handler may store it and then redirect.
 #[derive(Debug)]
 pub struct Redirects {
     first: Exchange,
@@ -57,12 +59,60 @@ pub struct Redirects {
     is_accepted: bool,
     /// Whether a redirect led to a URL that is typical of login pages.
     has_login_url: bool,
+    /// The URLs that have received the body and responded with a redirect.
+    posted: Vec<Secret>,
+    /// Why the current request may be refused where Alertmanager's is not.
+    difference: Option<Difference>,
+}
+
+/// A redirect that campana follows more strictly than Alertmanager.
+#[derive(Clone, Copy, Debug)]
+enum Difference {
+    /// After a 301 or 302, the request was repeated instead of replaced by a GET.
+    KeptMethod,
+    /// The `Location` had a user name, which was not sent.
+    DroppedUser,
+}
+
+impl Difference {
+    fn of(request: &Exchange, redirect: &HttpResponse, next: &Exchange) -> Option<Self> {
+        let location = resolve(request.url.expose(), redirect.header("location")?)?;
+        if url::Target::parse(&location).is_ok_and(|target| target.user.is_some()) {
+            return Some(Self::DroppedUser);
+        }
+        (redirect.status < 303 && !next.is_query()).then_some(Self::KeptMethod)
+    }
+
+    /// Adds the probable cause to the body of a refusal, from which the error message is made.
+    fn explain(self, mut response: HttpResponse) -> HttpResponse {
+        let cause = match (self, response.status) {
+            (Self::KeptMethod, 405 | 501) => {
+                "the receiver redirected with 301 or 302 to a URL that refuses the notification; \
+                 configure the final URL, or have the receiver respond with 2xx or 303: "
+            }
+            (Self::DroppedUser, 400 | 401 | 403) => {
+                "the receiver redirected to a URL with credentials, which campana does not use; \
+                 configure the final URL and its credentials: "
+            }
+            _ => return response,
+        };
+        response.body.splice(..0, cause.bytes());
+        response
+    }
 }
 
 impl Redirects {
     /// Starts with a request that is signed and compressed already.
     pub const fn new(first: Exchange) -> Self {
-        Self { first, current: None, count: 0, is_accepted: false, has_login_url: false }
+        Self {
+            first,
+            current: None,
+            count: 0,
+            is_accepted: false,
+            has_login_url: false,
+            posted: Vec::new(),
+            difference: None,
+        }
     }
 
     /// Returns the request to send next.
@@ -91,12 +141,25 @@ impl Redirects {
             return Some(Err(login_error(request)));
         }
         let Some(next) = request.follow(&self.first, &response) else {
+            let response = match self.difference {
+                Some(difference) => difference.explain(response),
+                None => response,
+            };
             return Some(self.conclude(Ok(response)));
         };
-        self.is_accepted |= response.status == 303 && !request.is_query();
+        if !request.is_query() {
+            self.posted.push(request.url.clone());
+            self.is_accepted |= response.status == 303;
+        }
         let error = match next {
+            Ok(next) if !next.is_query() && self.posted.contains(&next.url) => failure(format!(
+                "status {} redirects to a URL that has already received this request; have the \
+                 receiver respond with 2xx or 303",
+                response.status
+            )),
             Ok(next) if self.count < REDIRECTS_MAX => {
                 self.count += 1;
+                self.difference = Difference::of(self.request(), &response, &next);
                 self.has_login_url |= next.has_login_url(&self.first);
                 self.current = Some(next);
                 return None;
@@ -397,6 +460,33 @@ mod tests {
         assert_eq!(chain(&[Ok(response(307, "/1")), down()]), down());
         assert_eq!(chain(&[Ok(response(307, "/1")), page(404, "")]), page(404, ""));
         assert_eq!(chain(&[page(200, "<form>Sign in")]), page(200, "<form>Sign in"));
+    }
+
+    #[test]
+    fn a_body_is_never_sent_twice_to_one_url() {
+        let to = |status, location| Ok(response(status, location));
+        for results in [
+            &[to(302, "/a")][..],
+            &[to(307, "https://h/a#top")],
+            &[to(308, "/b"), to(301, "/a")],
+            &[to(308, "/b"), to(307, "/c"), to(307, "/b")],
+        ] {
+            let error = chain(results).expect_err("a loop");
+            assert!(error.message.contains("has already received this request"), "{error}");
+        }
+        assert_eq!(chain(&[to(307, "/a?again"), page(200, "")]), page(200, ""));
+        assert!(chain(&[to(303, "/a"), page(200, "")]).expect("accepted").is_see_other());
+    }
+
+    #[test]
+    fn a_refusal_after_a_stricter_redirect_names_the_cause() {
+        let text = |status, location, last| {
+            let result = chain(&[Ok(response(status, location)), page(last, "no")]);
+            String::from_utf8(result.expect("a response").body).expect("text")
+        };
+        assert!(text(302, "/done", 405).starts_with("the receiver redirected with 301 or 302"));
+        assert!(text(307, "https://u:p@h/b", 401).contains("a URL with credentials"));
+        assert_eq!([text(307, "/done", 405), text(302, "/done", 500)], ["no", "no"]);
     }
 
     #[test]

@@ -1,27 +1,27 @@
 //! The HTTP client: requests to receivers over pooled connections.
 
 use std::{
-    io,
+    io::{self, Read as _},
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
 use crate::{
-    client::{ConnectionSettings, Connections, leases::Leases, to_send_error},
+    client::{ConnectionSettings, Connections, leases::Leases, normalized::OVERDUE, to_send_error},
     compress,
-    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX, RESPONSE_BYTES_MAX, RESPONSE_DRAIN_MAX},
+    dial::{IDLE_SEND_AGE, IDLE_SENDS_MAX},
     log::Log,
     send_error::{self, connection, deadline_exceeded, invalid},
     trust,
 };
 use campana_core::client::{
     Exchange, HttpResponse, Redirects, SendError, connection_plan::ConnectionPlan, egress::Egress,
-    http::TlsConfig,
+    http::TlsConfig, response::BodyCollector,
 };
 use ureq::{
-    Agent, Body, Error,
+    Agent, AsSendBody, Body, Error,
     config::Config,
-    http::{Request, Response, header::HeaderName},
+    http::{HeaderName, HeaderValue, Request, Response},
 };
 
 /// Maximum agents, each with a connection pool: more than a configuration needs in practice. The
@@ -31,6 +31,9 @@ const AGENTS_MAX: usize = 16;
 /// Size of a connection's input and output buffers: enough for a typical notification. ureq's
 /// defaults are sized for downloads.
 const BUFFER_BYTES: usize = 8 << 10;
+
+/// More than a line of a request's head needs besides its target, or its name and value.
+const LINE_OVERHEAD_BYTES: usize = 64;
 
 /// Sends HTTP requests and pools their connections.
 pub struct Client {
@@ -91,10 +94,14 @@ impl Client {
         // Whatever breaks this connection has probably broken the idle ones too.
         let discard = || self.leases.revoke(&plan.peer());
         let response = send(&agent, request, plan, remaining).inspect_err(|_| discard())?;
-        let (http_response, whole) = read(response);
-        let Err(e) = whole else { return Ok(http_response) };
-        discard();
-        request.broken_off(http_response, to_send_error(Error::Io(e)))
+        let mut collector = BodyCollector::new(request, head(&response));
+        match read(response.into_body(), &mut collector) {
+            Ok(()) => Ok(collector.finish()),
+            Err(e) => {
+                discard();
+                collector.break_off(to_send_error(e.into()))
+            }
+        }
     }
 
     /// Returns the connection settings of a request. Reads the TLS files if TLS is used.
@@ -156,6 +163,8 @@ fn send(
     remaining: Option<Duration>,
 ) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
+    // ureq would omit a default port that the URL has, and Go does not.
+    head = head.header("Host", &plan.authority);
     for (name, value) in &exchange.headers {
         head = head.header(&**name, value.expose());
     }
@@ -164,30 +173,50 @@ fn send(
     }
     let unusable = |_| invalid("the request cannot be sent as HTTP");
     let response = if exchange.method == "GET" || exchange.method == "HEAD" {
-        let request = head.body(()).map_err(unusable)?;
-        agent.run(agent.configure_request(request).timeout_global(remaining).build())
+        run(agent, head.body(()).map_err(unusable)?, remaining)
     } else {
-        let request = head.body(&*exchange.body).map_err(unusable)?;
-        agent.run(agent.configure_request(request).timeout_global(remaining).build())
+        // ureq would put its own before `Host`.
+        let head = head.header("Content-Length", exchange.body.len());
+        run(agent, head.body(&*exchange.body).map_err(unusable)?, remaining)
     };
     response.map_err(to_send_error)
 }
 
-/// Returns the response as far as it arrived, and the error that cut it short, if any.
-fn read(response: Response<Body>) -> (HttpResponse, io::Result<usize>) {
-    let (parts, mut body) = response.into_parts();
-    let mut kept = Vec::new();
-    let mut reader = body.as_reader();
-    let mut read = io::Read::take(&mut reader, RESPONSE_BYTES_MAX as u64);
-    let whole = io::Read::read_to_end(&mut read, &mut kept);
-    if whole.is_ok() {
-        let remaining = (RESPONSE_DRAIN_MAX - RESPONSE_BYTES_MAX) as u64;
-        // Errors while draining do not matter: the kept part of the body is complete.
-        io::copy(&mut io::Read::take(&mut reader, remaining), &mut io::sink()).ok();
-    }
-    let line = |(name, value): (&HeaderName, &ureq::http::HeaderValue)| {
+fn run(
+    agent: &Agent,
+    request: Request<impl AsSendBody>,
+    remaining: Option<Duration>,
+) -> Result<Response<Body>, Error> {
+    // Each line of the head must fit into the output buffer. A request that needs a larger one
+    // gets a connection of its own.
+    let lines = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
+    let target = request.uri().path_and_query().map_or(0, |target| target.as_str().len());
+    let longest = lines.fold(target, usize::max) + LINE_OVERHEAD_BYTES;
+    let configured = agent.configure_request(request).timeout_global(remaining);
+    agent.run(configured.output_buffer_size(longest.max(BUFFER_BYTES)).build())
+}
+
+/// Converts the status and headers of a response, leaving the body empty.
+fn head(response: &Response<Body>) -> HttpResponse {
+    let line = |(name, value): (&HeaderName, &HeaderValue)| {
         (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())
     };
-    let headers = parts.headers.iter().map(line).collect();
-    (HttpResponse { status: parts.status.as_u16(), headers, body: kept }, whole)
+    let headers = response.headers().iter().map(line).collect();
+    HttpResponse { status: response.status().as_u16(), headers, body: Vec::new() }
+}
+
+/// Reads a body for as long as the collector wants it. ureq closes the connection of a body that
+/// is dropped before its end.
+fn read(body: Body, collector: &mut BodyCollector<'_>) -> io::Result<()> {
+    let mut reader = body.into_reader();
+    let mut buffer = [0; BUFFER_BYTES];
+    while collector.wants_more() {
+        match reader.read(&mut buffer) {
+            Ok(0) => break,
+            Ok(count) => collector.on_data(&buffer[..count]),
+            Err(e) if e.kind() == OVERDUE => collector.on_overdue(),
+            Err(e) => return Err(e),
+        }
+    }
+    Ok(())
 }

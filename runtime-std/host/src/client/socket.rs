@@ -18,6 +18,7 @@ use ureq::{
 };
 
 use super::leases::Lease;
+use crate::dial::is_closed_by_peer;
 
 /// Buffered output is flushed early when it reaches this many bytes.
 const PENDING_BYTES_MAX: usize = 16 << 10;
@@ -55,6 +56,8 @@ impl Socket {
                 Ok(0) => return Err(io::Error::from(io::ErrorKind::WriteZero).into()),
                 Ok(n) => done += n,
                 Err(e) if is_retryable(&e) => {}
+                // The receiver may have responded before it closed. Reading finds that out.
+                Err(e) if is_closed_by_peer(&e) => break,
                 Err(e) => return Err(e.into()),
             }
         }

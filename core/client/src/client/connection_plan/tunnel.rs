@@ -6,6 +6,7 @@ use core::net::IpAddr;
 use crate::{
     client::{
         SendError, SendErrorKind,
+        http1::head::{HeadReader, RESPONSE_HEAD_BYTES_MAX},
         proxy::{Proxy, ProxyKind},
     },
     wire::url::join_host_port,
@@ -13,7 +14,7 @@ use crate::{
 
 /// Maximum bytes of a proxy's response to `CONNECT`, of which only the status line matters. A
 /// longer one counts as a refusal.
-pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
+pub const PROXY_HEAD_BYTES_MAX: usize = RESPONSE_HEAD_BYTES_MAX;
 
 /// A sans-IO state machine for a proxy handshake.
 #[derive(Clone, Debug)]
@@ -22,7 +23,10 @@ pub struct Tunnel {
     host: String,
     port: u16,
     state: State,
+    /// The SOCKS reply so far.
     received: Vec<u8>,
+    /// The response to `CONNECT` so far.
+    response: HeadReader,
 }
 
 /// The next operation of a proxy handshake.
@@ -47,7 +51,14 @@ enum State {
 
 impl Tunnel {
     pub(super) fn new(proxy: Arc<Proxy>, host: &str, port: u16) -> Self {
-        Self { proxy, host: host.into(), port, state: State::Begin, received: Vec::new() }
+        Self {
+            proxy,
+            host: host.into(),
+            port,
+            state: State::Begin,
+            received: Vec::new(),
+            response: HeadReader::default(),
+        }
     }
 
     /// Advances the handshake with the bytes received since the last call.
@@ -55,7 +66,6 @@ impl Tunnel {
     /// # Errors
     /// The proxy refuses the connection, or uses a different protocol.
     pub fn step(&mut self, received: &[u8]) -> Result<TunnelStep, SendError> {
-        self.received.extend_from_slice(received);
         match self.state {
             State::Begin if self.proxy.kind == ProxyKind::Socks5 => {
                 let methods: &[u8] = if self.proxy.user.is_some() { &[0, 2] } else { &[0] };
@@ -67,8 +77,11 @@ impl Tunnel {
                 let request = self.connect_request();
                 Ok(self.send(State::Connecting, request))
             }
-            State::Connecting => self.connected(),
-            State::Greeting | State::Authenticating | State::Requesting => self.socks(),
+            State::Connecting => self.connected(received),
+            State::Greeting | State::Authenticating | State::Requesting => {
+                self.received.extend_from_slice(received);
+                self.socks()
+            }
         }
     }
 
@@ -97,27 +110,15 @@ impl Tunnel {
         head.into_bytes()
     }
 
-    fn connected(&self) -> Result<TunnelStep, SendError> {
-        let ended = self.received.windows(4).any(|window| window == b"\r\n\r\n");
-        if !ended && self.received.len() < PROXY_HEAD_BYTES_MAX {
-            return Ok(TunnelStep::Read);
-        }
-        let head = String::from_utf8_lossy(&self.received);
-        let mut words = head.lines().next().unwrap_or_default().splitn(3, ' ');
-        match (words.next(), words.next(), words.next()) {
-            _ if !ended => Err(refused("proxyconnect tcp: the proxy's response is too long")),
-            (Some(version), Some("200"), _) if version.starts_with("HTTP/1.") => {
-                Ok(TunnelStep::Open)
-            }
-            (Some(version), Some(_), Some(reason))
-                if version.starts_with("HTTP/1.") && !reason.is_empty() =>
-            {
-                Err(refused(reason))
-            }
-            (Some(version), Some(_), _) if version.starts_with("HTTP/1.") => {
-                Err(refused("unknown status code"))
-            }
-            _ => Err(refused("proxyconnect tcp: malformed HTTP response")),
+    /// Reads the response to `CONNECT`. The target sends nothing before the client does, so any
+    /// bytes after the head are the proxy's own, and are dropped.
+    fn connected(&mut self, mut received: &[u8]) -> Result<TunnelStep, SendError> {
+        match self.response.read(&mut received) {
+            Ok(None) => Ok(TunnelStep::Read),
+            Ok(Some(head)) if (200..300).contains(&head.status) => Ok(TunnelStep::Open),
+            Ok(Some(head)) if head.reason.is_empty() => Err(refused("unknown status code")),
+            Ok(Some(head)) => Err(refused(&head.reason)),
+            Err(why) => Err(refused(&format!("proxyconnect tcp: {why}"))),
         }
     }
 

@@ -191,13 +191,25 @@ fn the_connect_request_matches_that_of_go() {
 }
 
 #[test]
+fn a_sloppy_response_to_connect_opens_the_tunnel() {
+    let config = config("http://proxy", "");
+    let large = alloc::format!("HTTP/1.1 200 OK\r\nVia: {}\r\n\r\n", "x".repeat(20_000));
+    for response in ["HTTP/1.0 200 OK\n\n", "HTTP/1.1  200\r\nA : b\n c\n\r\nok", &large] {
+        let steps = run_handshake(tunnel(&config, "https://h/"), &[response.as_bytes()]);
+        assert_eq!(steps.expect("open").last(), Some(&TunnelStep::Open));
+    }
+}
+
+#[test]
 fn connect_may_be_refused() {
+    let endless =
+        alloc::format!("HTTP/1.1 200 {}", "x".repeat(crate::limits::PROXY_HEAD_BYTES_MAX));
     let config = config("http://proxy", "");
     for (response, want) in [
         ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "Proxy Authentication Required"),
         ("HTTP/1.1 502\r\n\r\n", "unknown status code"),
         ("SSH-2.0-x\r\n\r\n", "proxyconnect tcp: malformed HTTP response"),
-        (&*"x".repeat(20_000), "proxyconnect tcp: the proxy's response is too long"),
+        (&endless, "proxyconnect tcp: the headers of the response exceed 10 MiB"),
     ] {
         let error = run_handshake(tunnel(&config, "https://[::1]/"), &[response.as_bytes()]);
         assert_eq!(error.expect_err("refused").message, want);
