@@ -157,7 +157,11 @@ impl Server {
     }
 }
 
-fn settings(tls: Tls) -> Option<Arc<ServerConfig>> {
+/// Returns the TLS settings of a server, whose certificate is for `localhost`.
+///
+/// # Panics
+/// If the test certificates are unusable.
+pub fn settings(tls: Tls) -> Option<Arc<ServerConfig>> {
     if tls == Tls::None {
         return None;
     }

@@ -35,6 +35,7 @@ mod parity;
 mod partition;
 mod pki;
 mod prometheus;
+mod quirks;
 mod receiver_tests;
 mod recorder;
 mod recordings;
