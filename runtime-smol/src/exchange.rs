@@ -121,32 +121,33 @@ impl Client {
         loop {
             let rest = || at.map(|at| at.saturating_duration_since(Instant::now()));
             let at = redirects.time_limit(rest).map(|limit| Instant::now() + limit).or(at);
-            let result = self.send(redirects.request(), at).await;
+            let result = self.send(&redirects, at).await;
             if let Some(result) = redirects.advance(result) {
                 return result;
             }
         }
     }
 
-    /// Sends one request over a pooled or a new connection.
+    /// Sends the current request over a pooled or a new connection.
     async fn send(
         &'static self,
-        exchange: &Exchange,
+        redirects: &Redirects,
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let plan = exchange.connection_plan()?;
+        let plan = redirects.request().connection_plan()?;
         self.dialer.egress.check_target(&plan)?;
-        self.send_over(exchange, &plan, at)
+        self.send_over(redirects, &plan, at)
             .await
             .map_err(|e| send_error::at(&plan.host, plan.port, e))
     }
 
     async fn send_over(
         &'static self,
-        exchange: &Exchange,
+        redirects: &Redirects,
         plan: &ConnectionPlan,
         at: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
+        let exchange = redirects.request();
         let http = &exchange.http;
         let peer = plan.peer();
         let is_downgraded = plan.https && self.downgrades.contains(&peer);
@@ -162,24 +163,26 @@ impl Client {
         let mut late = at.map_or_else(Timer::never, Timer::at);
         let failure_guard = FailureGuard { client: self, peer: &key.peer };
         let begun = with_deadline(&mut late, self.begin(exchange, plan, &key, at)).await;
-        if is_downgraded && begun.is_err() {
-            self.downgrades.forget(&key.peer);
+        if is_downgraded {
+            let status = begun.as_ref().ok().map(|(_, response)| response.status().as_u16());
+            self.downgrades.on_http1_result(&key.peer, status);
         }
         let (mut link, response) = begun?;
-        let mut collector = BodyCollector::new(exchange, head(&response));
-        let body = async {
-            let read = link.read(response.into_body(), &mut collector, at).await;
-            read.map_err(|e| self.failure(&key, &e))
-        };
+        let mut collector = BodyCollector::new(redirects, head(&response));
+        let body = async { Ok(link.read(response.into_body(), &mut collector).await) };
         match with_deadline(&mut late, body).await {
-            Ok(()) => {
+            Ok(Ok(())) => {
                 mem::forget(failure_guard);
                 if !link.is_over() {
                     self.keep(key, link);
                 }
                 Ok(collector.finish())
             }
-            Err(e) => collector.break_off(e),
+            // If the response counts all the same, HTTP/2 works well enough.
+            Ok(Err(e)) => collector
+                .break_off(connection(error_text(&e)))
+                .inspect_err(|_| self.downgrades.on_error(&key.peer, &e)),
+            Err(timeout) => collector.break_off(timeout),
         }
     }
 
@@ -208,16 +211,13 @@ impl Client {
                 Ok(response) => return Ok((link, response)),
                 Err(mut e) => match e.take_message() {
                     Some(unsent) if kept => request = unsent,
-                    _ => return Err(self.failure(key, e.error())),
+                    _ => {
+                        self.downgrades.on_error(&key.peer, e.error());
+                        return Err(connection(error_text(e.error())));
+                    }
                 },
             }
         }
-    }
-
-    /// Converts the error of an exchange, and learns from it whether HTTP/2 works.
-    fn failure(&self, key: &Key, e: &hyper::Error) -> SendError {
-        self.downgrades.on_error(&key.peer, e);
-        connection(error_text(e))
     }
 
     fn take(&self, key: &Key) -> Option<Link> {

@@ -15,6 +15,9 @@ use campana_core::client::connection_plan::PoolKey;
 /// Maximum endpoints that are remembered; the oldest is forgotten.
 const DOWNGRADES_MAX: usize = 1024;
 
+/// The statuses with which servers refuse HTTP/1.1.
+const VERSION_REFUSALS: [u16; 5] = [400, 403, 421, 426, 505];
+
 #[derive(Default)]
 pub(super) struct Downgrades(Mutex<Vec<PoolKey>>);
 
@@ -40,10 +43,12 @@ impl Downgrades {
         }
     }
 
-    /// Offers HTTP/2 again to an endpoint that did not respond without it, because it may support
-    /// nothing else.
-    pub(super) fn forget(&self, peer: &PoolKey) {
-        self.lock().retain(|known| known != peer);
+    /// Takes the status that a downgraded endpoint has returned, if any. One that may support
+    /// nothing but HTTP/2 is offered that again.
+    pub(super) fn on_http1_result(&self, peer: &PoolKey, status: Option<u16>) {
+        if status.is_none_or(|status| VERSION_REFUSALS.contains(&status)) {
+            self.lock().retain(|known| known != peer);
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<PoolKey>> {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use async_io::Timer;
-use campana_core::client::response::{BodyCollector, end_wait};
+use campana_core::client::response::BodyCollector;
 use http_body_util::Full;
 use hyper::{
     Request, Response,
@@ -19,7 +19,7 @@ use hyper::{
 };
 use smol::Executor;
 
-use super::normalized::{Normalized, RequestDeadline};
+use super::normalized::{Normalized, Patience};
 use crate::{
     dialer::Stream,
     wire::{ForceRead, Wire},
@@ -36,6 +36,7 @@ pub(super) struct Link {
     /// Whether the connection has ended, or was left in the middle of a response.
     is_over: bool,
     force_read: ForceRead,
+    patience: Patience,
 }
 
 /// The executor for hyper's HTTP/2 background tasks.
@@ -50,7 +51,7 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
 
 /// The request sender for each HTTP version.
 enum Sender {
-    Http1(http1::SendRequest<Full<Bytes>>, RequestDeadline),
+    Http1(http1::SendRequest<Full<Bytes>>),
     Http2(http2::SendRequest<Full<Bytes>>),
 }
 
@@ -61,14 +62,14 @@ impl Link {
         stream: Box<dyn Stream>,
         force_read: ForceRead,
     ) -> hyper::Result<Self> {
-        let deadline = RequestDeadline::default();
+        let patience = Patience::default();
         let (sender, connection) = http1::Builder::new()
             // Capitalize header names as Go does, for receivers that are case-sensitive.
             .title_case_headers(true)
-            .handshake(Normalized::new(stream, deadline.clone()))
+            .handshake(Normalized::new(stream, patience.clone()))
             .await?;
-        let sender = Sender::Http1(sender, deadline);
-        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read })
+        let sender = Sender::Http1(sender);
+        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read, patience })
     }
 
     pub(super) async fn http2(
@@ -81,7 +82,8 @@ impl Link {
             .handshake(Wire::new(stream))
             .await?;
         let sender = Sender::Http2(sender);
-        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read })
+        let patience = Patience::default();
+        Ok(Self { sender, connection: Box::pin(connection), is_over: false, force_read, patience })
     }
 
     pub(super) fn is_http2(&self) -> bool {
@@ -98,7 +100,7 @@ impl Link {
         poll_fn(|cx| {
             self.poll_connection(cx);
             let readiness = match &mut self.sender {
-                Sender::Http1(sender, _) => sender.poll_ready(cx),
+                Sender::Http1(sender) => sender.poll_ready(cx),
                 Sender::Http2(sender) => sender.poll_ready(cx),
             };
             Poll::Ready(!self.is_over && matches!(readiness, Poll::Ready(Ok(()))))
@@ -112,11 +114,9 @@ impl Link {
         request: Request<Full<Bytes>>,
         at: Option<Instant>,
     ) -> SendResult {
+        self.patience.begin(at);
         let response: Pin<Box<dyn Future<Output = SendResult> + Send>> = match &mut self.sender {
-            Sender::Http1(sender, deadline) => {
-                deadline.set(at);
-                Box::pin(sender.try_send_request(request))
-            }
+            Sender::Http1(sender) => Box::pin(sender.try_send_request(request)),
             Sender::Http2(sender) => Box::pin(sender.try_send_request(request)),
         };
         let mut response = pin!(response);
@@ -127,15 +127,13 @@ impl Link {
         .await
     }
 
-    /// Reads a body for as long as the collector wants it. `at` is the request's deadline.
+    /// Reads a body for as long as the collector wants it.
     pub(super) async fn read(
         &mut self,
         mut body: Incoming,
         collector: &mut BodyCollector<'_>,
-        at: Option<Instant>,
     ) -> hyper::Result<()> {
-        let rest = at.map(|at| at.saturating_duration_since(Instant::now()));
-        let mut overdue = Timer::after(end_wait(rest));
+        let mut overdue = Timer::at(self.patience.overdue_at());
         poll_fn(|cx| {
             while collector.wants_more() {
                 self.poll_connection(cx);

@@ -3,15 +3,15 @@
 use std::{
     io,
     pin::Pin,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     task::{Context, Poll, Waker, ready},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use async_io::Timer;
 use campana_core::client::{
     http1::{Ending, Normalizer},
-    response::end_wait,
+    response::ResponseEnd,
 };
 use campana_host::dial::is_closed_by_peer;
 use hyper::rt::{Read, ReadBufCursor, Write};
@@ -19,19 +19,35 @@ use smol::io::AsyncWrite as _;
 
 use crate::{dialer::Stream, wire::read_with};
 
-/// The deadline of the request that a connection carries. The connection's user and its stream
-/// each have a clone.
+/// What decides when the current response of a connection is overdue. The connection's user knows
+/// the deadline and its stream the kind of end, so each has a clone.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RequestDeadline(Arc<Mutex<Option<Instant>>>);
+pub(super) struct Patience(Arc<Mutex<Limits>>);
 
-impl RequestDeadline {
-    pub(super) fn set(&self, at: Option<Instant>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = at;
+#[derive(Debug, Default)]
+struct Limits {
+    deadline: Option<Instant>,
+    response_end: ResponseEnd,
+    /// When the status was first noticed.
+    status_at: Option<Instant>,
+}
+
+impl Patience {
+    /// Begins a request with this deadline.
+    pub(super) fn begin(&self, deadline: Option<Instant>) {
+        *self.lock() = Limits { deadline, ..Limits::default() };
     }
 
-    fn rest(&self) -> Option<Duration> {
-        let at = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        at.map(|at| at.saturating_duration_since(Instant::now()))
+    /// Returns when the response is overdue. Its status must have arrived.
+    pub(super) fn overdue_at(&self) -> Instant {
+        let mut limits = self.lock();
+        let status_at = *limits.status_at.get_or_insert_with(Instant::now);
+        let rest = limits.deadline.map(|deadline| deadline.saturating_duration_since(status_at));
+        status_at + limits.response_end.wait(rest)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Limits> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -40,7 +56,7 @@ pub(super) struct Normalized {
     stream: Box<dyn Stream>,
     responses: Normalizer,
     request: Request,
-    deadline: RequestDeadline,
+    patience: Patience,
     /// Limits the time for which a status is kept from hyper.
     overdue: Option<Timer>,
     /// The reader that waits for the request to be written.
@@ -61,12 +77,12 @@ enum Request {
 }
 
 impl Normalized {
-    pub(super) fn new(stream: Box<dyn Stream>, deadline: RequestDeadline) -> Self {
+    pub(super) fn new(stream: Box<dyn Stream>, patience: Patience) -> Self {
         Self {
             stream,
             responses: Normalizer::default(),
             request: Request::Unstarted,
-            deadline,
+            patience,
             overdue: None,
             reader: None,
             error: None,
@@ -92,14 +108,14 @@ impl Normalized {
 
     /// Returns whether hyper has waited too long for a status that has arrived.
     fn is_overdue(&mut self, cx: &mut Context<'_>) -> bool {
-        let timer =
-            self.overdue.get_or_insert_with(|| Timer::after(end_wait(self.deadline.rest())));
+        let timer = self.overdue.get_or_insert_with(|| Timer::at(self.patience.overdue_at()));
         // A timer that has fired never fires again.
         !timer.will_fire() || Pin::new(timer).poll(cx).is_ready()
     }
 
     /// Passes on output, or else the end of the stream.
     fn deliver(&mut self, to: &mut ReadBufCursor<'_>) -> io::Result<()> {
+        self.patience.lock().response_end = self.responses.response_end();
         let output = self.responses.output();
         let count = output.len().min(to.remaining());
         to.put_slice(&output[..count]);

@@ -15,9 +15,10 @@ use alloc::{boxed::Box, vec::Vec};
 use core::mem;
 
 use self::{
-    body::{BodyReader, Encoding},
+    body::{BodyReader, Encoding, Framing},
     head::{Head, HeadReader},
 };
+use super::response::ResponseEnd;
 
 /// The state of the responses on one connection.
 #[derive(Debug, Default)]
@@ -26,6 +27,7 @@ pub struct Normalizer {
     output: Vec<u8>,
     /// How many bytes of `output` the library has taken.
     consumed: usize,
+    response_end: ResponseEnd,
 }
 
 /// What follows the [output](Normalizer::output).
@@ -68,6 +70,7 @@ impl Normalizer {
     /// unless the connection [is idle](Self::is_idle).
     pub fn on_request(&mut self, start: &[u8]) {
         if self.is_idle() {
+            self.response_end = ResponseEnd::Announced;
             self.state = State::Head(Box::new(AwaitedHead {
                 reader: HeadReader::default(),
                 is_for_head_request: start.starts_with(b"HEAD "),
@@ -116,6 +119,11 @@ impl Normalizer {
             State::Body(_) => true,
             State::Idle | State::Ended(_) => false,
         }
+    }
+
+    /// Returns whether the current response says how it will end, which the output does not show.
+    pub fn response_end(&self) -> ResponseEnd {
+        self.response_end
     }
 
     /// Returns whether a final status has arrived that is not in the output yet.
@@ -172,6 +180,9 @@ impl Normalizer {
         let encoding = if awaited.is_released { Encoding::Chunks } else { framing.encoding() };
         if !awaited.is_released {
             head.write(encoding, is_reusable, &mut self.output);
+        }
+        if matches!(framing, Framing::UntilClose) && head.is_kept_open() {
+            self.response_end = ResponseEnd::Open;
         }
         self.state = State::Body(BodyReader::new(framing, encoding, is_reusable));
         self.leave_complete_body();

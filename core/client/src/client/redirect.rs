@@ -11,6 +11,7 @@ use core::time::Duration;
 
 use super::{
     Exchange, HttpResponse, Secret, SendError, SendErrorKind,
+    connection_plan::ConnectionPlan,
     url::{self, host},
 };
 use crate::wire::url::resolve;
@@ -126,6 +127,15 @@ impl Redirects {
         self.is_accepted.then(|| rest().map_or(SEE_OTHER_WAIT, |it| SEE_OTHER_WAIT.min(it / 2)))
     }
 
+    /// Returns whether a page that has not arrived completely could still turn out to be a login.
+    pub(super) fn may_become_login(&self, response: &HttpResponse) -> bool {
+        let is_page = || {
+            let media_type = response.header("content-type").unwrap_or_default();
+            media_type.to_ascii_lowercase().contains("html") || login::is_html(&response.body)
+        };
+        self.count > 0 && is_success(response) && is_page() && !is_login_form(response)
+    }
+
     /// Takes the result of the last request. Returns the final result, or `None` if there is
     /// another request to send.
     pub fn advance(
@@ -152,7 +162,7 @@ impl Redirects {
             self.is_accepted |= response.status == 303;
         }
         let error = match next {
-            Ok(next) if !next.is_query() && self.posted.contains(&next.url) => failure(format!(
+            Ok(next) if !next.is_query() && self.has_posted_to(&next.url) => failure(format!(
                 "status {} redirects to a URL that has already received this request; have the \
                  receiver respond with 2xx or 303",
                 response.status
@@ -168,6 +178,16 @@ impl Redirects {
             Err(error) => error,
         };
         Some(self.conclude(Err(error)))
+    }
+
+    /// Compares URLs as a server does: the host's case, a default port and an empty path do not
+    /// make another one.
+    fn has_posted_to(&self, url: &Secret) -> bool {
+        let resource = |url: &Secret| {
+            let plan = ConnectionPlan::new(url.expose(), None).ok()?;
+            Some((plan.https, plan.host.to_ascii_lowercase(), plan.port, plan.path))
+        };
+        self.posted.iter().any(|posted| resource(posted) == resource(url))
     }
 
     /// Derives the final result from that of the last request.
@@ -467,7 +487,7 @@ mod tests {
         let to = |status, location| Ok(response(status, location));
         for results in [
             &[to(302, "/a")][..],
-            &[to(307, "https://h/a#top")],
+            &[to(307, "https://H:443/a#top")],
             &[to(308, "/b"), to(301, "/a")],
             &[to(308, "/b"), to(307, "/c"), to(307, "/b")],
         ] {

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use serde::de::IgnoredAny;
 
-use super::{Exchange, HttpResponse, SendError};
+use super::{Exchange, HttpResponse, Redirects, SendError, SendErrorKind};
 
 /// Maximum bytes of a receiver's response that are kept for error messages and classification. The
 /// rest is read and discarded, so that the connection can be reused.
@@ -15,31 +15,52 @@ pub const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
 const RESPONSE_DRAIN_MAX: usize = 256 << 10;
 
-/// How long the rest of a response is awaited if the outcome is known already. Some handlers send
-/// their status first, and abandon their work if the client then disconnects. It is less than the
-/// default peer timeout, after which the next member of a cluster would notify too.
-const RESPONSE_END_WAIT: Duration = Duration::from_secs(10);
+/// How long before the attempt's deadline a response is overdue, so that its outcome can still be
+/// reported on a busy host. A quarter of the remaining time is enough if that is less.
+const DEADLINE_MARGIN: Duration = Duration::from_secs(5);
 
-/// Returns how long after its status a response is overdue. `rest` is the time until the attempt's
-/// deadline, before which the outcome has to be reported.
-pub fn end_wait(rest: Option<Duration>) -> Duration {
-    rest.map_or(RESPONSE_END_WAIT, |rest| RESPONSE_END_WAIT.min(rest / 2))
+/// Whether a response says how it will end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ResponseEnd {
+    /// It has a length or chunks, or the server will close the connection.
+    #[default]
+    Announced,
+    /// It has none of these, as from Python's `http.server`, and will probably never end.
+    Open,
+}
+
+impl ResponseEnd {
+    /// Returns how long after its status the response is overdue. `rest` is the time until the
+    /// attempt's deadline.
+    ///
+    /// Some handlers send their status first, and abandon their work if the client disconnects. On
+    /// the other hand, the wait holds a slot, and a server without threads takes no other request.
+    pub fn wait(self, rest: Option<Duration>) -> Duration {
+        let wait = match self {
+            // As long as common reverse proxies wait.
+            Self::Announced => Duration::from_secs(60),
+            // Less than the default peer timeout, after which the next member would notify too.
+            Self::Open => Duration::from_secs(10),
+        };
+        rest.map_or(wait, |rest| wait.min(rest - DEADLINE_MARGIN.min(rest / 4)))
+    }
 }
 
 /// Collects the body of a response. A runtime reads until the body ends or breaks, or until
 /// [`wants_more`](Self::wants_more) is false. It reuses the connection only in the first case.
 #[derive(Debug)]
 pub struct BodyCollector<'a> {
-    exchange: &'a Exchange,
+    redirects: &'a Redirects,
     response: HttpResponse,
     bytes_read: usize,
     is_overdue: bool,
 }
 
 impl<'a> BodyCollector<'a> {
-    /// Starts with the status and the headers of the response to `exchange`.
-    pub fn new(exchange: &'a Exchange, response: HttpResponse) -> Self {
-        Self { exchange, response, bytes_read: 0, is_overdue: false }
+    /// Starts with the status and the headers of the response to the current request.
+    pub fn new(redirects: &'a Redirects, response: HttpResponse) -> Self {
+        Self { redirects, response, bytes_read: 0, is_overdue: false }
     }
 
     /// Takes the next bytes of the body.
@@ -49,14 +70,16 @@ impl<'a> BodyCollector<'a> {
         self.response.body.extend_from_slice(&data[..data.len().min(room)]);
     }
 
-    /// Takes the fact that the [`end_wait`] is over.
+    /// Takes the fact that the [wait](ResponseEnd::wait) is over.
     pub fn on_overdue(&mut self) {
         self.is_overdue = true;
     }
 
     /// Returns whether to go on reading.
     pub fn wants_more(&self) -> bool {
-        let is_abandoned = self.is_overdue && self.exchange.is_decided_by(&self.response);
+        let is_abandoned = self.is_overdue
+            && self.redirects.request().is_decided_by(&self.response)
+            && !self.redirects.may_become_login(&self.response);
         self.bytes_read <= RESPONSE_DRAIN_MAX && !is_abandoned
     }
 
@@ -68,9 +91,12 @@ impl<'a> BodyCollector<'a> {
     /// Returns the result for a body that broke off.
     ///
     /// # Errors
-    /// As [`Exchange::broken_off`].
+    /// As [`Exchange::broken_off`], and if time ran out for a page that may be a login.
     pub fn break_off(self, error: SendError) -> Result<HttpResponse, SendError> {
-        self.exchange.broken_off(self.response, error)
+        if error.kind == SendErrorKind::Timeout && self.redirects.may_become_login(&self.response) {
+            return Err(unreadable(&error));
+        }
+        self.redirects.request().broken_off(self.response, error)
     }
 }
 
@@ -87,11 +113,7 @@ impl Exchange {
         response: HttpResponse,
         error: SendError,
     ) -> Result<HttpResponse, SendError> {
-        if self.is_decided_by(&response) {
-            return Ok(response);
-        }
-        let message = format!("could not read response body: {}", error.message);
-        Err(SendError { kind: error.kind, message })
+        if self.is_decided_by(&response) { Ok(response) } else { Err(unreadable(&error)) }
     }
 
     /// Returns whether the outcome is known from a response whose body may be incomplete.
@@ -102,11 +124,28 @@ impl Exchange {
     }
 }
 
-/// Returns whether a body shows by itself that nothing is missing: it is a JSON object, or the
-/// `ok` of a Slack webhook.
+fn unreadable(error: &SendError) -> SendError {
+    let message = format!("could not read response body: {}", error.message);
+    SendError { kind: error.kind, message }
+}
+
+/// Returns whether a body shows by itself that nothing is missing: it is a JSON object, an XML
+/// document, or the `ok` of a Slack webhook.
 fn is_complete_answer(body: &[u8]) -> bool {
     let body = body.trim_ascii();
-    body == b"ok" || (body.ends_with(b"}") && serde_json::from_slice::<IgnoredAny>(body).is_ok())
+    match body.last() {
+        Some(b'}') => serde_json::from_slice::<IgnoredAny>(body).is_ok(),
+        Some(b'>') => closes_root_element(body),
+        _ => body == b"ok",
+    }
+}
+
+fn closes_root_element(xml: &[u8]) -> bool {
+    let mut tags = xml.split(|byte| *byte == b'<').skip(1);
+    let root = tags.find(|tag| tag.first().is_some_and(u8::is_ascii_alphabetic));
+    let ends_name = |byte: &u8| *byte == b'>' || byte.is_ascii_whitespace();
+    let name = root.and_then(|tag| tag.split(ends_name).next());
+    name.is_some_and(|name| xml.ends_with(&[b"</", name, b">"].concat()))
 }
 
 #[cfg(test)]
@@ -114,10 +153,10 @@ mod tests {
     use alloc::{sync::Arc, vec, vec::Vec};
 
     use super::*;
-    use crate::client::{Secret, SendErrorKind};
+    use crate::client::Secret;
 
-    fn exchange(reads_answer: bool) -> Exchange {
-        Exchange {
+    fn request(reads_answer: bool) -> Redirects {
+        Redirects::new(Exchange {
             method: "POST",
             url: Secret::new("http://h/"),
             headers: Vec::new(),
@@ -128,11 +167,11 @@ mod tests {
             reads_answer,
             signing: None,
             gzip: false,
-        }
+        })
     }
 
-    fn collector(exchange: &Exchange, status: u16) -> BodyCollector<'_> {
-        BodyCollector::new(exchange, HttpResponse { status, ..HttpResponse::default() })
+    fn collector(request: &Redirects, status: u16) -> BodyCollector<'_> {
+        BodyCollector::new(request, HttpResponse { status, ..HttpResponse::default() })
     }
 
     #[test]
@@ -144,12 +183,14 @@ mod tests {
             (true, 302, "", true),
             (true, 200, "ok\n", true),
             (true, 200, r#"{"ok":false}"#, true),
+            (true, 200, "<?xml version=\"1.0\"?><Sent a=\"b\"><Id>1</Id></Sent>", true),
+            (true, 200, "<Sent><Id>1</Id>", false),
             (true, 200, "", false),
             (true, 200, "o", false),
             (true, 200, r#"{"result":{}"#, false),
         ] {
-            let exchange = exchange(reads_answer);
-            let mut collector = collector(&exchange, status);
+            let request = request(reads_answer);
+            let mut collector = collector(&request, status);
             collector.on_data(body.as_bytes());
             assert!(collector.wants_more(), "{status} {body}");
             collector.on_overdue();
@@ -170,8 +211,8 @@ mod tests {
 
     #[test]
     fn a_long_body_is_truncated_and_then_abandoned() {
-        let exchange = exchange(true);
-        let mut collector = collector(&exchange, 200);
+        let request = request(true);
+        let mut collector = collector(&request, 200);
         collector.on_data(&vec![b'a'; RESPONSE_DRAIN_MAX]);
         assert!(collector.wants_more());
         collector.on_data(b"a");
@@ -180,9 +221,36 @@ mod tests {
     }
 
     #[test]
+    fn a_page_after_a_redirect_is_awaited_because_it_may_be_a_login() {
+        let with = |status, name: &str, value: &str| HttpResponse {
+            status,
+            headers: vec![(name.into(), value.into())],
+            body: Vec::new(),
+        };
+        let mut request = request(false);
+        assert_eq!(request.advance(Ok(with(307, "location", "/portal"))), None);
+        for (media_type, body, is_awaited) in [
+            ("Text/HTML; charset=utf-8", "", true),
+            ("text/plain", "<html><head>", true),
+            ("text/html", "<title>Sign in</title>", false),
+            ("text/plain", "", false),
+        ] {
+            let mut collector = BodyCollector::new(&request, with(200, "content-type", media_type));
+            collector.on_data(body.as_bytes());
+            collector.on_overdue();
+            assert_eq!(collector.wants_more(), is_awaited, "{media_type} {body}");
+            let timeout = SendError { kind: SendErrorKind::Timeout, message: "late".into() };
+            assert_eq!(collector.break_off(timeout).is_err(), is_awaited, "{media_type} {body}");
+        }
+    }
+
+    #[test]
     fn the_wait_ends_before_the_deadline() {
-        assert_eq!(end_wait(None), RESPONSE_END_WAIT);
-        assert_eq!(end_wait(Some(Duration::from_secs(300))), RESPONSE_END_WAIT);
-        assert_eq!(end_wait(Some(Duration::from_secs(2))), Duration::from_secs(1));
+        let waits = |rest: Option<u64>| {
+            [ResponseEnd::Announced, ResponseEnd::Open]
+                .map(|end| end.wait(rest.map(Duration::from_secs)).as_millis())
+        };
+        assert_eq!([waits(None), waits(Some(300))], [[60_000, 10_000]; 2]);
+        assert_eq!([waits(Some(20)), waits(Some(2))], [[15_000, 10_000], [1_500; 2]]);
     }
 }

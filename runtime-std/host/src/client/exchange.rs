@@ -61,31 +61,32 @@ impl Client {
                 || deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
             let deadline =
                 redirects.time_limit(remaining).map(|limit| Instant::now() + limit).or(deadline);
-            let result = self.send_one(redirects.request(), deadline);
+            let result = self.send_one(&redirects, deadline);
             if let Some(result) = redirects.advance(result) {
                 return result;
             }
         }
     }
 
-    /// Sends one request and follows no redirect.
+    /// Sends the current request and follows no redirect.
     fn send_one(
         &self,
-        request: &Exchange,
+        redirects: &Redirects,
         deadline: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
-        let plan = request.connection_plan()?;
+        let plan = redirects.request().connection_plan()?;
         self.egress.check_target(&plan)?;
-        self.send_over(request, &plan, deadline)
+        self.send_over(redirects, &plan, deadline)
             .map_err(|e| send_error::at(&plan.host, plan.port, e))
     }
 
     fn send_over(
         &self,
-        request: &Exchange,
+        redirects: &Redirects,
         plan: &ConnectionPlan,
         deadline: Option<Instant>,
     ) -> Result<HttpResponse, SendError> {
+        let request = redirects.request();
         let agent = self.agent(self.settings(request, plan)?);
         let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         if remaining.is_some_and(|remaining| remaining.is_zero()) {
@@ -94,7 +95,7 @@ impl Client {
         // Whatever breaks this connection has probably broken the idle ones too.
         let discard = || self.leases.revoke(&plan.peer());
         let response = send(&agent, request, plan, remaining).inspect_err(|_| discard())?;
-        let mut collector = BodyCollector::new(request, head(&response));
+        let mut collector = BodyCollector::new(redirects, head(&response));
         match read(response.into_body(), &mut collector) {
             Ok(()) => Ok(collector.finish()),
             Err(e) => {

@@ -9,7 +9,6 @@ use std::{
 use campana_core::client::{
     header::canonical,
     http1::{Ending, Normalizer},
-    response::end_wait,
 };
 use ureq::{
     Error,
@@ -19,7 +18,7 @@ use ureq::{
 use super::socket::to_duration;
 
 /// The kind of error with which a read of a body reports, once, that the response is
-/// [overdue](end_wait). The read can be repeated, as `Read::read_to_end` does by itself.
+/// overdue. The read can be repeated, as `Read::read_to_end` does by itself.
 pub(super) const OVERDUE: io::ErrorKind = io::ErrorKind::Interrupted;
 
 /// A connection that carries HTTP/1.
@@ -46,7 +45,11 @@ enum RequestPart {
 #[derive(Clone, Copy)]
 enum Wait {
     BeforeStatus,
-    Until(Instant),
+    /// The status arrived at this time, with `rest` left until the deadline.
+    Since {
+        at: Instant,
+        rest: Option<Duration>,
+    },
     Overdue,
 }
 
@@ -120,11 +123,15 @@ impl Transport for Normalized {
                 rest.map_or(timeout, |rest| NextTimeout { after: rest.into(), ..timeout });
             match self.wait {
                 Wait::BeforeStatus if self.responses.has_status() => {
-                    self.wait = Wait::Until(now + end_wait(rest));
+                    self.wait = Wait::Since { at: now, rest };
                 }
                 Wait::BeforeStatus | Wait::Overdue => self.receive(timeout, None),
-                Wait::Until(at) if now < at => self.receive(timeout, Some(at - now)),
-                Wait::Until(_) => {
+                Wait::Since { at, rest } => {
+                    let overdue_at = at + self.responses.response_end().wait(rest);
+                    if now < overdue_at {
+                        self.receive(timeout, Some(overdue_at - now));
+                        continue;
+                    }
                     // If ureq still lacks the head, it gets that first, and this error next.
                     self.responses.release_head();
                     if self.responses.output().len() == known {

@@ -95,8 +95,9 @@ pub(super) fn verify(
         return Ok(());
     };
     if let Ok(address) = name.parse::<IpAddr>() {
-        // An IPv4 address equals its IPv4-mapped form.
-        let is_same = |listed: IpAddr| listed.to_canonical() == address.to_canonical();
+        // An IPv4-mapped host is its IPv4 address. The reverse does not hold for a listed address,
+        // because a CA's constraints on IPv4 addresses were not applied to that form.
+        let is_same = |listed: IpAddr| listed == address.to_canonical();
         return if leaf::addresses(certificate).any(is_same) { Ok(()) } else { Err(mismatch) };
     }
     // webpki skips a certificate's names that end in a dot.

@@ -27,6 +27,8 @@ campana_tests::on_both! {
 
 /// The second alert meets the connections that the first has left.
 const ALERTS: [&str; 2] = ["FirstAlert", "SecondAlert"];
+/// A response that stalls is awaited until shortly before the end of this time.
+const FLUSH_TIME: &str = "25s";
 const WAIT_MAX: Duration = Duration::from_secs(90);
 
 const STATUS: &str = "HTTP/1.1 200 OK\r\n";
@@ -227,6 +229,7 @@ fn each_notification_arrives_once_or_fails_with_its_cause(executable: &Path) {
     let config = json!({
         "route": {
             "receiver": rows[0].name, "group_by": ["alertname"], "group_wait": "0s",
+            "group_interval": FLUSH_TIME,
             "routes": rows.iter().map(route).collect::<Value>(),
         },
         "receivers": rows.iter().map(Row::config).collect::<Value>(),

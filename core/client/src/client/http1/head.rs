@@ -249,7 +249,6 @@ impl Head {
 
     /// Returns whether the connection may take another request after this response.
     pub(super) fn allows_reuse(&self) -> bool {
-        let is_kept_open = !self.has_close && (self.has_keep_alive || !self.is_http10);
         let is_framing_clear = match (self.length, self.is_chunked) {
             (Length::Absent, false) => self.forbids_body(),
             (Length::Bytes(0), false) => true,
@@ -258,7 +257,12 @@ impl Head {
             (Length::Absent, true) => !self.forbids_body() && !self.is_http10,
             (Length::Invalid, _) | (Length::Bytes(_), true) => false,
         };
-        is_kept_open && is_framing_clear && !self.is_irregular && self.status != 101
+        self.is_kept_open() && is_framing_clear && !self.is_irregular && self.status != 101
+    }
+
+    /// Returns whether the server means to keep the connection after this response.
+    pub(super) fn is_kept_open(&self) -> bool {
+        !self.has_close && (self.has_keep_alive || !self.is_http10)
     }
 
     fn forbids_body(&self) -> bool {

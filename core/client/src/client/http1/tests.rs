@@ -190,6 +190,20 @@ fn a_released_head_still_gets_its_body() {
 }
 
 #[test]
+fn only_a_kept_connection_without_a_length_has_an_open_end() {
+    for (head, expected) in [
+        (format!("{OK}\r\n"), ResponseEnd::Open),
+        (format!("{OK}Connection: close\r\n\r\n"), ResponseEnd::Announced),
+        (format!("{OK}{CHUNKED}"), ResponseEnd::Announced),
+        (String::from("HTTP/1.0 200 OK\r\n\r\n"), ResponseEnd::Announced),
+    ] {
+        let mut normalizer = awaiting();
+        normalizer.on_input(head.as_bytes());
+        assert_eq!(normalizer.response_end(), expected, "{head:?}");
+    }
+}
+
+#[test]
 fn decisive_headers_survive_any_number_of_others() {
     let cookies = format!("Set-Cookie: {}\r\n", "a".repeat(200)).repeat(500);
     let location = format!("Location: /{}", "a".repeat(30_000));
