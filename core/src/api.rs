@@ -72,7 +72,10 @@ pub use self::{
     head::Head,
     query::Query,
     query_context::{ForecastFn, ForecastSubject, QueryContext},
-    refusals::RefusalLog,
+    refusals::{
+        RefusalLog,
+        challenges::{Challenge, Challenges},
+    },
     response::{PLAIN_ON_TLS, Response},
     site::Site,
     stream::ResponseStream,

@@ -600,7 +600,7 @@ impl Engine {
                 self.report_job(now, &JobReport::new(name, labels).claiming(Claim::Failure))?
             }
             Request::JobStarted(name, labels) => {
-                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::NoResult))?
+                self.report_job(now, &JobReport::new(name, labels).claiming(Claim::Start))?
             }
             Request::ReportJob(report) => self.report_job(now, &report)?,
             Request::CreateOverride(draft) => self.create_override(now, &draft)?,

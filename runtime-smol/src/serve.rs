@@ -83,6 +83,10 @@ pub(crate) async fn respond(
     let (parts, body) = request.into_parts();
     let head = Arc::new(OwnedHead::from(parts));
     let is_head = head.method == Method::HEAD;
+    // Borrowing the head allocates, so skip it unless it can matter.
+    if server.refusals.has_challenges() {
+        head.with(|head| server.refusals.on_request(head, &server.traffic));
+    }
     let admitted = match authenticate(server, &peer, &head).await {
         Ok(admitted) => admitted,
         Err(response) => {

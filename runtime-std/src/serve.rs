@@ -109,6 +109,7 @@ impl Server {
 
     /// Checks a request head. The error is the response to send without reading the body.
     pub(crate) fn admit(&self, peer: &Peer, head: &Head<'_>) -> Result<Admitted, Response> {
+        self.refusals.on_request(head, &self.traffic);
         self.check(peer, head)
             .inspect_err(|response| self.refusals.observe(head, response, &self.traffic))
     }

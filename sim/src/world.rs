@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, time::Duration};
 use campana_core::{
     api::{Admit, Head, Next, QueryContext, Response},
     client::{Exchange, SendError, SendErrorKind, smtp::Session},
-    engine::{self, Engine, Input, Output},
+    engine::{self, Engine, Input, Output, Request},
     event::{Event, Level},
     id::{CallId, SendId},
     metrics::Process,
@@ -195,7 +195,32 @@ impl World {
         target: &str,
         body: &[u8],
     ) -> Result<Response, String> {
-        let mut submitted = self.submit(id, method, target, body)?;
+        let submitted = self.submit(id, method, target, body)?;
+        self.await_response(id, submitted)
+    }
+
+    /// Like [`request`](Self::request) for an empty POST, which the host takes as `request`.
+    pub(crate) fn post_as(
+        &mut self,
+        id: HostId,
+        target: &str,
+        request: Request,
+    ) -> Result<Response, String> {
+        self.trace.note(self.now, format_args!("{id:?} POST {target}"));
+        let submitted = self.call(id, request, ["POST", target, "0"].map(str::to_owned));
+        self.await_response(id, submitted)
+    }
+
+    /// Passes a request to a host's engine. `head` has its method, target and length.
+    fn call(&mut self, id: HostId, request: Request, head: [String; 3]) -> Submitted {
+        let host = self.host_mut(id);
+        host.calls += 1;
+        let call_id = CallId(host.calls);
+        self.put(id, Input::request(call_id, request));
+        Submitted::Request(id, call_id, head)
+    }
+
+    fn await_response(&mut self, id: HostId, mut submitted: Submitted) -> Result<Response, String> {
         let until = self.now + CALL_TIMEOUT;
         loop {
             if let Some(response) = self.response(&mut submitted) {
@@ -251,10 +276,7 @@ impl World {
                 ))))
             }
             Next::Request(_, call) => {
-                host.calls += 1;
-                let call_id = CallId(host.calls);
-                self.put(id, Input::request(call_id, call));
-                Ok(Submitted::Request(id, call_id, [method.to_owned(), target.to_owned(), length]))
+                Ok(self.call(id, call, [method.to_owned(), target.to_owned(), length]))
             }
         }
     }

@@ -5,7 +5,7 @@ use alloc::{collections::VecDeque, string::String, vec::Vec};
 use super::{
     OTHER_BODY_MAX,
     head::parse_query,
-    json::{ParseError, Parser, lossy},
+    json::{ParseError, Parser},
 };
 use crate::on_call::job_result::{Claim, JobReport, is_exit_field};
 
@@ -53,8 +53,7 @@ impl BodyEnds {
 }
 
 /// Returns the fields of a body that is a JSON object or a form.
-pub(super) fn fields(body: &[u8]) -> Fields {
-    let body = lossy(body);
+pub(super) fn fields(body: &str) -> Fields {
     let body = body.trim();
     let form = match body.split_once('=') {
         _ if body.starts_with('{') => return members(body),
@@ -128,9 +127,16 @@ pub(super) fn add_fields(report: &mut JobReport, fields: &Fields) {
         };
         match claim {
             Some(claim) => report.add_claim(name, "", claim),
+            None if is_nested(value) => {}
             None => report.add(name, value),
         }
     }
+}
+
+/// Returns whether a value is a JSON object or list, whose words are not a status.
+fn is_nested(value: &str) -> bool {
+    let mut parser = Parser::new(value);
+    value.starts_with(['{', '[']) && parser.skip().is_ok() && parser.is_blank()
 }
 
 /// Returns the members of a JSON object up to any error, each value as written but without quotes.

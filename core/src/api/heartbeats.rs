@@ -5,17 +5,20 @@ mod tests;
 
 use alloc::{string::String, vec::Vec};
 
+use campana_base::wire::url::decode;
+
 use super::{
     Response,
     beat_body::{add_fields, fields},
     head::{Head, parse_query},
+    json::lossy,
 };
 use crate::{
     label::Labels,
     metrics::{Kind, Page},
     on_call::{
         HeartbeatStatus,
-        job_result::{Appended, JobReport},
+        job_result::{Appended, Condition, JobReport, RequestText, Suffix},
     },
     request::Request,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
@@ -34,7 +37,12 @@ pub(super) fn beat(head: &Head<'_>, path: &str, body: &[u8]) -> Result<Request, 
 /// Programs append `/STATUS`, `?QUERY` or both to the text of a URL, even if that has a query. Only
 /// the heartbeat's settings can tell that from a value, so the report has each possible meaning.
 fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
-    let body = fields(body);
+    let body = lossy(body);
+    let text = RequestText {
+        query: decode(query.replace('+', " ").as_bytes()).into(),
+        body: Some(body.as_ref().into()),
+    };
+    let body = fields(&body);
     let of_url = |query: &str| {
         let query = parse_query(query);
         let labels = Labels::from_pairs(query.iter().map(|(name, value)| (name, value)));
@@ -49,7 +57,7 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
     };
     let with_body = |mut report: JobReport| {
         add_fields(&mut report, &body);
-        report
+        report.with_text(text.clone())
     };
     let last_pair = |query: &str| parse_query(query).pop().unwrap_or_default();
     // The meaning of a query if a status ends at an offset.
@@ -57,8 +65,10 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
         let (own, status) = query[..end].trim_end_matches('/').rsplit_once('/')?;
         let report = with_body(of_url(&[own, &query[end..]].concat())?);
         let (label, value) = last_pair(own);
-        let is_likely = of_url(query)?.is_likely_appended(&value, status);
-        Some(Appended { label, report: report.with_appended_status(status)?, is_likely })
+        let has_slash = own.rsplit('&').next().is_some_and(|pair| pair.contains('/'));
+        let suffix = Suffix { label: &label, value: &value, has_slash, status };
+        let condition = of_url(query)?.condition_for(&suffix);
+        Some(Appended { label, report: report.with_appended_status(status)?, condition })
     };
     let read = |query: &str| {
         let failure = query.find("/fail&").and_then(|at| status_before(query, at + "/fail".len()));
@@ -70,7 +80,9 @@ fn read_report(path: &str, query: &str, body: &[u8]) -> Option<JobReport> {
         let (own, appended) = query.split_at(at);
         let joined = [own, &appended.replace('?', "&?")].concat();
         let report = read(&joined)?.or_appended(status_before(&joined, at));
-        Some(Appended { label: last_pair(own).0, report, is_likely: !path.contains('/') })
+        let (label, _) = last_pair(own);
+        let condition = if path.contains('/') { Condition::Label } else { Condition::None };
+        Some(Appended { label, report, condition })
     };
     let [last, first] = [query.rfind('?'), query.find('?')].map(|at| at.and_then(query_from));
     Some(read(query)?.or_appended(last).or_appended(first))

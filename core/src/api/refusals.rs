@@ -1,5 +1,7 @@
 //! The rate-limited log of refused alerts. Senders log only the status of the response.
 
+pub(super) mod challenges;
+
 use alloc::{format, string::String, vec::Vec};
 use core::{mem, time::Duration};
 

@@ -926,14 +926,11 @@ impl Engine {
         report: &JobReport,
     ) -> Result<Handled, RequestError> {
         let heartbeats = &self.state.config().extensions().heartbeats;
-        let report = report.interpreted(&heartbeats.as_slice()[heartbeats.named(&report.name)]);
-        let beats =
-            heartbeats.select(&report.name, &report.labels).map_err(|error| match error {
-                BeatError::Unknown => RequestError::UnknownHeartbeat,
-                error => RequestError::Invalid(error.to_string()),
-            })?;
-        let selected = Vec::from_iter(beats.iter().map(|at| &*heartbeats.as_slice()[*at]));
-        let source = match report.outcome(&selected) {
+        let (beats, outcome) = heartbeats.judge(report).map_err(|error| match error {
+            BeatError::Unknown => RequestError::UnknownHeartbeat,
+            error => RequestError::Invalid(error.to_string()),
+        })?;
+        let source = match outcome {
             Outcome::Beat => BeatSource::Request,
             Outcome::Failure => BeatSource::Failure,
             Outcome::Nothing => return Ok(Handled::Done(Response::BeatAccepted)),

@@ -1,6 +1,9 @@
 //! Heartbeats: their settings, their status and their records.
 
+mod expected;
+
 use alloc::{
+    collections::BTreeMap,
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -10,7 +13,11 @@ use core::time::Duration;
 
 use thiserror::Error;
 
-use super::record::{Content, Id, ON_CALL_RETENTION, Record};
+pub(crate) use self::expected::ExpectedLabels;
+use super::{
+    job_result::{JobReport, Outcome, ResultTexts},
+    record::{Content, Id, ON_CALL_RETENTION, Record},
+};
 use crate::{
     label::{Labels, Matchers, index::Lists},
     nflog::notified::next,
@@ -49,6 +56,7 @@ pub struct Heartbeat {
     pub timeout: Duration,
     /// All labels of its `HeartbeatMissing` alert.
     pub alert_labels: Labels,
+    pub(crate) texts: ResultTexts,
 }
 
 /// A heartbeat and what a member knows about it.
@@ -102,6 +110,8 @@ pub struct Heartbeats {
     /// The matchers of each heartbeat that has any, with one more for each expected label.
     conditions: Vec<Matchers>,
     index: Lists,
+    /// The label sets of each name.
+    expected: BTreeMap<Arc<str>, ExpectedLabels>,
 }
 
 impl Heartbeat {
@@ -248,10 +258,14 @@ impl Heartbeats {
     /// Indexes heartbeats, each with the matchers that the alerts of its beats satisfy.
     pub(crate) fn new(mut all: Vec<(Heartbeat, Matchers)>) -> Self {
         all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
-        let (list, conditions): (Vec<_>, Vec<_>) =
+        let (list, conditions): (Vec<Arc<Heartbeat>>, Vec<_>) =
             all.into_iter().map(|(it, matchers)| (Arc::new(it), matchers)).unzip();
         let index = conditions.iter().enumerate().filter(|(_, it)| !it.is_empty()).collect();
-        Self { list, conditions, index }
+        let mut expected = BTreeMap::<_, ExpectedLabels>::new();
+        for (index, heartbeat) in list.iter().enumerate() {
+            expected.entry(heartbeat.name.clone()).or_default().add(index, &heartbeat.expect);
+        }
+        Self { list, conditions, index, expected }
     }
 
     /// Returns the heartbeats with the names that `keep` accepts.
@@ -277,24 +291,32 @@ impl Heartbeats {
         found.retain(|_| labels.get("alertname") != Some(ALERT_NAME));
     }
 
-    /// Returns the indexes of the heartbeats of a name.
-    pub(crate) fn named(&self, name: &str) -> core::ops::Range<usize> {
-        self.list.partition_point(|it| *it.name < *name)
-            ..self.list.partition_point(|it| *it.name <= *name)
+    /// Returns the indexes of the heartbeats that a request is for, and what it means for them.
+    pub(crate) fn judge(&self, report: &JobReport) -> Result<(Vec<usize>, Outcome), BeatError> {
+        let expected = self.expected.get(&report.name).ok_or(BeatError::Unknown)?;
+        let report = report.interpreted(expected);
+        let indexes = self.select(&report.name, expected, &report.labels)?;
+        let selected: Vec<_> = indexes.iter().map(|index| &*self.list[*index]).collect();
+        Ok((indexes, report.outcome(&selected)))
     }
 
     /// Returns the indexes of the heartbeats of a name whose expected labels are among `labels`. If
     /// the name has only one heartbeat, its labels may be left out.
-    pub(crate) fn select(&self, name: &str, labels: &Labels) -> Result<Vec<usize>, BeatError> {
-        let named = self.named(name);
-        let first = self.list[named.clone()].first().ok_or(BeatError::Unknown)?;
-        let is_only = named.len() == 1;
-        let has = |(name, value)| labels.get(name).map_or(is_only, |given| given == value);
-        let found: Vec<usize> = named.filter(|at| self.list[*at].expect.iter().all(has)).collect();
-        if found.is_empty() {
-            return Err(BeatError::Unexpected(first.expect.to_string()));
+    fn select(
+        &self,
+        name: &str,
+        expected: &ExpectedLabels,
+        labels: &Labels,
+    ) -> Result<Vec<usize>, BeatError> {
+        let first = self.list.partition_point(|heartbeat| *heartbeat.name < *name);
+        let first_set = &self.list[first].expect;
+        let is_only = self.list.get(first + 1).is_none_or(|next| *next.name != *name);
+        let agrees = |(name, value)| labels.get(name).is_none_or(|given| given == value);
+        if is_only && first_set.iter().all(agrees) {
+            return Ok([first].into());
         }
-        Ok(found)
+        let found = expected.select(labels);
+        if found.is_empty() { Err(BeatError::Unexpected(first_set.to_string())) } else { Ok(found) }
     }
 }
 
@@ -313,6 +335,7 @@ mod tests {
             expect,
             timeout: Duration::from_secs(60),
             alert_labels: Labels::empty(),
+            texts: ResultTexts::default(),
         };
         let key = heartbeat(Labels::empty()).id().encode();
         assert_eq!(

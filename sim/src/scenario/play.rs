@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use campana_core::{nflog::Reason, time::Timestamp};
+use campana_core::{label::Labels, nflog::Reason, time::Timestamp};
 use serde_json::{Value, json};
 
 use super::{
@@ -24,6 +24,13 @@ pub trait Target {
     /// # Errors
     /// No response was received.
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String>;
+    /// Sends a beat with these labels, and returns the status and body. `path` is its HTTP form.
+    ///
+    /// # Errors
+    /// No response was received.
+    fn beat(&mut self, path: &str, _name: &str, _labels: Labels) -> Result<(u16, Vec<u8>), String> {
+        self.request("POST", path, b"")
+    }
     /// Changes how a sink responds.
     fn set_behaviour(&mut self, sink: &str, behaviour: Behaviour);
     /// Replaces the configuration file. `text` still contains the sink placeholders.
@@ -141,7 +148,8 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
                 |(name, value): &(String, String)| format!("{}={}", encoded(name), encoded(value));
             let query = labels.iter().map(pair).collect::<Vec<_>>().join("&");
             let path = format!("/api/v2/heartbeats/{}?{query}", encoded(name));
-            request_text(target, "POST", &path, "", 200)?;
+            let labels = Labels::from_pairs(labels.iter().map(|(name, value)| (name, value)));
+            expect_status(target.beat(&path, name, labels)?, 200)?;
         }
         Step::ExpireAcknowledgement(name) => {
             let id = silences.get(&format!("ack {name}")).ok_or("it was not created")?;
@@ -276,7 +284,11 @@ fn request_text(
     body: &str,
     status: u16,
 ) -> Result<String, String> {
-    let (found, response) = target.request(method, path, body.as_bytes())?;
+    expect_status(target.request(method, path, body.as_bytes())?, status)
+}
+
+/// Returns the body of a response that has this status.
+fn expect_status((found, response): (u16, Vec<u8>), status: u16) -> Result<String, String> {
     let text = String::from_utf8_lossy(&response).into_owned();
     if found == status { Ok(text) } else { Err(format!("status {found}, not {status}: {text}")) }
 }

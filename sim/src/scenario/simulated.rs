@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, fmt::Write as _, ops::Range, time::Duration};
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
     config::Config,
+    engine::Request,
     event::{Event, Format},
     id::AlertId,
     label::Labels,
@@ -483,6 +484,15 @@ impl Target for Simulated {
                 self.note_missed(body);
             }
         }
+        Ok((response.status, response.body))
+    }
+
+    /// Bypasses HTTP, because a request would need the heartbeat's `success_text`.
+    fn beat(&mut self, path: &str, name: &str, labels: Labels) -> Result<(u16, Vec<u8>), String> {
+        let first = self.hosts.iter().find(|host| self.world.node(**host).is_some());
+        let first = *first.ok_or("no cluster member is running")?;
+        let response =
+            self.world.post_as(first, path, Request::Beat { name: name.into(), labels })?;
         Ok((response.status, response.body))
     }
 

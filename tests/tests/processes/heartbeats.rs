@@ -112,10 +112,18 @@ fn a_beat_survives_a_kill_and_a_window_mutes_the_alert(executable: &Path) {
 }
 
 /// Requests each path with curl and its flags, and checks the status and the heartbeat's state.
-pub(crate) fn assert_curl_steps(executable: &Path, steps: &[(&str, &[&str], &str, &str)]) {
+pub(crate) fn assert_curl_steps(executable: &Path, steps: &[CurlStep<'_>]) {
+    assert_curl_steps_for(executable, "{name: job, timeout: 1h}", steps);
+}
+
+/// A path, curl's flags, the status of the response, and the state of the heartbeat afterwards.
+type CurlStep<'a> = (&'a str, &'a [&'a str], &'a str, &'a str);
+
+/// As [`assert_curl_steps`], with the settings of the heartbeat.
+pub(crate) fn assert_curl_steps_for(executable: &Path, heartbeat: &str, steps: &[CurlStep<'_>]) {
     let directory = campana_tests::tempdir();
     let path = directory.path().join("extensions.yml");
-    fs::write(&path, "heartbeats: [{name: job, timeout: 1h}]").expect("it is writable");
+    fs::write(&path, format!("heartbeats: [{heartbeat}]")).expect("it is writable");
     let flags = [format!("--config.extensions-file={}", path.display())];
     let host = Host::start(executable, MAIN, &flags).expect("it starts");
     for &(path, flags, status, state) in steps {

@@ -2,11 +2,12 @@
 
 use std::{fs, path::Path};
 
-use crate::heartbeats::assert_curl_steps;
+use crate::heartbeats::{assert_curl_steps, assert_curl_steps_for};
 
 campana_tests::on_both! {
     a_failure_raises_the_alert_until_the_next_beat,
     a_failure_is_found_in_every_kind_of_body,
+    the_configured_texts_decide,
 }
 
 fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
@@ -20,6 +21,10 @@ fn a_failure_raises_the_alert_until_the_next_beat(executable: &Path) {
             ("job", &[], "200", "up"),
             ("job/fail", &[], "200", "missing"),
             ("job/start", &[], "200", "missing"),
+            ("job?status=in_progress", &[], "200", "missing"),
+            ("job/complete?net=10.0.0.0/8", &[], "200", "up"),
+            ("job?host=db1/8", &[], "200", "missing"),
+            ("job?net=10.0.0.0/8", &[], "200", "up"),
             ("job/0", &["-AMozilla/5.0 PowerShell/7"], "200", "up"),
             ("job/137", &["-doutput"], "200", "missing"),
             ("job", &["--head"], "200", "up"),
@@ -68,6 +73,48 @@ fn a_failure_is_found_in_every_kind_of_body(executable: &Path) {
             ("job", &["--data-binary", &report], "200", "missing"),
         ],
     );
+}
+
+fn the_configured_texts_decide(executable: &Path) {
+    let long_log = format!("-dlog={}&phase=FAILURE", "a".repeat(100_000));
+    assert_curl_steps_for(
+        executable,
+        r#"{name: job, timeout: 1h, failure_text: [FAILURE],
+            success_text: ['"status":"SUCCESS"', all good]}"#,
+        &[
+            ("job", &[r#"-d{"build":{"phase":"STARTED"}}"#], "200", "new"),
+            ("job/0", &[], "200", "new"),
+            ("job", &[r#"-d{"build":{"status":"SUCCESS"}}"#], "200", "up"),
+            ("job/start", &["-dFAILURE"], "200", "up"),
+            ("job", &[&long_log], "200", "missing"),
+            ("job", &[], "200", "missing"),
+            ("job?msg=all+good&status=Completed+0+failed", &[], "200", "up"),
+            ("job/1?msg=all+good", &[], "200", "missing"),
+        ],
+    );
+}
+
+#[test]
+fn a_beat_in_a_test_and_a_posted_alert_need_no_success_text() {
+    let directory = campana_tests::tempdir();
+    let file = "
+config:
+  route: {receiver: chat, group_by: [alertname]}
+  receivers: [{name: chat, log_configs: [{send_resolved: false}]}]
+extensions:
+  heartbeats: [{name: job, timeout: 1h, matchers: [alertname=Done], success_text: [GOOD]}]
+tests:
+- name: the timeout counts from the last of them
+  events:
+  - {at: 50m, beat: job}
+  - {at: 100m, post: {alertname: Done}}
+  expect:
+  - {at: 100m30s, receiver: chat, firing: Done}
+  - {at: 160m30s, receiver: chat, firing: HeartbeatMissing}
+  until: 161m
+";
+    fs::write(directory.path().join("test.yml"), file).expect("the directory is writable");
+    campana_tests::drivers::ctl(&directory, &["test", "test.yml"]).success();
 }
 
 #[test]

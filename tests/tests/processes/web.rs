@@ -67,6 +67,7 @@ on_both! {
     tls::a_bad_file_is_explained,
     tls::activated_sockets_are_used,
     users::basic_auth_checks_passwords,
+    users::a_password_after_a_challenge_is_no_refusal,
     users::many_wrong_passwords_lock_nobody_out,
     users::users_are_reloaded,
     users::headers_are_set,

@@ -1,6 +1,6 @@
 //! What the requests of each sender report.
 
-use alloc::{format, string::String, sync::Arc};
+use alloc::{format, string::String};
 use core::time::Duration;
 
 use super::*;
@@ -8,8 +8,11 @@ use crate::{
     api::{BodyEnds, OTHER_BODY_MAX},
     label::Matchers,
     on_call::{
-        Heartbeat,
-        job_result::Outcome::{self, *},
+        BeatError, Heartbeat, Heartbeats,
+        job_result::{
+            Outcome::{self, *},
+            ResultTexts,
+        },
     },
 };
 
@@ -17,28 +20,46 @@ fn heartbeat(timeout: Duration) -> Heartbeat {
     Heartbeat {
         name: "job".into(),
         matchers: Matchers::default(),
-        expect: Labels::from_pairs([("state", "1")]),
+        expect: Labels::empty(),
         timeout,
         alert_labels: Labels::empty(),
+        texts: ResultTexts::default(),
     }
+}
+
+fn indexed(all: impl IntoIterator<Item = Heartbeat>) -> Heartbeats {
+    Heartbeats::new(all.into_iter().map(|heartbeat| (heartbeat, Matchers::default())).collect())
+}
+
+/// Returns a switch with these label sets under `expect`.
+fn expecting<'a>(sets: impl IntoIterator<Item = &'a [(&'a str, &'a str)]>) -> Heartbeats {
+    indexed(sets.into_iter().map(|set| Heartbeat {
+        expect: Labels::from_pairs(set.iter().copied()),
+        ..heartbeat(Duration::MAX)
+    }))
+}
+
+fn judge(all: &Heartbeats, target: &str, body: &[u8]) -> Result<(Vec<usize>, Outcome), BeatError> {
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    all.judge(&read_report(&format!("job{path}"), query, body).expect(target))
+}
+
+fn outcome(heartbeat: Heartbeat, target: &str, body: &[u8]) -> Outcome {
+    let (_, outcome) = judge(&indexed([heartbeat]), target, body).expect(target);
+    outcome
 }
 
 /// Returns the outcome for a switch, and that for a heartbeat with a timeout.
 fn outcomes(target: &str, body: &[u8]) -> [Outcome; 2] {
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let report = read_report(&format!("job{path}"), query, body).expect(target);
-    [Duration::MAX, Duration::from_secs(60)].map(|timeout| {
-        let all = [Arc::new(heartbeat(timeout))];
-        report.interpreted(&all).outcome(&[&all[0]])
-    })
+    [Duration::MAX, Duration::from_secs(60)]
+        .map(|timeout| outcome(heartbeat(timeout), target, body))
 }
 
 #[test]
 fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expected() {
-    let all = ["db1", "/var", "/var/log", "eth0/1", "a?status=down"].map(|value| {
-        let expect = Labels::from_pairs([("of", value)]);
-        Arc::new(Heartbeat { expect, ..heartbeat(Duration::MAX) })
-    });
+    let values = ["db1", "/var", "/var/log", "eth0/1", "eth0/2", "a?status=down"];
+    let sets = values.map(|value| [("of", value)]);
+    let all = expecting(sets.iter().map(|set| &set[..]));
     for (query, value, outcome) in [
         ("of=db1/fail", "db1", Failure),
         ("of=db1/FAIL", "db1", Failure),
@@ -54,7 +75,11 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=db1&day=2027/01/13", "db1", Beat),
         ("of=db1&run=ci/812345", "db1", Beat),
         ("of=db1&dir=/srv/resources", "db1", Beat),
-        ("of=db1&host=10.0.0.1/1", "db1", Failure),
+        ("of=db1&host=10.0.0.1/1", "db1", Beat),
+        ("of=db1/run", "db1", Nothing),
+        ("of=db1/finished", "db1", Beat),
+        ("of=/var/1", "/var", Failure),
+        ("of=/var/start", "/var", Nothing),
         ("of=db1&rc=1&dir=a/success", "db1", Failure),
         ("of=db1&url=a?b=c?status=down", "db1", Failure),
         ("state=up&of=db1/1", "db1", Failure),
@@ -75,10 +100,94 @@ fn a_result_that_is_appended_to_a_query_counts_unless_the_whole_value_is_expecte
         ("of=db1&rc=1&link=https://h/?of=db2", "db1", Failure),
         ("rc=0&of=db1/start", "db1", Nothing),
     ] {
-        let report = read_report("job", query, b"").expect(query);
-        let report = report.interpreted(&all);
-        let found = (report.labels.get("of"), report.outcome(&[&all[0]]));
-        assert_eq!(found, (Some(value), outcome), "{query}");
+        let (selected, found) = judge(&all, &format!("?{query}"), b"").expect(query);
+        let selected = Vec::from_iter(selected.iter().map(|index| values[*index]));
+        assert_eq!((&*selected, found), (&[value][..], outcome), "{query}");
+    }
+}
+
+#[test]
+fn a_slash_in_a_value_is_no_result() {
+    let beats = "?net=10.20.0.0/24 ?dir=/var/log ?shard=2/4 ?dir=/var/run ?repo=/srv/borg/1 \
+        ?link=https://ci/job/42 ?dir=/srv/start ?net=10.0.0.0/8?create=1 ?instance=1/0/24 \
+        ?net=10.0.0.0/8&instance=db1 ?dir=/var/log/";
+    let failures = "?host=db1/1 ?instance=10.0.0.1/1 ?instance=/a/b/2 ?host=/1 ?/1 \
+        ?dir=/var/log/fail ?shard=2/4/error ?net=10.0.0.0/8/fail?create=1 ?repo=%2Fsrv%2F1/1 \
+        ?dir=/srv&host=db1/1";
+    let others = "?host=db1/start ?host=db1/starting ?instance=10.0.0.1/run ?host=db1/log ?/start";
+    for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
+        for target in targets.split(' ') {
+            assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");
+        }
+    }
+}
+
+#[test]
+fn a_beat_selects_every_set_that_is_among_its_labels() {
+    let all = expecting([
+        &[("site", "eu"), ("host", "a")][..],
+        &[("site", "eu"), ("host", "b")],
+        &[("site", "eu")],
+        &[("state", "1")],
+    ]);
+    let selected = |target| judge(&all, target, b"").ok();
+    assert_eq!(selected("?host=b&site=eu&other=x"), Some(([1, 2].into(), Beat)));
+    assert_eq!(selected("?host=&site=eu"), Some(([2].into(), Beat)));
+    assert_eq!(selected("?state=1"), Some(([3].into(), Beat)));
+    assert_eq!([selected("?host=a"), selected("")], [None, None]);
+    let only = expecting([&[("host", "a")][..]]);
+    assert_eq!(
+        [judge(&only, "", b"").is_ok(), judge(&only, "?host=b", b"").is_ok()],
+        [true, false]
+    );
+}
+
+fn with_texts(success: &[&str], failure: &[&str]) -> Heartbeat {
+    let owned = |texts: &[&str]| texts.iter().map(|text| String::from(*text)).collect();
+    let texts = ResultTexts { success: owned(success), failure: owned(failure) };
+    Heartbeat { texts, ..heartbeat(Duration::from_secs(60)) }
+}
+
+#[test]
+fn the_configured_texts_decide() {
+    let all = [
+        with_texts(&["all GOOD"], &["BAD"]),
+        with_texts(&["all GOOD"], &[]),
+        with_texts(&[], &["BAD"]),
+    ];
+    // The outcomes with both keys, with only `success_text`, and with only `failure_text`.
+    for (target, body, expected) in [
+        ("", "it is all GOOD", [Beat; 3]),
+        ("?msg=all+GOOD;x", "", [Beat; 3]),
+        ("?msg=100%&all%20%47OOD", "", [Beat; 3]),
+        ("", "all good", [Nothing, Nothing, Beat]),
+        ("/0?status=ok", "", [Nothing, Nothing, Beat]),
+        ("", "all GOOD, one BAD", [Failure, Beat, Failure]),
+        ("/success?x=BAD", "", [Failure, Nothing, Failure]),
+        ("/log", "BAD", [Failure, Nothing, Failure]),
+        ("/log", "all GOOD", [Nothing; 3]),
+        ("/fail", "all GOOD", [Failure; 3]),
+        ("?host=a/1", "all GOOD", [Failure; 3]),
+        ("", r#"{"status": "failed", "log": "all GOOD"}"#, [Failure; 3]),
+        ("?result=17", "all GOOD", [Beat, Beat, Failure]),
+        ("/start", "all GOOD, one BAD", [Nothing; 3]),
+        ("?host=a/start", "all GOOD, one BAD", [Nothing; 3]),
+        ("?state=run", "all GOOD", [Nothing; 3]),
+        ("?status=Error:+none+of+it", "all GOOD", [Beat; 3]),
+        ("?status=Completed+0+failed", "", [Nothing, Nothing, Beat]),
+        ("", r#"{"receiver": "all GOOD", "status": "resolved"}"#, [Beat, Beat, Nothing]),
+    ] {
+        let found = all.clone().map(|heartbeat| outcome(heartbeat, target, body.as_bytes()));
+        assert_eq!(found, expected, "{target} {body}");
+    }
+}
+
+#[test]
+fn a_beat_without_a_request_needs_no_success_text() {
+    let all = indexed([with_texts(&["GOOD"], &["BAD"])]);
+    for (note, outcome) in [("none", Beat), ("BAD", Failure)] {
+        let report = JobReport::of_labels("job".into(), &Labels::from_pairs([("note", note)]));
+        assert_eq!(all.judge(&report), Ok(([0].into(), outcome)));
     }
 }
 
@@ -93,7 +202,7 @@ fn multipart(log: &str, status: &str) -> String {
 #[test]
 fn paths_and_queries() {
     let beats = "/0 /success /RESOLVED /up ?status=RESOLVED ?status=204 ?status_code=299 ?rc=0 \
-        ?success=1 ?state=1 ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
+        ?success=1 ?status=running /complete /finished ?state=ohio ?status=up&msg=OK&ping= ?msg=done \
         ?exit_code=exited&exit_status=0 ?result=success&exit_code=killed&exit_status=TERM \
         ?SERVICE_RESULT=success&EXIT_STATUS=24 /success?exit_status=24 \
         ?status=200+OK ?status=ok&result=17 ?result=failed:+0,+passed:+12 ?state=terminated&rc=0 \
@@ -123,8 +232,11 @@ fn paths_and_queries() {
         ?status=Disk+0+failed ?status=Error+code:+2 /0?status=Backup+failed. /0?status=FAILED! \
         ?status=Errors:+0+Failed:+3 ?status=0+passed+3+failed ?status=Disk+0+failed+3+times \
         ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes \
-        ?status=Fatal+error:+free+space+is+low ?status=Backup+FAILED+(00:12:45)";
-    let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1";
+        ?status=Fatal+error:+free+space+is+low ?status=Backup+FAILED+(00:12:45) \
+        ?state=run&rc=1 /fail?status=start ?state=complete&status_code=1";
+    let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1 \
+        /starting /run /in_progress /run?rc=1 ?status=in_progress ?state=run ?status=START \
+        ?state=starting&status_code=0 ?status=start&exit_code=";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
             assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");
@@ -154,7 +266,9 @@ fn a_failure_is_found_in_a_report_but_not_in_output() {
         (&multipart("ok", "down"), Failure),
         (&multipart("down", "up"), Beat),
         (r#"{"heartbeat": {"status": 1}, "state": "ohio", "status": 200.0}"#, Beat),
-        (r#"{"status": 201, "state": 1, "exit_code": null}"#, Beat),
+        (r#"{"status": 201, "exit_code": null}"#, Beat),
+        (r#"{"result": {"errors": []}, "status": ["failed"]}"#, Beat),
+        (r#"{"result": "[error] disk full"}"#, Failure),
         (r#"{"steps": [{"status": "error"}]}"#, Beat),
         ("{\"status\": \"error\"}\n{\"status\": \"ok\"}", Beat),
         ("GET /?a&status=down&b returned 200", Beat),

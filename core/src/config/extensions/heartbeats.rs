@@ -1,6 +1,6 @@
 //! `heartbeats`: signals whose absence raises an alert.
 
-use alloc::{collections::BTreeSet, format, sync::Arc, vec::Vec};
+use alloc::{collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::name;
@@ -10,6 +10,7 @@ use crate::{
     on_call::{
         Heartbeat, Heartbeats,
         heartbeat::{ALERT_NAME, NAME_LABEL},
+        job_result::ResultTexts,
     },
     schema::{Context, keys, read_duration},
     yaml::{Abort, Cursor},
@@ -41,6 +42,12 @@ keys! {
         "timeout": "duration" => or_derived("none"),
         /// Further labels of the alert, such as `severity`.
         "labels": {"string"},
+        /// Case-sensitive strings, of which a request must have one in its body or query to be a
+        /// beat. None can be empty.
+        "success_text": ["string"],
+        /// Case-sensitive strings that make a request a failure if its body or query has one, also
+        /// beside a `success_text`. None can be empty.
+        "failure_text": ["string"],
     }
 }
 
@@ -53,6 +60,7 @@ fn add_entry(
 ) -> Result<(), Abort> {
     let (mut name, mut timeout, mut labels) = (None, None, Labels::empty());
     let (mut matchers, mut sets) = (Vec::new(), Vec::new());
+    let mut texts = ResultTexts::default();
     let before = at.complaints();
     at.fields(HeartbeatKeys::NAMES, |key, at| {
         match key {
@@ -60,6 +68,8 @@ fn add_entry(
             "matchers" => add_matchers(&mut matchers, &at, context)?,
             "expect" => sets = read_expect(&at, context)?,
             "labels" => labels = read_labels(&at, context)?,
+            "success_text" => texts.success = read_texts(&at, key)?,
+            "failure_text" => texts.failure = read_texts(&at, key)?,
             _ => {
                 timeout = read_duration(&at)?;
                 if at.node.is_null() {
@@ -99,8 +109,15 @@ fn add_entry(
         let condition = condition(at, &matchers, &expect)?;
         let own = [("alertname", ALERT_NAME), (NAME_LABEL, &*name)];
         let alert_labels = Labels::from_pairs(labels.iter().chain(expect.iter()).chain(own));
-        let (name, matchers) = (name.clone(), matchers.clone());
-        all.push((Heartbeat { name, matchers, expect, timeout, alert_labels }, condition));
+        let heartbeat = Heartbeat {
+            name: name.clone(),
+            matchers: matchers.clone(),
+            expect,
+            timeout,
+            alert_labels,
+            texts: texts.clone(),
+        };
+        all.push((heartbeat, condition));
     }
     Ok(())
 }
@@ -138,6 +155,21 @@ fn read_expect(at: &Cursor<'_>, context: &Context<'_>) -> Result<Vec<Labels>, Ab
         Ok(())
     })?;
     Ok(sets)
+}
+
+/// Reads `success_text` or `failure_text`.
+fn read_texts(at: &Cursor<'_>, key: &str) -> Result<Arc<[String]>, Abort> {
+    // A key without a value would silently leave every request a beat.
+    if at.node.is_null() {
+        return Err(at.fail(format!("{key} is empty; write a list of strings, or remove it")));
+    }
+    let read = |item: Cursor<'_>| match item.text() {
+        Some(text) if !text.is_empty() => Ok(text.into()),
+        _ => Err(item.fail(format!(
+            "empty string in {key}, which every request would have; write a text, or remove it"
+        ))),
+    };
+    at.texts().unwrap_or_default().into_iter().map(read).collect()
 }
 
 /// Reads labels that are added to the alert.

@@ -57,6 +57,10 @@ fn bad_heartbeats_are_refused_with_file_line_and_fix() {
         ("{name: b, timeout: 1m, expect: [{a: b}, {a: b}]}", "remove one"),
         ("{name: b, timeout: 1m, expect: [{a: b}], labels: {a: c}}", "remove it from labels"),
         ("{name: b, timeout: 1m, expect: [{a: b}], matchers: [a=c]}", "change one of them"),
+        ("{name: b, success_text: [ok, '']}", "empty string in success_text"),
+        ("{name: b, failure_text: [~]}", "empty string in failure_text"),
+        ("{name: b, failure_text: }", "write a list of strings"),
+        ("{name: b, failure_text: FAILED}", "[a, b]"),
         (&many, "the limit is 10000"),
     ];
     assert_refused("heartbeats", "{name: a, timeout: 5m}", &cases);

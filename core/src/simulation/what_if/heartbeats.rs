@@ -131,6 +131,9 @@ fn unknown(
         Some(_) if versions.iter().any(|(_, it)| it.matchers != new.matchers) => {
             Some("history has only the beats that its earlier matchers selected".to_string())
         }
+        Some(_) if versions.iter().any(|(_, recorded)| recorded.texts != new.texts) => {
+            Some("history has no requests to search for success_text and failure_text".to_string())
+        }
         Some(_) if new.has_timeout() && versions.iter().any(|(_, it)| !it.has_timeout()) => {
             Some("history has no gaps of a heartbeat without a timeout".to_string())
         }

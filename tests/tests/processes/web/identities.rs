@@ -97,11 +97,13 @@ pub(super) fn lockouts_and_removed_rules_are_reported(name: &'static str) {
     assert_eq!(status(&program, "POST /api/v2/alerts", ""), 401);
     assert_eq!(status(&program, "POST /api/v2/heartbeats/job", ""), 401);
     assert_eq!(status(&program, "POST /api/v2/silences", ""), 401);
-    assert_eq!(status(&program, "POST /api/v2/alerts", &basic("ann:secret")), 403);
-    for (code, count) in [(400, 0), (401, 2), (403, 1)] {
+    let counts = |code: u16, count: u16| {
         let line = format!("campana_posts_refused_total{{code=\"{code}\"}} {count}\n");
-        assert!(text("GET /metrics").contains(&line), "{line}");
-    }
+        text("GET /metrics").contains(&line)
+    };
+    super::wait("the challenges expire", || counts(401, 2));
+    assert_eq!(status(&program, "POST /api/v2/alerts", &basic("ann:secret")), 403);
+    assert!(counts(400, 0) && counts(401, 2) && counts(403, 1));
     assert!(["GET /", "GET /status"].iter().all(|it| text(it).contains("got status 403")));
     test.write("web.yml", &USERS.replace("bob:", "p:"));
     assert_eq!(text("POST /-/reload"), "");

@@ -64,12 +64,45 @@ pub(super) fn basic_auth_checks_passwords(name: &'static str) {
     assert_eq!(ask(&program, "GET /metrics", &lower).status, 200);
     let other = basic("ann:secret").replace("Basic", "Bearer");
     assert_eq!(ask(&program, "GET /metrics", &other).status, 401);
+    wait("the post is counted", || refused_posts(&program) > 0);
     let metrics = ask(&program, "GET /metrics", &basic("ann:secret")).text();
     // Alertmanager's own metrics do not count rejected requests.
     let counted = Vec::from_iter(metrics.lines().filter(|it| it.contains("code=\"401\"")));
     assert_eq!(counted, ["campana_posts_refused_total{code=\"401\"} 1"]);
     let log = program.log().join("\n");
     assert!(!log.contains("secret") && !log.contains("$2y$"), "{log}");
+}
+
+/// Returns the number of posts that count as refused with 401.
+fn refused_posts(program: &Program) -> u64 {
+    let metrics = ask(program, "GET /metrics", &basic("ann:secret")).text();
+    let prefix = "campana_posts_refused_total{code=\"401\"} ";
+    let count = metrics.lines().find_map(|line| line.strip_prefix(prefix));
+    count.expect("a sample").parse().expect("a number")
+}
+
+pub(super) fn a_password_after_a_challenge_is_no_refusal(name: &'static str) {
+    let test = Test::new(name);
+    test.write("extensions.yml", "heartbeats: [{name: healthy}, {name: wrong}, {name: without}]");
+    test.write("web.yml", USERS);
+    let extensions = test.directory.path().join("extensions.yml");
+    let extensions = format!("--config.extensions-file={}", extensions.display());
+    let program = test.run(&[&test.web_flag(), &extensions]).expect("it runs");
+    let beat = |name: &str, headers: &str| {
+        ask(&program, &format!("GET /api/v2/heartbeats/{name}"), headers).status
+    };
+    for _ in 0..3 {
+        assert_eq!([beat("healthy", ""), beat("healthy", &basic("ann:secret"))], [401, 200]);
+    }
+    assert_eq!([beat("wrong", ""), beat("wrong", &basic("ann:guess"))], [401, 401]);
+    assert_eq!(refused_posts(&program), 1);
+    // This challenge is the last to expire.
+    assert_eq!(beat("without", ""), 401);
+    wait("it is logged", || {
+        refused_posts(&program) > 1 && program.log().concat().contains("heartbeat without")
+    });
+    assert_eq!(refused_posts(&program), 2);
+    assert!(!program.log().concat().contains("heartbeat healthy"));
 }
 
 pub(super) fn many_wrong_passwords_lock_nobody_out(name: &'static str) {

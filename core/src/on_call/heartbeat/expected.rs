@@ -1,0 +1,58 @@
+//! The index of one heartbeat's `expect`, so that a beat costs the same among any number of sets.
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    vec::Vec,
+};
+
+use crate::label::Labels;
+
+/// The label sets that the heartbeats of one name expect.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ExpectedLabels {
+    /// The values of each label, over all sets.
+    values: BTreeMap<String, BTreeSet<String>>,
+    /// The label names of the sets. Most heartbeats have the same names in every set.
+    shapes: BTreeSet<Vec<String>>,
+    /// The index of each set's heartbeat, by the set's bytes.
+    heartbeats: BTreeMap<Vec<u8>, usize>,
+}
+
+impl ExpectedLabels {
+    /// Adds the set of the heartbeat with this index.
+    pub(super) fn add(&mut self, index: usize, set: &Labels) {
+        for (name, value) in set.iter() {
+            self.values.entry(name.into()).or_default().insert(value.into());
+        }
+        self.shapes.insert(set.iter().map(|(name, _)| name.into()).collect());
+        self.heartbeats.insert(set.as_bytes().into(), index);
+    }
+
+    /// Returns whether any set has this label.
+    pub(crate) fn has_label(&self, name: &str) -> bool {
+        self.values.contains_key(name)
+    }
+
+    /// Returns whether any set has this label with the value that it has in `labels`.
+    pub(crate) fn lists(&self, name: &str, labels: &Labels) -> bool {
+        let (Some(values), Some(value)) = (self.values.get(name), labels.get(name)) else {
+            return false;
+        };
+        values.contains(value)
+    }
+
+    /// Returns the indexes of the heartbeats whose sets are among `labels`, ascending.
+    pub(super) fn select(&self, labels: &Labels) -> Vec<usize> {
+        let find = |shape: &Vec<String>| {
+            let pairs = shape.iter().map(|name| Some((name.as_str(), labels.get(name)?)));
+            let set = Labels::from_pairs(pairs.collect::<Option<Vec<_>>>()?);
+            // An empty value is no label, and the set without it may be another heartbeat's.
+            let is_whole = set.iter().count() == shape.len();
+            self.heartbeats.get(set.as_bytes()).copied().filter(|_| is_whole)
+        };
+        let mut found: Vec<usize> = self.shapes.iter().filter_map(find).collect();
+        found.sort_unstable();
+        found
+    }
+}
