@@ -121,6 +121,12 @@ impl Heartbeat {
         self.timeout != Duration::MAX
     }
 
+    /// Returns whether an HTTP request needs a `success_text` to be a beat.
+    #[doc(hidden)]
+    pub fn has_success_text(&self) -> bool {
+        !self.texts.success.is_empty()
+    }
+
     /// Returns how long it waits for a beat after a start, a pause or a maintenance window.
     pub(crate) fn grace(&self) -> Duration {
         self.timeout.min(HEARTBEAT_GRACE_MAX)

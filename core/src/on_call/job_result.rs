@@ -27,8 +27,7 @@ const STATUS_NAMES: &str = "status statuscode state parsedresult";
 /// The length of the longest name or word, with its separators.
 const NAME_BYTES_MAX: usize = 22;
 
-const SUCCESSES: &str =
-    "success succeeded ok up true yes healthy resolved operational complete finished";
+const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved operational";
 
 /// `running` is not among them, because liveness scripts send it as their beat.
 const STARTS: &str = "start starting run inprogress";
@@ -118,8 +117,12 @@ pub(crate) enum Outcome {
 /// part [excuses](Self::excuses) it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Claim {
+    /// A start in a field or after the query. It cancels a beat, but hides no failure.
+    StartStatus,
     /// A text that looks like a test or a warning of Uptime Kuma, or like an appended `/log`.
     Notice,
+    /// `complete` or `finished`: a success, unless another part says how the job has ended.
+    Finished,
     /// A value that a success can have too, such as a number that the job has computed.
     Suspect,
     Success,
@@ -131,8 +134,6 @@ pub(crate) enum Claim {
     Resolved,
     /// An alerting system's webhook: its alert fires.
     Firing,
-    /// A start in a field or after the query, which hides no failure.
-    StartStatus,
     /// An exit status among the [`STOP_SIGNALS`].
     Stopped,
     /// Any other exit status but 0.
@@ -197,7 +198,7 @@ impl JobReport {
     /// the end of a value, so it hides no failure elsewhere in the request.
     pub(crate) fn with_appended_status(mut self, status: &str) -> Option<Self> {
         match of_status(status)? {
-            Claim::Success | Claim::ServiceSuccess => {}
+            Claim::Finished | Claim::Success | Claim::ServiceSuccess => {}
             // A value can well end in `/log`, so a reported success stands beside that.
             Claim::NoResult if status == "log" => self.add_claim("", "", Claim::Notice),
             Claim::NoResult => self.add_claim("", "", Claim::StartStatus),
@@ -229,7 +230,10 @@ impl JobReport {
         }
         let is_date = value.split_once('/').is_some_and(|(a, b)| is_number(a) && is_number(b));
         // As in `status=up&msg=disk/5`.
-        let is_comment = !value.is_empty() && !self.fields.is_empty();
+        let is_result = |field: &Field| {
+            !field.is_guess && !matches!(field.claim, Claim::StartStatus | Claim::Finished)
+        };
+        let is_comment = !value.is_empty() && self.fields.iter().any(is_result);
         let is_exit_status = status.parse::<u8>().is_ok() && !is_date && !is_comment;
         let is_start = of_word(status) == Some(Claim::StartStatus);
         let is_usual =
@@ -312,16 +316,20 @@ impl JobReport {
         let claims = claims.chain(self.path).chain(has_success_text.then_some(Claim::Success));
         let verdict = claims.clone().filter(|claim| *claim <= Claim::ServiceSuccess).max();
         let is_excused = |claim: &Claim| verdict.is_some_and(|verdict| verdict.excuses(*claim));
+        let is_start =
+            claims.clone().any(|claim| matches!(claim, Claim::Start | Claim::StartStatus));
         let outcome = match claims.filter(|claim| !is_excused(claim)).max() {
-            Some(Claim::Start | Claim::StartStatus) => Outcome::Nothing,
-            _ if found == Some(Claim::Failure) => Outcome::Failure,
-            None | Some(Claim::Success | Claim::ResultSuccess | Claim::ServiceSuccess) => {
-                Outcome::Beat
-            }
+            _ if found == Some(Claim::Failure) && !is_start => Outcome::Failure,
+            None
+            | Some(
+                Claim::Finished | Claim::Success | Claim::ResultSuccess | Claim::ServiceSuccess,
+            ) => Outcome::Beat,
             Some(Claim::Suspect | Claim::Stopped | Claim::ExitStatus | Claim::Failure) => {
                 Outcome::Failure
             }
-            Some(Claim::Notice | Claim::NoResult) => Outcome::Nothing,
+            Some(Claim::StartStatus | Claim::Notice | Claim::NoResult | Claim::Start) => {
+                Outcome::Nothing
+            }
             // With a timeout, the sender is a watchdog whose alert always fires.
             Some(Claim::Firing) if has_timeout => Outcome::Beat,
             Some(Claim::Resolved) if has_timeout && !has_success_text => Outcome::Nothing,
@@ -330,7 +338,10 @@ impl JobReport {
         };
         // If a program changes its format, the timeout has to show that.
         let lacks_success_text = texts.are_required_of(&self.text) && !has_success_text;
-        if outcome == Outcome::Beat && lacks_success_text { Outcome::Nothing } else { outcome }
+        match outcome {
+            Outcome::Beat if is_start || lacks_success_text => Outcome::Nothing,
+            outcome => outcome,
+        }
     }
 }
 
@@ -434,6 +445,7 @@ impl FieldKind {
 fn of_word(word: &str) -> Option<Claim> {
     let words = [
         (SUCCESSES, Claim::Success),
+        ("complete finished", Claim::Finished),
         (FAILURES, Claim::Failure),
         (STARTS, Claim::StartStatus),
         ("firing alerting nodata", Claim::Firing),

@@ -487,10 +487,15 @@ impl Target for Simulated {
         Ok((response.status, response.body))
     }
 
-    /// Bypasses HTTP, because a request would need the heartbeat's `success_text`.
+    /// Bypasses HTTP if a request would need the heartbeat's `success_text`.
     fn beat(&mut self, path: &str, name: &str, labels: Labels) -> Result<(u16, Vec<u8>), String> {
-        let first = self.hosts.iter().find(|host| self.world.node(**host).is_some());
-        let first = *first.ok_or("no cluster member is running")?;
+        let running = self.hosts.iter().find_map(|host| Some((*host, self.world.node(*host)?)));
+        let (first, node) = running.ok_or("no cluster member is running")?;
+        let view = node.snapshot().view();
+        let mut heartbeats = view.heartbeats().iter().map(|status| &status.heartbeat);
+        if !heartbeats.any(|heartbeat| *heartbeat.name == *name && heartbeat.has_success_text()) {
+            return self.request("POST", path, b"");
+        }
         let response =
             self.world.post_as(first, path, Request::Beat { name: name.into(), labels })?;
         Ok((response.status, response.body))

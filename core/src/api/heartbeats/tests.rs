@@ -174,6 +174,7 @@ fn the_configured_texts_decide() {
         ("?host=a/start", "all GOOD, one BAD", [Nothing; 3]),
         ("?state=run", "all GOOD", [Nothing; 3]),
         ("?status=Error:+none+of+it", "all GOOD", [Beat; 3]),
+        ("?status=Error:+x&host=a/1", "", [Failure; 3]),
         ("?status=Completed+0+failed", "", [Nothing, Nothing, Beat]),
         ("", r#"{"receiver": "all GOOD", "status": "resolved"}"#, [Beat, Beat, Nothing]),
     ] {
@@ -233,10 +234,12 @@ fn paths_and_queries() {
         ?status=Errors:+0+Failed:+3 ?status=0+passed+3+failed ?status=Disk+0+failed+3+times \
         ?status=Passed:+0+Failed:+3+tests ?status=Failed:+0+files+0+bytes \
         ?status=Fatal+error:+free+space+is+low ?status=Backup+FAILED+(00:12:45) \
-        ?state=run&rc=1 /fail?status=start ?state=complete&status_code=1";
+        ?state=run&rc=1 /fail?status=start ?state=complete&status_code=1 \
+        ?state=run&result=2 ?rc=&job=a/run ?status=finished&result=job+failed \
+        ?status=finished&host=db1/1 ?state=run&host=db1/1";
     let others = "/start /log?status=down /exec-condition ?result=exec-condition&exit_status=1 \
         /starting /run /in_progress /run?rc=1 ?status=in_progress ?state=run ?status=START \
-        ?state=starting&status_code=0 ?status=start&exit_code=";
+        ?state=starting&status_code=0";
     for (targets, outcome) in [(beats, Beat), (failures, Failure), (others, Nothing)] {
         for target in targets.split(' ') {
             assert_eq!(outcomes(target, b""), [outcome; 2], "{target}");

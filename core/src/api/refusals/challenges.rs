@@ -1,11 +1,13 @@
-//! The posts that were asked for a password, and have not been repeated with one yet.
+//! The beats that were asked for a password, and have not been repeated with one yet.
 //!
-//! wget, PowerShell and Python's urllib send a password only after a 401. That first response
-//! refuses nothing, so it counts only if no request with credentials follows it.
+//! wget sends its password only after a 401. That first response refuses nothing, so it counts only
+//! if no request with credentials follows it. Posts of alerts count at once: they all have the same
+//! URL, so one Prometheus of a pair would hide that the other has no password.
 
 use alloc::{collections::VecDeque, string::String, vec::Vec};
 use core::time::Duration;
 
+use super::{HEARTBEATS, api_path};
 use crate::{
     api::{Head, Response},
     time::Instant,
@@ -49,7 +51,8 @@ impl Challenges {
             });
         let bytes = head.target.len() + user_agent(head).len();
         let has_room = self.0.len() < CHALLENGES_MAX && bytes <= CHALLENGE_BYTES_MAX;
-        if !asks_for_password || has_credentials(head) || !has_room {
+        let is_beat = api_path(head).starts_with(HEARTBEATS);
+        if !is_beat || !asks_for_password || has_credentials(head) || !has_room {
             return false;
         }
         self.0.push_back(Challenge {
@@ -144,6 +147,7 @@ mod tests {
         assert!(!challenges.open(START, &WITH_PASSWORD, &challenge()));
         assert!(!challenges.open(START, &BARE, &Response::empty(401)));
         assert!(!challenges.open(START, &BARE, &Response::empty(404)));
+        assert!(!challenges.open(START, &Head { target: "/api/v2/alerts", ..BARE }, &challenge()));
         let kept = (0..2 * CHALLENGES_MAX).filter(|_| challenges.open(START, &BARE, &challenge()));
         assert_eq!(kept.count(), CHALLENGES_MAX);
     }

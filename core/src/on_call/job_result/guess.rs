@@ -6,11 +6,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Claim, is_among, of_word};
-
-/// A text that begins with one of these words is no failure. `Finished with errors` is one, so this
-/// is not the list of all successes.
-const SUCCESSES: &str = "success succeeded ok up true yes healthy resolved operational";
+use super::{Claim, SUCCESSES, is_among, of_word};
 
 /// The words that make a longer status a failure, such as `Error: disk full` or `job_failed`.
 const FAILURES_IN_TEXT: &str =

@@ -101,7 +101,7 @@ pub(super) fn lockouts_and_removed_rules_are_reported(name: &'static str) {
         let line = format!("campana_posts_refused_total{{code=\"{code}\"}} {count}\n");
         text("GET /metrics").contains(&line)
     };
-    super::wait("the challenges expire", || counts(401, 2));
+    super::wait("the challenge expires", || counts(401, 2));
     assert_eq!(status(&program, "POST /api/v2/alerts", &basic("ann:secret")), 403);
     assert!(counts(400, 0) && counts(401, 2) && counts(403, 1));
     assert!(["GET /", "GET /status"].iter().all(|it| text(it).contains("got status 403")));

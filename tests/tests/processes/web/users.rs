@@ -64,7 +64,6 @@ pub(super) fn basic_auth_checks_passwords(name: &'static str) {
     assert_eq!(ask(&program, "GET /metrics", &lower).status, 200);
     let other = basic("ann:secret").replace("Basic", "Bearer");
     assert_eq!(ask(&program, "GET /metrics", &other).status, 401);
-    wait("the post is counted", || refused_posts(&program) > 0);
     let metrics = ask(&program, "GET /metrics", &basic("ann:secret")).text();
     // Alertmanager's own metrics do not count rejected requests.
     let counted = Vec::from_iter(metrics.lines().filter(|it| it.contains("code=\"401\"")));
