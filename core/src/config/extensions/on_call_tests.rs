@@ -60,7 +60,7 @@ fn bad_heartbeats_are_refused_with_file_line_and_fix() {
         ("{name: b, success_text: [ok, '']}", "empty string in success_text"),
         ("{name: b, failure_text: [~]}", "empty string in failure_text"),
         ("{name: b, failure_text: }", "write a list of strings"),
-        ("{name: b, failure_text: FAILED}", "[a, b]"),
+        ("{name: b, failure_text: {a: b}}", "[a, b]"),
         (&many, "the limit is 10000"),
     ];
     assert_refused("heartbeats", "{name: a, timeout: 5m}", &cases);
