@@ -57,7 +57,7 @@ pub use crate::{
         observers::what_if::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
         recorder::{
             EVENT_DRAIN, EVENTS_PER_WRITE_MAX,
-            line::EVENTS_WAITING_MAX,
+            queue::EVENTS_WAITING_MAX,
             webhook::{
                 EVENT_BATCH_BYTES, EVENT_BATCH_MAX, EVENT_BATCH_WAIT, EVENT_POST_TIMEOUT,
                 EVENT_POST_TRIES, EVENT_POST_WAIT, EVENT_POST_WAIT_MAX, EVENT_WORKERS,

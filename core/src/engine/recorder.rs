@@ -6,8 +6,10 @@
 //!
 //! Unless stated otherwise, the limits are Alertmanager's.
 
+mod fragments;
 mod json;
-pub(crate) mod line;
+mod line;
+pub(crate) mod queue;
 mod record;
 mod sink;
 pub(crate) mod webhook;
@@ -22,8 +24,10 @@ use alloc::{
 use core::time::Duration;
 
 use self::{
+    fragments::Fragments,
     json::{Format, Json},
     line::{Kind, Line},
+    queue::Queue,
     sink::File,
     webhook::{Context, State, Webhook},
 };
@@ -44,6 +48,9 @@ use crate::{
 /// Maximum events passed to the outputs at once.
 pub const EVENTS_PER_WRITE_MAX: usize = 1024;
 
+/// Maximum bytes passed to the outputs at once, unless a single event has more.
+const WRITE_BYTES_MAX: usize = 4 << 20;
+
 /// How long pending events may drain at shutdown, or after a reload has removed their output.
 pub const EVENT_DRAIN: Duration = Duration::from_secs(30);
 
@@ -53,8 +60,8 @@ pub(super) struct Recorder {
     instance: Arc<str>,
     user_agent: String,
     format: Format,
-    waiting: VecDeque<Arc<Line>>,
-    waiting_bytes: usize,
+    waiting: Queue,
+    fragments: Fragments,
     files: Vec<File>,
     webhooks: Vec<Webhook>,
     /// Webhooks that a reload removed and that still have events, each with its drain deadline.
@@ -75,8 +82,8 @@ impl Recorder {
             instance,
             user_agent,
             format: Format::V1,
-            waiting: VecDeque::new(),
-            waiting_bytes: 0,
+            waiting: Queue::default(),
+            fragments: Fragments::default(),
             files: Vec::new(),
             webhooks: Vec::new(),
             leaving: Vec::new(),
@@ -120,8 +127,20 @@ impl Recorder {
         Some(Deadline { at, reason: time::Reason::Event })
     }
 
+    /// Returns whether the next event has no room, and then counts it as dropped.
+    fn drops(&mut self, kind: Kind) -> bool {
+        let is_full = self.waiting.is_full();
+        if is_full {
+            self.counts.record_dropped(kind.label);
+        }
+        is_full
+    }
+
     /// Encodes an event and queues it for the outputs.
     fn record(&mut self, cx: &ObserverContext<'_>, kind: Kind, write: impl FnOnce(&mut Json)) {
+        if self.drops(kind) {
+            return;
+        }
         let mut json = Json::new(self.format);
         json.object(|json| {
             json.time("@timestamp", cx.now.wall);
@@ -134,29 +153,32 @@ impl Recorder {
                 (position, Format::V2) => json.number("clusterPosition", position as u64),
             }
         });
-        self.push(kind, json.done());
+        self.waiting.push(Arc::new(json.into_line(kind)));
     }
 
-    fn push(&mut self, kind: Kind, mut text: String) {
-        if line::is_full(self.waiting.len(), self.waiting_bytes) {
-            return self.counts.record_dropped(kind.label);
+    /// Takes the events of the next write.
+    fn next_write(&mut self) -> Vec<Arc<Line>> {
+        let mut lines = Vec::new();
+        let mut bytes = 0;
+        while lines.len() < EVENTS_PER_WRITE_MAX
+            && let Some(line) =
+                self.waiting.pop_if(|line| bytes == 0 || bytes + line.len() <= WRITE_BYTES_MAX)
+        {
+            bytes += line.len();
+            lines.push(line);
         }
-        text.shrink_to_fit();
-        self.waiting_bytes += text.len();
-        self.waiting.push_back(Arc::new(Line { kind, text }));
+        lines
     }
 
     /// Passes the queued events to the outputs, unless a file write is still in flight.
     fn dispatch(&mut self, now: Instant, outputs: &mut VecDeque<Output>) {
-        let counts = &mut self.counts;
         while !self.waiting.is_empty() && self.files.iter().all(|file| file.busy.is_none()) {
-            let count = self.waiting.len().min(EVENTS_PER_WRITE_MAX);
-            let lines: Vec<Arc<Line>> = self.waiting.drain(..count).collect();
-            self.waiting_bytes -= lines.iter().map(|it| it.text.len()).sum::<usize>();
+            let lines = self.next_write();
+            let counts = &mut self.counts;
             for webhook in &mut self.webhooks {
                 for line in &lines {
                     if webhook.push(now, line) {
-                        let bytes = Ok(line.text.len());
+                        let bytes = Ok(line.len());
                         counts.record_event(line.kind.label, webhook.label(), bytes);
                     } else {
                         counts.record_output_drops(webhook.label(), 1);
@@ -168,7 +190,7 @@ impl Recorder {
                 outputs.push_back(file.write(id, lines.clone()));
             }
         }
-        counts.set_waiting(self.waiting.len() as u64);
+        self.counts.set_waiting(self.waiting.len() as u64);
     }
 
     /// Opens the outputs of the active configuration, and closes all others.
@@ -179,6 +201,8 @@ impl Recorder {
         settings: &Settings,
         fx: &mut Effects,
     ) {
+        // The format and the indexes of the rules may change.
+        self.fragments.clear();
         let config = config.event_recorder.clone().unwrap_or_default();
         self.format = if config.is_named() { Format::V2 } else { Format::V1 };
         let files = config.file_outputs.iter().map(|output| (&*output.name, Some(&*output.path)));
@@ -251,7 +275,7 @@ impl Recorder {
         let Some((_, lines)) = file.busy.take() else { return };
         let counts = &mut self.counts;
         for line in &lines {
-            let result = result.as_ref().map(|()| line.text.len() + 1).map_err(|_| ());
+            let result = result.as_ref().map(|()| line.len() + 1).map_err(|_| ());
             counts.record_event(line.kind.label, &file.label, result);
         }
         let was_failing = core::mem::replace(&mut file.is_failing, result.is_err());

@@ -1,9 +1,10 @@
 //! Event encoding: the JSON mapping of protocol buffers, as Alertmanager writes it. Empty fields
 //! are omitted, and 64-bit numbers are strings.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use super::line::{Fragment, Kind, Line};
 use crate::{
     alert::Alert,
     hash::{Fingerprint, sha256_hex},
@@ -31,16 +32,32 @@ pub(super) enum Format {
 pub(super) struct Json {
     inner: wire::Json,
     format: Format,
+    insert: Option<(usize, Arc<Fragment>)>,
 }
 
 impl Json {
     pub(super) const fn new(format: Format) -> Self {
-        Self { inner: wire::Json::new(Escape::Nothing), format }
+        Self { inner: wire::Json::new(Escape::Nothing), format, insert: None }
     }
 
     /// Returns the encoded event.
-    pub(super) fn done(self) -> String {
-        self.inner.text
+    pub(super) fn into_line(self, kind: Kind) -> Line {
+        let mut text = self.inner.text;
+        text.shrink_to_fit();
+        Line { kind, text, insert: self.insert }
+    }
+
+    /// Returns the text of a [`Fragment`] with the members that `write` writes, at least one.
+    pub(super) fn fragment(format: Format, write: impl FnOnce(&mut Self)) -> String {
+        let mut json = Self::new(format);
+        write(&mut json);
+        json.inner.text + ","
+    }
+
+    /// Begins an object's members with a fragment. At least one more member must follow.
+    pub(super) fn insert(&mut self, fragment: Arc<Fragment>) {
+        assert!(self.inner.text.ends_with('{'), "only a first member needs no comma before it");
+        self.insert = Some((self.inner.text.len(), fragment));
     }
 
     /// Writes an object.

@@ -4,6 +4,7 @@ use alloc::{format, vec::Vec};
 
 use super::{
     Recorder,
+    fragments::Muter,
     json::{self, Format, Json},
     line::{Kind, kind},
 };
@@ -67,6 +68,8 @@ impl Recorder {
             Observation::Configured(_) => {
                 self.muted.retain(|id, _| cx.groups.flush_in_progress(*id).is_some())
             }
+            // Two changes can have the same time.
+            Observation::SilenceChanged(..) => self.fragments.clear(),
             // From now on, events do not wait for a batch to fill.
             Observation::Stopping => self.is_shutting_down = true,
             _ => {}
@@ -183,8 +186,14 @@ impl Recorder {
             let fingerprint = entry.fingerprint;
             if let Some(by) = query.inhibited_by(labels) {
                 let source = alerts.get(by.source.0).map_or(0, |it| it.fingerprint.0);
+                if self.drops(INHIBITION_MUTED) {
+                    continue;
+                }
+                let rule = by.rule as usize;
+                let encode = || Json::fragment(self.format, |json| json.rule(&index.rules()[rule]));
+                let fragment = self.fragments.of(Muter::Rule(rule), encode);
                 self.record(cx, INHIBITION_MUTED, |json| {
-                    json.rule(&index.rules()[by.rule as usize]);
+                    json.insert(fragment);
                     json.muted(labels, fingerprint);
                     json.texts("inhibitingFingerprints", [&*format!("{source}")]);
                 });
@@ -197,8 +206,15 @@ impl Recorder {
                 &mut ids,
             );
             for silence in ids.iter().filter_map(|id| silences.get(&id.0)) {
+                if self.drops(SILENCE_MUTED) {
+                    continue;
+                }
+                let muter =
+                    Muter::Silence { id: silence.id.0.clone(), updated_at: silence.updated_at };
+                let encode = || Json::fragment(self.format, |json| json.silence(silence));
+                let fragment = self.fragments.of(muter, encode);
                 self.record(cx, SILENCE_MUTED, |json| {
-                    json.silence(silence);
+                    json.insert(fragment);
                     json.muted(labels, fingerprint);
                 });
             }

@@ -31,9 +31,9 @@ impl File {
 
     /// Starts a write of `lines`. An empty write only creates the file.
     pub(super) fn write(&mut self, id: RecordId, lines: Vec<Arc<Line>>) -> Output {
-        let mut bytes = Vec::with_capacity(lines.iter().map(|line| line.text.len() + 1).sum());
+        let mut bytes = Vec::with_capacity(lines.iter().map(|line| line.len() + 1).sum());
         for line in &lines {
-            bytes.extend_from_slice(line.text.as_bytes());
+            line.write(&mut bytes);
             bytes.push(b'\n');
         }
         self.busy = Some((id, lines));

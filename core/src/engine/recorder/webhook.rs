@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use campana_base::wire::url::{split_authority, split_userinfo};
 
-use super::line::{Line, is_full};
+use super::{line::Line, queue::Queue};
 use crate::{
     client::{
         Environment, HttpConfig, HttpSession, Outcome, Request, Sender, SessionInput, files::Files,
@@ -67,9 +67,7 @@ pub(super) struct Context<'a> {
 #[derive(Debug)]
 pub(super) struct Webhook {
     target: Target,
-    waiting: VecDeque<Arc<Line>>,
-    /// The total size of the queued events.
-    bytes: usize,
+    waiting: Queue,
     /// Since when the first queued event has been waiting.
     since: Instant,
     posts: Vec<Post>,
@@ -126,7 +124,7 @@ impl Webhook {
             trying_since: None,
         };
         let since = Instant::from_nanos(0);
-        Self { target, waiting: VecDeque::new(), bytes: 0, since, posts: Vec::new() }
+        Self { target, waiting: Queue::default(), since, posts: Vec::new() }
     }
 
     /// Returns the output's name in metrics and logs.
@@ -146,16 +144,13 @@ impl Webhook {
             self.target.trying_since = None;
         }
         let is_stalled = self.target.trying_since.is_some_and(|at| now.since(at) > STALLED_AFTER);
-        if is_stalled && self.waiting.len() >= EVENTS_PER_OUTPUT_MAX
-            || is_full(self.waiting.len(), self.bytes)
-        {
+        if is_stalled && self.waiting.len() >= EVENTS_PER_OUTPUT_MAX || self.waiting.is_full() {
             return false;
         }
         if self.waiting.is_empty() {
             self.since = now;
         }
-        self.bytes += line.text.len();
-        self.waiting.push_back(line.clone());
+        self.waiting.push(line.clone());
         true
     }
 
@@ -213,7 +208,7 @@ impl Webhook {
 
     /// Drops the queued events and cancels all requests.
     pub(super) fn give_up(&mut self, outputs: &mut VecDeque<Output>) {
-        self.waiting.clear();
+        self.waiting = Queue::default();
         for post in self.posts.drain(..) {
             if let State::Sending(id) = post.state {
                 outputs.push_back(Output::Cancel(id));
@@ -229,30 +224,29 @@ impl Webhook {
     fn take(&mut self, now: Instant, is_shutting_down: bool) -> Option<Vec<u8>> {
         let output = &self.target.output;
         if !output.batch {
-            let line = self.waiting.pop_front()?;
-            self.bytes -= line.text.len();
-            return Some(line.text.clone().into_bytes());
+            let line = self.waiting.pop_if(|_| true)?;
+            let mut body = Vec::with_capacity(line.len());
+            line.write(&mut body);
+            return Some(body);
         }
         let count = count_or(output.batch_max_events, EVENT_BATCH_MAX);
         let bytes = count_or(output.batch_max_bytes, EVENT_BATCH_BYTES);
-        let is_full = self.waiting.len() >= count || self.bytes >= bytes;
+        let is_full = self.waiting.len() >= count || self.waiting.length() >= bytes;
         let is_due = now >= self.since + self.target.batch_wait();
         if self.waiting.is_empty() || !(is_full || is_due || is_shutting_down) {
             return None;
         }
         let mut body = Vec::from(*b"[");
         let mut taken = 0;
-        while let Some(line) = self.waiting.front()
-            && taken < count
-            && (taken == 0 || body.len() + line.text.len() < bytes)
+        while taken < count
+            && let Some(line) =
+                self.waiting.pop_if(|line| taken == 0 || body.len() + line.len() < bytes)
         {
             if taken > 0 {
                 body.push(b',');
             }
-            body.extend_from_slice(line.text.as_bytes());
-            self.bytes -= line.text.len();
+            line.write(&mut body);
             taken += 1;
-            self.waiting.pop_front();
         }
         body.push(b']');
         self.since = now;

@@ -302,8 +302,8 @@ fn only_a_stalled_output_loses_events_of_a_burst() {
         assert_eq!(recorded(&rig).matches("silenceMutedAlert").count(), alerts.len());
         rig
     };
-    // These events exceed a queue's bytes.
-    let healthy = burst(200, &"c".repeat(8000));
+    // Written out, these events exceed a queue's bytes.
+    let healthy = burst(200, &"c".repeat(14_000));
     let sent = healthy.world.sent.iter().map(|(_, it)| it.matches("silenceMutedAlert").count());
     assert_eq!(sent.sum::<usize>(), alerts.len());
     // The queue has 1,024 events and three more requests have 300, two for each alert.
