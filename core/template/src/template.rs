@@ -5,6 +5,7 @@
 //! apply to that rendering only. The rules, messages and positions are Go's; in addition every run
 //! has [`Limits`], because a template must not be able to stop the process.
 
+mod alert_use;
 mod arithmetic;
 mod ast;
 mod builtin;
@@ -46,6 +47,8 @@ mod tests;
 mod truncate;
 mod value;
 
+#[doc(hidden)]
+pub use self::alert_use::AlertUse;
 #[doc(hidden)]
 pub use self::symbols::{Symbol, symbols};
 #[doc(hidden)]

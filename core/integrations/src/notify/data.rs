@@ -148,7 +148,8 @@ fn sorted<'a>(alerts: impl Iterator<Item = &'a NotificationAlert>) -> Vec<&'a No
 ///
 /// A missing name equals an empty value, as in Alertmanager. Only annotations can have empty
 /// values.
-fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
+#[doc(hidden)]
+pub fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
     let Some(first) = sets.next() else { return Labels::empty() };
     let count = first.len();
     let mut pairs = Vec::with_capacity(count);

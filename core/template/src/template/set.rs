@@ -6,6 +6,7 @@ use once_cell::race::OnceBox;
 
 use super::{
     Changes,
+    alert_use::{self, AlertUse},
     ast::{self, Templates, Tree},
     defaults,
     env::Env,
@@ -163,6 +164,16 @@ impl Set {
     pub fn may_fail_by_receiver(&self, text: &str) -> bool {
         let inspects = |it: &Program| symbols::inspects_receiver(&it.templates, &it.root);
         text.contains("{{") && self.program(text).iter().flatten().any(inspects)
+    }
+
+    /// Returns how much of the alerts a string can read. One with a syntax error reads nothing.
+    #[doc(hidden)]
+    pub fn alert_use(&self, text: &str) -> AlertUse {
+        if !text.contains("{{") {
+            return AlertUse::None;
+        }
+        let of = |program: &Program| alert_use::of(&program.templates, &program.root);
+        self.program(text).iter().flatten().map(of).max().unwrap_or_default()
     }
 
     /// Returns the unanchored expression of a pattern.

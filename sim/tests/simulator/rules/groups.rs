@@ -187,3 +187,23 @@ fn muted_alerts_do_not_push_a_route_label_over_its_limit() {
         assert!(json.contains(r#""routeLabels":{"count":"201","hosts":"a"}"#), "{json}");
     }
 }
+
+#[test]
+fn a_poll_shows_the_current_summary_of_a_group_in_its_route_labels() {
+    let label = "labels: {name: '{{ .GroupLabels.alertname }}', \
+                 all: '{{ .Status }} {{ .CommonLabels.site }}/{{ .CommonLabels.instance }}'}";
+    let mut test = Test::new(1, &config(label, ""), &[]);
+    let alert =
+        |instance| serde_json::json!({"alertname": "A", "site": "eu", "instance": instance});
+    let assert_polled = |test: &mut Test, all: &str| {
+        let json = test.get("/api/v2/alerts/groups");
+        assert!(json.contains(&format!(r#""routeLabels":{{"all":"{all}","name":"A"}}"#)), "{json}");
+    };
+    test.post_labels(0, &[alert("a")], 0.0, 60.0);
+    test.until(40.0);
+    assert_polled(&mut test, "firing eu/a");
+    test.post_labels(0, &[alert("b")], 40.0, 600.0);
+    // The first alert has resolved, and stays in the group until its next flush.
+    test.until(70.0);
+    assert_polled(&mut test, "firing eu/");
+}
