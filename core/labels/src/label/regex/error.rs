@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use core::fmt;
 
+use super::REGEX_ENGINE_DEPTH_MAX;
 use crate::echo::{abbreviate, abbreviate_to};
 
 /// Maximum bytes that an error shows of an expression that is too large: enough to recognise it.
@@ -92,6 +93,14 @@ impl RegexError {
 impl fmt::Display for RegexError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "error parsing regexp: {}: `{}`", self.kind.as_str(), abbreviate(&self.expr))?;
+        if self.kind == RegexErrorKind::NestingDepth {
+            // Also beyond Go's higher limit, because only this one holds for every expression.
+            return write!(
+                f,
+                "; the limit is {REGEX_ENGINE_DEPTH_MAX} levels, and each capture group, \
+                 repetition, sequence and alternation is one"
+            );
+        }
         self.limit.map_or(Ok(()), |(max, unit)| write!(f, "; the limit is {max} {unit}"))
     }
 }

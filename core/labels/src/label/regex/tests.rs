@@ -80,6 +80,19 @@ fn errors_without_the_anchors_around() {
     }
 }
 
+/// The example of docs/LIMITS.md.
+#[test]
+fn the_nesting_error_says_what_counts_as_a_level() {
+    let nested = |count: usize| Regex::anchored(&("(x".repeat(count) + &")?".repeat(count)));
+    assert!(nested(42).unwrap().is_match(b"xx"));
+    let limit = "; the limit is 128 levels, and each capture group, repetition, sequence and \
+                 alternation is one";
+    for count in [43, 400] {
+        let error = nested(count).unwrap_err().to_string();
+        assert!(error.contains("expression nests too deeply") && error.ends_with(limit), "{error}");
+    }
+}
+
 #[test]
 fn limits() {
     // The limits of Go's grammar.
