@@ -161,9 +161,25 @@ fn read_time(at: &Cursor<'_>) -> Result<Option<TimeRange>, Abort> {
     if at.complaints() > before {
         return Ok(None);
     }
-    parse_time_range(start, end).map(Some).map_err(|error| {
-        at.fail(format!("{error}; write for example {{start_time: '09:00', end_time: '17:00'}}"))
-    })
+    let range = parse_time_range(start, end);
+    range.map(Some).map_err(|error| at.fail(format!("{error}; {}", time_hint(start, end))))
+}
+
+/// Says how to write an invalid range of times. One that crosses midnight is split there.
+fn time_hint(start: &str, end: &str) -> String {
+    let range =
+        |(start, end): (&str, &str)| format!("{{start_time: '{start}', end_time: '{end}'}}");
+    let is_reversed = parse_time_range(end, start).is_ok();
+    let halves = [(start, "24:00"), ("00:00", end)].into_iter();
+    // A range that starts or ends at midnight has an empty half.
+    let mut halves = halves.filter(|(start, end)| is_reversed && start != end).map(range);
+    match (halves.next(), halves.next()) {
+        (Some(evening), Some(morning)) => {
+            format!("split the range at midnight: [{evening}, {morning}]")
+        }
+        (Some(half), None) => format!("a day runs from 00:00 to 24:00, so write {half}"),
+        (None, _) => format!("write for example {}", range(("09:00", "17:00"))),
+    }
 }
 
 /// Reads a list of ranges. An empty list is kept: its spec never matches.
