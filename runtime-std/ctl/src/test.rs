@@ -9,7 +9,7 @@ use std::{
 };
 
 use campana_core::limits::CONFIG_PROBLEMS_MAX;
-use campana_host::files::glob;
+use campana_host::files::{glob, read_text};
 use campana_sim::scenario::{
     coverage::Coverage,
     notation::{self, Context},
@@ -101,7 +101,7 @@ fn modified_time(path: &str) -> Option<SystemTime> {
 
 fn read(path: &str, files: &mut Files) -> Result<String, String> {
     files.insert(path.to_owned(), modified_time(path));
-    fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
+    read_text(path).map_err(|error| format!("{path}: {error}"))
 }
 
 fn run_file(

@@ -2,6 +2,7 @@
 //! docs/TESTING-CONFIGS.md.
 
 mod files;
+mod inline;
 mod on_call;
 
 use std::{
@@ -14,7 +15,7 @@ use campana_core::{
     config::TemplateFile,
     label::{Mode, Op, lookalike, parse, split_labels},
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
-    yaml::{self, Cursor, Node, Problem, Value},
+    yaml::{self, Cursor, Log, Node, Problem, Value},
 };
 
 use self::files::{Files, Source};
@@ -136,7 +137,14 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
             extensions: context.extensions.map(Source::file),
             setup: None,
         };
-        let mut reader = Reader { context: &mut context, files, templates: None, local_zone };
+        let mut reader = Reader {
+            context: &mut context,
+            document: &document,
+            log: &log,
+            files,
+            templates: None,
+            local_zone,
+        };
         let found = reader.file(&root);
         if found.is_empty() && root.complaints() == complaints {
             root.note(NO_TESTS);
@@ -148,6 +156,8 @@ pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Ve
         problems.push(Problem { line: 1, column: 1, path: String::new(), text: NO_TESTS.into() });
     }
     problems.sort_by_key(|problem| (problem.line, problem.column));
+    // An inline configuration is loaded again with each test's extensions.
+    problems.dedup();
     if problems.is_empty() { Ok(scenarios) } else { Err(problems) }
 }
 
@@ -345,6 +355,10 @@ fn check_matcher_text(value: &Cursor<'_>, text: &str, count: usize) {
 /// Reads one YAML document.
 struct Reader<'r, 'c> {
     context: &'r mut Context<'c>,
+    /// The text of the document, with the line numbers of the file.
+    document: &'r str,
+    /// The problems of the file.
+    log: &'r Log,
     /// The document's configuration or, while a test is read, that of its last event.
     files: Files,
     /// The patterns of template files that replace those of the configurations.

@@ -1,6 +1,7 @@
 //! Configuration tests, as run by `campanactl test`.
 
 mod coverage;
+mod files;
 mod on_call;
 mod reports;
 mod strictness;

@@ -2,6 +2,7 @@
 
 use campana_core::{
     config::{join_extensions, shareable, split_extensions},
+    wire::text::decode,
     yaml::Out,
 };
 
@@ -38,7 +39,10 @@ impl<'a> Files<'a> {
         let embedded = |text: &str| File { path: None, text: text.to_owned() };
         let given = |flag| -> Result<_, Failure> {
             let Some(path) = session.optional(flag) else { return Ok(None) };
-            let text = String::from_utf8_lossy(&source::read(path)?).into_owned();
+            let bytes = source::read(path)?;
+            let text =
+                decode(&bytes).map_err(|_| format!("{path}: the file is not valid UTF-8"))?;
+            let text = text.into_owned();
             Ok(Some(File { path: Some(path), text }))
         };
         Ok(Self {

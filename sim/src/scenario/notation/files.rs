@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use campana_core::{
     cli::Settings,
-    config::join_extensions,
+    config::{ConfigError, join_extensions},
     engine::load_config,
     yaml::{Cursor, Node, Out, Value},
 };
 
-use super::{Reader, fields};
+use super::{Reader, fields, inline::Inline};
 use crate::scenario::Setup;
 
 /// A main file or an extensions file.
@@ -20,11 +20,13 @@ pub(super) struct Source {
     /// The path that its relative paths start from.
     path: String,
     text: String,
+    /// `None` if it is a file of its own.
+    inline: Option<Arc<Inline>>,
 }
 
 impl Source {
     pub(super) fn file((path, text): (&str, &str)) -> Self {
-        Self { name: path.to_owned(), path: path.to_owned(), text: text.to_owned() }
+        Self { name: path.to_owned(), path: path.to_owned(), text: text.to_owned(), inline: None }
     }
 }
 
@@ -53,7 +55,7 @@ impl Reader<'_, '_> {
             self.files.extensions = Some(self.source(value, "extensions")?);
         }
         if let Some(source) = self.files.main.clone() {
-            self.files.setup = Some(self.load(extensions.or(main).unwrap_or(owner), source)?);
+            self.files.setup = Some(self.load(extensions.or(main).unwrap_or(owner), &source)?);
         }
         Some(())
     }
@@ -86,28 +88,47 @@ impl Reader<'_, '_> {
             }
         };
         let name = format!("{}:{}", self.context.path, value.source_location().line);
-        Some(Source { name, path: self.resolve(key), text })
+        Some(Source {
+            name,
+            path: self.resolve(key),
+            text,
+            inline: Some(Arc::new(Inline::new(value))),
+        })
     }
 
     /// Loads a main file with the extensions and the template files that exist.
-    fn load(&mut self, value: &Cursor<'_>, main: Source) -> Option<Setup> {
-        let Source { mut name, path, mut text } = main;
+    fn load(&mut self, value: &Cursor<'_>, main: &Source) -> Option<Setup> {
+        let Source { mut name, path, mut text, .. } = main.clone();
         if let Some(more) = &self.files.extensions {
             let joined = join_extensions(text.as_bytes(), &more.path, more.text.as_bytes());
             text = String::from_utf8_lossy(&joined).into_owned();
             name = format!("{name} and {}", more.name);
         }
         let settings = Settings::default().with_config_file(&path).without_variables();
-        let note = |error: &dyn ToString| value.note(error.to_string());
-        let mut config = load_config(text.as_bytes(), &settings).map_err(|it| note(&it)).ok()?;
+        let loaded = load_config(text.as_bytes(), &settings);
+        let mut config = loaded.map_err(|error| self.note_error(value, error)).ok()?;
         if let Some(patterns) =
             self.templates.as_ref().filter(|_| !config.template_globs.is_empty())
         {
             config.template_globs.clone_from(patterns);
         }
-        let files = (self.context.glob)(&config.template_globs).map_err(|it| note(&it)).ok()?;
+        let files = (self.context.glob)(&config.template_globs);
+        let files = files.map_err(|error| value.note(error)).ok()?;
         let unmatched_globs = config.unmatched_globs(&files);
-        let config = Arc::new(config.complete(&files).map_err(|it| note(&it)).ok()?);
-        Some(Setup { name, text, config, unmatched_globs })
+        let config = config.complete(&files).map_err(|error| self.note_error(value, error)).ok()?;
+        Some(Setup { name, text, config: Arc::new(config), unmatched_globs })
+    }
+
+    /// Notes the problems of an inline configuration where they are written, and those of another
+    /// file at `value`.
+    fn note_error(&self, value: &Cursor<'_>, mut error: ConfigError) {
+        let mut sources = self.files.main.iter().chain(&self.files.extensions);
+        match sources.find(|source| source.path == error.file) {
+            Some(Source { inline: Some(inline), text, .. }) => {
+                inline.relocate(&mut error.problems, text, self.document);
+                self.log.borrow_mut().append(&mut error.problems);
+            }
+            _ => value.note(error.to_string()),
+        }
     }
 }
