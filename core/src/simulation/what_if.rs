@@ -26,6 +26,7 @@ use crate::{
         script::{Purpose, Script},
     },
     id::RouteId,
+    view::compared::TRIAL_NOTE,
 };
 
 /// The maximum number of untested routes or other parts that a note names.
@@ -108,6 +109,9 @@ impl Job {
         }
         notes.extend(settings::notes(history, &config));
         let old = read_recorded_config(&replay_input.config, &replay_input.flags)?;
+        if recorded::only_logs(&script, &old) {
+            notes.push(TRIAL_NOTE.into());
+        }
         let mut heartbeats = heartbeats::compare(&script, &config)?;
         let script = Arc::new(script);
         let new_script = heartbeats.script.take().map_or_else(|| script.clone(), Arc::new);

@@ -135,9 +135,10 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
     let tab = if known { &choice.tab } else { first };
     let id = number.to_string();
     let shown: Vec<&Changed> = it.changed.iter().filter(|changed| tab_of(changed) == tab).collect();
-    let losses = it.losses();
+    let losses = if it.is_trial() { Vec::new() } else { it.losses() };
     html! {
-        @if losses.is_empty() { p { b { (it.summary()) } } } @else {
+        @if losses.is_empty() { p { b { (it.headline()) } } }
+        @if !losses.is_empty() || !lost.is_empty() {
             ul.trouble aria-label="Check before you use this file" {
                 @for (name, count) in &losses {
                     li { (icon("critical")) span {

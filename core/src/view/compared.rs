@@ -14,6 +14,11 @@ use crate::{
 /// Maximum differences listed in a what-if result.
 pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 
+/// The note of a comparison whose recorded configurations only log. It also marks such a
+/// comparison, because [`Comparison`] is released and cannot gain a field.
+pub(crate) const TRIAL_NOTE: &str =
+    "the recorded configuration only logs, so \"before\" counts log entries";
+
 /// The number of notifications that a receiver got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
@@ -148,6 +153,36 @@ impl Comparison {
         }
     }
 
+    /// Returns whether the recorded configurations only log, so that no person can lose an alert.
+    pub(crate) fn is_trial(&self) -> bool {
+        self.notes.iter().any(|note| note == TRIAL_NOTE)
+    }
+
+    /// Returns the first sentence for people: the summary or, after a trial, what would be sent.
+    pub(crate) fn headline(&self) -> String {
+        if !self.is_trial() || self.alerts == 0 {
+            return self.summary();
+        }
+        let counted = |count: u64, noun: &str| match count {
+            1 => format!("1 {noun}"),
+            count => format!("{count} {noun}s"),
+        };
+        let all = self.receivers.iter().map(|(name, [_, after])| (name, after.all()));
+        let mut notified = Vec::from_iter(all.filter(|(_, count)| *count > 0));
+        notified.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
+        let shares = Vec::from_iter(notified.iter().map(|(name, count)| format!("{name} {count}")));
+        let sent = match self.totals() {
+            [_, 0] => "no notification".into(),
+            [_, total] => format!("{} ({})", counted(total, "notification"), shares.join(", ")),
+        };
+        let alerts = counted(self.alerts as u64, "alert");
+        let lost = match self.lost() {
+            0 => String::new(),
+            lost => format!(", and {lost} OF THEM WOULD REACH NOBODY"),
+        };
+        format!("The new configuration would send {sent} for {alerts}{lost}.")
+    }
+
     /// Describes the worst change other than a loss.
     fn lesser_change(&self) -> String {
         let shifted = |word: &str| {
@@ -221,14 +256,15 @@ impl Comparison {
                     json.text("why", &it.why);
                 });
             });
-            json.texts("notes", self.notes.iter().map(|note| &**note));
+            let notes = self.notes.iter().map(|note| &**note);
+            json.texts("notes", notes.filter(|note| *note != TRIAL_NOTE));
         });
         json.text
     }
 
     /// Returns the comparison as human-readable text, with at most `max` changed alerts.
     pub fn text(&self, max: usize) -> String {
-        let mut out = self.summary() + "\n";
+        let mut out = self.headline() + "\n";
         for note in &self.notes {
             out += &format!("Note: {}\n", for_terminal(note));
         }

@@ -1,10 +1,15 @@
-//! How much of a period history covers.
+//! How much of a period history covers, and what kind of server recorded it.
 
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    history::{Gap, RecordedHistory, ReplayInput},
+    config::Config,
+    history::{
+        Gap, RecordedHistory, ReplayInput,
+        script::{Action, Script},
+    },
+    simulation::past::read_recorded_config,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
@@ -18,6 +23,28 @@ pub struct Period {
     pub since: Timestamp,
     /// Its end. History ends at its last record unless the server was still recording.
     pub until: Timestamp,
+}
+
+/// Returns whether `first` and every later configuration of a script have no integration but `log`.
+pub(super) fn only_logs(script: &Script, first: &Config) -> bool {
+    let logs = |config: &Config| {
+        let mut integrations = config.receivers.iter().flat_map(|receiver| &receiver.integrations);
+        integrations.all(|integration| integration.name == "log")
+    };
+    let text_logs =
+        |text: &str, flags: &str| read_recorded_config(text, flags).is_ok_and(|read| logs(&read));
+    let mut flags = &script.replay_input.flags;
+    // A server without any integration has logged nothing.
+    first.receivers.iter().any(|receiver| !receiver.integrations.is_empty())
+        && logs(first)
+        && script.steps.iter().all(|step| match &step.action {
+            Action::Config(chain) => text_logs(&chain.text(), flags),
+            Action::Restart(restart) => {
+                flags = &restart.flags;
+                text_logs(&restart.config, flags)
+            }
+            _ => true,
+        })
 }
 
 /// Returns for how much of the period the server was recording, and notes that describe it.

@@ -63,6 +63,26 @@ fn a_message_template_that_always_fails_is_noted() {
 }
 
 #[test]
+fn after_a_trial_the_first_line_says_what_would_be_sent() {
+    let trial = "route: {receiver: log}\nreceivers: [{name: log, log_configs: [{}]}]";
+    let record = |config: &str| {
+        let mut recording = Recording::begin(config, 3600);
+        recording.at(60).fire(&PAGE).at(3600);
+        recording.stop()
+    };
+    let directory = record(trial);
+    let Output { code, out, err } = what_if(directory.path(), ["", ""], &["--fail-if=dropped"]);
+    let sent = "The new configuration would send 3 notifications (pager 2, chat 1) for 1 alert.";
+    assert_eq!((code, out.lines().next()), (1, Some(sent)), "{out}{err}");
+    let Output { out, .. } = what_if(directory.path(), ["", ""], &["-ojson"]);
+    assert_eq!(json_of(out.as_bytes())["summary"], "1 alert: log WOULD LOSE 1.");
+    assert!(!out.contains("only logs"), "{out}");
+    let mixed = record(&trial.replace("[{}]", "[{}], webhook_configs: [{url: 'http://h/'}]"));
+    let Output { out, .. } = what_if(mixed.path(), ["", ""], &[]);
+    assert!(out.starts_with("1 alert: log WOULD LOSE 1."), "{out}");
+}
+
+#[test]
 fn the_first_line_names_the_worst_change() {
     let directory = one_page().stop();
     let wait = "group_by: [alertname]";
