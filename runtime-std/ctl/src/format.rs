@@ -11,7 +11,7 @@ use campana_core::{
 use crate::{
     model::{Acknowledgement, Alert, Cluster, Pairs, Silence, SilenceMatcher, Status, to_json},
     session::{Failure, OutputFormat, Session, print, print_raw},
-    tabs::align,
+    tabs::{align, row},
 };
 
 /// Rows of a table, with tabs between the cells.
@@ -263,13 +263,14 @@ pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
     if session.output_format() == OutputFormat::Json {
         return to_json(cluster);
     }
-    let mut text = format!("Cluster Status:\t{}\nNode Name:\t{}\n", cluster.status, cluster.name);
+    let mut text =
+        row(&["Cluster Status:", &cluster.status]) + &row(&["Node Name:", &cluster.name]);
     if session.output_format() == OutputFormat::Extended {
         let mut peers: Vec<_> = cluster.peers.iter().collect();
         peers.sort_by_key(|peer| sort_key(&peer.address));
         text.push_str("\nAddress\tName\n");
         for peer in peers {
-            text.push_str(&format!("{}\t{}\t\n", peer.address, peer.name));
+            text.push_str(&row(&[&peer.address, &peer.name, ""]));
         }
     }
     align(&text)

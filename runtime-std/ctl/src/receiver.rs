@@ -28,7 +28,7 @@ use crate::{
     schedule,
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
-    tabs::align,
+    tabs::{align, row},
 };
 
 /// How many receivers are tested at a time. A test occupies one of the eight request threads of
@@ -113,7 +113,8 @@ impl Health {
         };
         let mut more = Vec::new();
         if let Some(span) = elapsed(&self.failing_since) {
-            more.push(format!("for {span}: {}", self.error.as_deref().unwrap_or_default()));
+            let error = self.error.as_deref().unwrap_or_default().trim_end();
+            more.push(format!("for {span}: {error}"));
         }
         if let Some(until) = &self.paused_until {
             more.push(format!("rate limited until {until}"));
@@ -133,7 +134,7 @@ impl Health {
             None => more.push("nothing delivered yet".to_owned()),
         }
         let state = if self.state == "fails" { "FAILS" } else { &self.state };
-        format!("{}\t{}\t{state}\t{}\n", self.receiver, self.integration, more.join("; "))
+        row(&[&self.receiver, &self.integration, state, &more.join("; ")])
     }
 }
 
@@ -338,13 +339,12 @@ fn text(results: &BTreeMap<String, Vec<IntegrationTestReport>>) -> String {
     let mut out = String::new();
     for (name, tests) in results {
         if tests.is_empty() {
-            out += &format!("{name}\tno integrations, so nothing is sent\n");
+            out += &row(&[name, "no integrations, so nothing is sent"]);
         }
         for test in tests {
-            let prefix = format!("{name}\t{}", test.integration);
-            out += &format!("{prefix}\tfiring\t{}\n", line(&test.firing));
+            out += &row(&[name, &test.integration, "firing", line(&test.firing).trim_end()]);
             if let Some(resolved) = &test.resolved {
-                out += &format!("{prefix}\tresolved\t{}\n", line(resolved));
+                out += &row(&[name, &test.integration, "resolved", line(resolved).trim_end()]);
             }
         }
     }

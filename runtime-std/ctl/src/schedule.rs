@@ -3,7 +3,6 @@
 use campana_core::{
     on_call::{OverrideError, Overrides, parse_shift_time},
     time::{Stamp, Timestamp, rfc3339::utc_millis, zone::LocalZone},
-    wire::text::export::for_terminal,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -16,7 +15,7 @@ use crate::{
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
     silence,
-    tabs::align,
+    tabs::{align, row},
 };
 
 #[derive(Serialize, Deserialize)]
@@ -137,7 +136,7 @@ pub(crate) fn overrides(session: &Session) -> Result<(), Failure> {
         let schedule = schedules.iter().find(|schedule| schedule.name == it.schedule);
         let zone = schedule.map_or("UTC", |it| &it.location);
         let [start, end] = [it.starts_at, it.ends_at].map(|at| local(at, zone));
-        text += &row(&[it.id, it.schedule, it.person, start, end, it.created_by, it.state]);
+        text += &row(&[&it.id, &it.schedule, &it.person, &start, &end, &it.created_by, &it.state]);
     }
     print(&align(&text))
 }
@@ -197,14 +196,15 @@ fn time(session: &Session, flag: &str, schedule: &Schedule) -> Result<Option<Tim
 fn describe(schedule: &Schedule) -> String {
     let Schedule { name, location, fallback, on_call, next, shifts, .. } = schedule;
     let who = |it: &Option<String>| it.clone().unwrap_or_else(|| format!("{fallback} (fallback)"));
-    let mut text = row(&[format!("Schedule {name} ({location})")])
-        + &row(&[format!("On call: {}", who(on_call))])
-        + &row(&[format!("Next: {}", who(next))])
+    let mut text = row(&[&format!("Schedule {name} ({location})")])
+        + &row(&[&format!("On call: {}", who(on_call))])
+        + &row(&[&format!("Next: {}", who(next))])
         + "\nStarts At\tEnds At\tPerson\n";
     for shift in shifts {
         let [start, end] = [shift.starts_at, shift.ends_at].map(|at| local(at, location));
         let source = shift.override_id.as_ref().map(|id| format!(" (override {id})"));
-        text += &row(&[start, end, who(&shift.person) + &source.unwrap_or_default()]);
+        let person = who(&shift.person) + &source.unwrap_or_default();
+        text += &row(&[&start, &end, &person]);
     }
     align(&text)
 }
@@ -212,8 +212,4 @@ fn describe(schedule: &Schedule) -> String {
 fn local(ApiTime(Stamp { at, .. }): ApiTime, zone: &str) -> String {
     let offset_minutes = LocalZone::parse(zone).unwrap_or_default().offset_minutes(at);
     ApiTime(Stamp { at, offset_minutes }).format("Mon 2006-01-02 15:04 -07:00")
-}
-
-fn row(cells: &[String]) -> String {
-    cells.iter().map(|it| for_terminal(it)).collect::<Vec<_>>().join("\t") + "\n"
 }

@@ -13,7 +13,7 @@ use crate::{
     },
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
-    tabs::align,
+    tabs::{align, row},
 };
 
 /// Shows silences.
@@ -167,10 +167,13 @@ fn dry_run(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
         for it in items {
             let (at, alerts) = (it.at.format(date_format), it.firing + it.resolved);
             let failing = if it.error.is_some() { " (the integration is failing)" } else { "" };
-            lines += &format!(
-                "  {at}\t{}\t{}\t{alerts} {}\t{}{failing}\n",
-                it.receiver, it.integration, it.status, it.reason
-            );
+            lines += &row(&[
+                &format!("  {at}"),
+                &it.receiver,
+                &it.integration,
+                &format!("{alerts} {}", it.status),
+                &format!("{}{failing}", it.reason),
+            ]);
         }
         out += &align(&lines);
         if let Some(count) = count.filter(|count| *count > items.len()) {

@@ -1,7 +1,15 @@
 //! Columns, aligned as Go's tabwriter aligns them.
 
+use campana_core::wire::text::export::for_terminal;
+
 /// The number of spaces after the widest cell of a column.
 const PADDING: usize = 2;
+
+/// Returns a line for [`align`]. Line breaks, tabs and other control characters are escaped, so
+/// that a cell can hold any text, such as a receiver's response.
+pub(crate) fn row(cells: &[&str]) -> String {
+    Vec::from_iter(cells.iter().map(|cell| for_terminal(cell))).join("\t") + "\n"
+}
 
 /// Aligns the cells of lines. Each tab-terminated cell belongs to a column, which is as wide as its
 /// widest cell in consecutive lines. Text after the last tab is not aligned.
@@ -54,6 +62,12 @@ mod tests {
         assert_eq!(align("a\tb\t\nlonger\tü\t\n"), "a       b  \nlonger  ü  \n");
         assert_eq!(align("a\t\nno cells\nlonger\t\n"), "a  \nno cells\nlonger  \n");
         assert_eq!(align("a\t\tb\nc\t\td"), "a  b\nc  d");
+    }
+
+    #[test]
+    fn a_cell_cannot_break_its_row() {
+        let rows = row(&["a\tb", "x\r\n\u{1b}[2J"]) + &row(&["c", "y"]);
+        assert_eq!(align(&rows), "a\\tb  x\\r\\n\\u{1b}[2J\nc     y\n");
     }
 
     proptest! {

@@ -1,12 +1,11 @@
 //! The command `whoami`.
 
-use campana_core::wire::text::export::for_terminal;
 use serde::Deserialize;
 
 use crate::{
     client::Client,
     session::{Failure, OutputFormat, Session, print},
-    tabs::align,
+    tabs::{align, row},
 };
 
 /// The response of `GET /api/v2/whoami`.
@@ -41,7 +40,7 @@ pub(crate) fn whoami(session: &Session) -> Result<(), Failure> {
     if session.output_format() == OutputFormat::Json {
         return print(&response.body);
     }
-    let line = |name: &str, text: &str| format!("{}\t{}\n", for_terminal(name), for_terminal(text));
+    let line = |name: &str, text: &str| row(&[name, text]);
     let user = match (identity.user, identity.source) {
         (Some(user), Some(source)) => format!("{user} (by {source})"),
         _ if identity.access_control => "anonymous".to_owned(),
