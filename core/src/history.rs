@@ -22,6 +22,7 @@ mod coverage;
 pub(crate) mod detail;
 mod filter;
 mod format;
+mod mutes;
 pub mod on_call;
 mod print;
 mod query;
@@ -44,6 +45,11 @@ pub(crate) use self::{
     read::Record,
     replay_input::local_zone,
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES},
+};
+#[doc(hidden)]
+pub use self::{
+    detail::MuteCause,
+    mutes::{Mute, MuteSource},
 };
 pub use self::{
     coverage::{Gap, GapCause},

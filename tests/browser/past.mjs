@@ -17,7 +17,7 @@ export const past = {
     await lane("BackupMissing").locator("rect.hush").first().waitFor({ state: "attached" });
     assert.match(await text(page, ".sums"), /Notifications/);
     assert.match(await text(page, "[aria-labelledby=noise] table"), /NodeDown/);
-    await see(page, "No history from");
+    await see(page, "History begins at");
     await inspect(page);
     // The legend links to the notifications of one receiver.
     await page.click(".key a:has-text('platform')");

@@ -25,7 +25,7 @@ pub struct Gap {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GapCause {
-    /// It is before the first record.
+    /// It is before the first record of a new server, or of a bundle.
     BeforeFirst,
     /// The server was shut down.
     Stopped,
@@ -41,6 +41,8 @@ pub enum GapCause {
     AfterLast,
     /// The records exist, but exceed the memory budget of a query on the server.
     NotLoaded,
+    /// It is before the first record that is left, and earlier files were deleted.
+    Deleted,
 }
 
 /// The period of one file.
@@ -64,7 +66,7 @@ impl GapCause {
     /// Returns the value for JSON and CSV.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::BeforeFirst => "before-first",
+            Self::BeforeFirst | Self::Deleted => "before-first",
             Self::Stopped => "stopped",
             Self::Crashed => "crashed",
             Self::Paused => "paused",
@@ -78,7 +80,8 @@ impl GapCause {
     /// Returns a human-readable description of the cause.
     pub const fn describe(self) -> &'static str {
         match self {
-            Self::BeforeFirst => "older records were deleted or never written",
+            Self::BeforeFirst => "history begins after this period",
+            Self::Deleted => "older records were deleted",
             Self::Stopped => "the server was stopped, or ran without history",
             Self::Crashed => "the server crashed or was killed",
             Self::Paused => "the process was paused",
@@ -139,7 +142,10 @@ impl FileSpan {
 pub(crate) fn gaps(files: &[FileSpan], since: Timestamp, until: Timestamp) -> Vec<Gap> {
     let gap = |from, until, cause| Gap { from, until, cause };
     let first = files.first().map_or(until, |file| file.began);
-    let mut all = Vec::from([gap(since, first, GapCause::BeforeFirst)]);
+    // Files are numbered from 1, and a number is never used again.
+    let has_predecessor = files.first().and_then(|file| file.number).is_some_and(|n| n > 1);
+    let cause = if has_predecessor { GapCause::Deleted } else { GapCause::BeforeFirst };
+    let mut all = Vec::from([gap(since, first, cause)]);
     for (index, file) in files.iter().enumerate() {
         let pauses = file.pauses.iter().filter(|(from, to)| to.since(*from) > PAUSE_MIN);
         all.extend(pauses.map(|(from, to)| gap(*from, *to, GapCause::Paused)));

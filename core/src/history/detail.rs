@@ -91,15 +91,18 @@ pub(crate) enum Detail {
 }
 
 /// Why alerts are muted, other than by a silence.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum MuteCause {
+pub enum MuteCause {
     /// The fingerprint and the subject of the inhibiting alert.
     Inhibition(u64, String),
     /// The name of a maintenance window.
     Window(Arc<str>),
     /// The time intervals of the route to a receiver.
     Intervals {
+        /// The route's receiver.
         receiver: Arc<str>,
+        /// The names of the intervals.
         names: Vec<Arc<str>>,
         /// Whether they are active intervals that do not apply.
         is_outside: bool,

@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     Event, HistoryFilter, Record, RecordedHistory,
-    detail::{CoverageChange, Detail, IgnoredReply, MuteCause},
+    detail::{CoverageChange, Detail, IgnoredReply},
     event_json, print,
     search::contains_words,
     time_json,
@@ -275,7 +275,7 @@ fn acknowledged_json(json: &mut Json, history: &RecordedHistory, alerts: &[u32])
 }
 
 impl RecordedHistory {
-    fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
+    pub(super) fn details(&self) -> impl Iterator<Item = (Timestamp, &Detail)> {
         let records = (0..self.begun.len()).flat_map(|file| self.records(file));
         records.filter_map(|(_, record)| match record {
             Record::Detail(at, detail) => Some((at, detail)),
@@ -375,14 +375,6 @@ impl RecordedHistory {
         events.collect()
     }
 
-    /// Returns when flushes found the alert muted, if the files were read for its fingerprint.
-    pub(crate) fn mutes(&self) -> impl Iterator<Item = (Timestamp, &MuteCause)> {
-        self.details().filter_map(|(at, detail)| match detail {
-            Detail::Muted(cause, _) => Some((at, cause)),
-            _ => None,
-        })
-    }
-
     /// Returns the details in the period of a query, if it asks for events of this kind.
     fn details_of(
         &self,
@@ -395,7 +387,7 @@ impl RecordedHistory {
         self.details().take_while(move |_| is_wanted).filter(move |(at, _)| period.contains(at))
     }
 
-    fn selected_by_hash(&self, query: &HistoryFilter) -> BTreeMap<u64, u32> {
+    pub(super) fn selected_by_hash(&self, query: &HistoryFilter) -> BTreeMap<u64, u32> {
         let selected = (0..).zip(&self.alerts).zip(self.selected(query)).filter(|(_, is)| *is);
         selected.map(|((index, (labels, _)), _)| (labels.nflog_hash(), index)).collect()
     }

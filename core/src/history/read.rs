@@ -393,6 +393,15 @@ impl RecordedHistory {
         })
     }
 
+    /// Adds details at a time, to the file that began before it.
+    pub(super) fn insert_details(&mut self, at: Timestamp, added: impl Iterator<Item = Detail>) {
+        let Some(file) = self.spans.iter().rposition(|span| span.began < at) else { return };
+        let events = self.events_of(file).iter().take_while(|event| event.time() < at).count();
+        let details = &mut self.tables[file].details;
+        let index = details.partition_point(|(before, time, _)| (*before, *time) <= (events, at));
+        details.splice(index..index, added.map(|detail| (events, at, detail)));
+    }
+
     /// Returns the events that describe the initial state of a file, and the rest of that state.
     pub(crate) fn opening(&self, file: usize) -> (&[Event], Option<&State>) {
         let events = self.events_of(file);
@@ -498,8 +507,8 @@ impl RecordedHistory {
             Detail::AfterGap => return span.is_after_gap = true,
             Detail::Outcome(outcome) => return tables.outcome = outcome,
             Detail::Duty(duty) => return tables.duty = Some(duty),
-            // Only the page of a firing needs these, and their lists can be long.
-            Detail::Muted(_, ref mut hashes) => {
+            // On a server, only the pages of an alert need these, and their lists can be long.
+            Detail::Muted(_, ref mut hashes) if self.is_limited || !self.keeps_begun => {
                 let own = self.alerts.first().filter(|_| is_about_one).map(|it| it.0.nflog_hash());
                 let Some(own) = own.filter(|it| hashes.contains(it)) else { return };
                 size = size.saturating_sub(size_of_val(&**hashes));
@@ -756,6 +765,12 @@ impl RecordedHistory {
     /// Returns the parts of a period of which there is no record, oldest first.
     pub fn gaps(&self, since: Timestamp, until: Timestamp) -> Vec<Gap> {
         gaps(&self.spans, since, until)
+    }
+
+    /// Returns when the first file began.
+    #[doc(hidden)]
+    pub fn begins_at(&self) -> Option<Timestamp> {
+        self.spans.first().map(|file| file.began)
     }
 
     /// Returns whether the files are from a server that was still recording.

@@ -181,8 +181,16 @@ impl RecordedHistory {
     /// Returns all episodes of files that were read for one alert, oldest first. Each comes with
     /// the time at which it was recorded, from which on the records are about it.
     pub(crate) fn episodes_of_one(&self) -> Vec<(Episode, Timestamp)> {
-        let (selected, mut times) = (alloc::vec![true; self.alerts.len()], Vec::new());
-        let mut all = self.episodes(&selected, i64::MAX, |event| times.push(event.time()));
+        self.recorded_episodes(&HistoryFilter::default())
+    }
+
+    /// As [`episodes_of_one`](Self::episodes_of_one), for the alerts and the period of a query.
+    pub(super) fn recorded_episodes(&self, query: &HistoryFilter) -> Vec<(Episode, Timestamp)> {
+        let ((since, until), mut times) = (query.span(), Vec::new());
+        let all = self.episodes(&self.selected(query), until, |event| times.push(event.time()));
+        let is_in_period = |episode: &Episode| episode.ended_at.is_none_or(|end| end >= since);
+        let (mut all, times): (Vec<_>, Vec<_>) =
+            all.into_iter().zip(times).filter(|(episode, _)| is_in_period(episode)).unzip();
         self.add_silences(&mut all);
         all.into_iter().zip(times).collect()
     }

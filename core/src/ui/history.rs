@@ -4,6 +4,7 @@ mod chart;
 mod firings;
 pub(crate) mod lanes;
 mod noise;
+pub(super) mod periods;
 
 use alloc::{format, string::String, vec::Vec};
 use core::{cell::LazyCell, time::Duration};
@@ -12,7 +13,7 @@ use maud::{Markup, html};
 
 use self::{chart::SHAPES, lanes::Selection};
 use super::{
-    alert_parts::{gap_list, problem_list},
+    alert_parts::problem_list,
     context::{Context, filters},
     filter::{Filters, of_parameters},
     formatting::{CHIP_TEXT_MAX, datetime_local, grouped, short},
@@ -207,7 +208,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
     };
     let main = html! {
         div.line {
-            div { h1 { (title) } p.soft { (cx.time(since)) " to " (cx.time(until)) } }
+            div { h1 { (title) } p.soft { (periods::period(cx, since, until)) } }
             (ranges(cx, choice, &filters, &words, (since, until)))
         }
         (filter_problems(cx, &filters, &history))
@@ -224,7 +225,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         }
         (search(cx, choice, &filters, &words))
         (problem_list(&history))
-        (gap_list(cx, &gaps))
+        (periods::gaps(cx, &history, &gaps))
         @if lanes.shown.is_empty() {
             @if history.loaded_since().is_none_or(|at| at <= since) {
                 div.empty { p {

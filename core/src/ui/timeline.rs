@@ -7,15 +7,15 @@ use maud::{Markup, html};
 
 use super::{
     context::Context,
-    formatting::{and, excerpt, plural, severity_of, short},
+    formatting::{excerpt, plural, severity_of, short},
     layout::icon,
     notified, people,
 };
 use crate::{
     access::phone::mask_error,
     history::{
-        EventKind, HistoryFilter, NotificationRecord, RecordedHistory, Resolution,
-        detail::MuteCause, on_call::ESCALATION_REASON,
+        EventKind, GapCause, HistoryFilter, MuteCause, NotificationRecord, RecordedHistory,
+        Resolution, on_call::ESCALATION_REASON,
     },
     label::Labels,
     on_call::{Acknowledgement, ManualEscalation},
@@ -101,8 +101,8 @@ impl Records<'_> {
             let what = format!("A reply from {} acknowledged nothing", short(it.author(), 60));
             steps.push(Step::new(it.at, "info", what, format!(": {}", it.reason().1)));
         }
-        let mutes = history.mutes().filter(|it| self.period.contains(&it.0));
-        steps.extend(mutes.map(|(at, cause)| muted(at, cause)));
+        let mutes = history.mutes().filter(|(at, ..)| self.period.contains(at));
+        steps.extend(mutes.map(|(at, cause, _)| muted(at, cause)));
         steps.sort_by_key(|it| it.at);
         steps
     }
@@ -129,7 +129,13 @@ impl Records<'_> {
     /// Returns a step for each part of a period without history.
     pub(super) fn gaps(&self, from: Timestamp, until: Timestamp) -> Vec<Step> {
         let gaps = self.history.gaps(from, until).into_iter();
-        let steps = gaps.map(|gap| {
+        // The page of a current alert reads only the last files, although earlier ones exist.
+        let kept_since = self.cx.view.disk.history.map_or(Timestamp::MAX, |kept| kept.since);
+        let gaps = gaps.filter(|gap| gap.cause != GapCause::Deleted || gap.from < kept_since);
+        let steps = gaps.map(|mut gap| {
+            if gap.cause == GapCause::Deleted {
+                gap.until = gap.until.min(kept_since);
+            }
             let more = format!(" until {}: {}", (self.clock)(gap.until), gap.cause.describe());
             Step::new(gap.from, "info", "No history".to_owned(), more)
         });
@@ -252,17 +258,14 @@ impl Records<'_> {
 }
 
 fn muted(at: Timestamp, cause: &MuteCause) -> Step {
-    let (what, more) = match cause {
-        MuteCause::Inhibition(_, subject) => ("Inhibited".to_owned(), format!(" by {subject}")),
-        MuteCause::Window(name) => {
-            ("Muted".to_owned(), format!(" by the maintenance window {name}"))
-        }
-        MuteCause::Intervals { receiver, names, is_outside } => {
-            let names = and(&Vec::from_iter(names.iter().map(|it| short(it, 60))));
-            let how = if *is_outside { "outside" } else { "by" };
-            (format!("{} was not notified", short(receiver, 60)), format!(": muted {how} {names}"))
+    let (what, link) = match cause {
+        MuteCause::Inhibition(..) => ("Inhibited".to_owned(), ""),
+        MuteCause::Window(_) => ("Muted".to_owned(), ""),
+        MuteCause::Intervals { receiver, .. } => {
+            (format!("{} was not notified", short(receiver, 60)), ": muted")
         }
     };
+    let more = format!("{link} {}", cause.describe());
     Step::new(at, "hush", what, more)
 }
 

@@ -1,12 +1,16 @@
 //! The commands `history`, `bundle` and `replay`. History comes from the server, a data directory
 //! or a bundle, and is evaluated here.
 
+mod current;
 mod timeline;
 
 use std::{collections::BTreeSet, fs, io::Write as _, path::Path, time::Duration};
 
 use campana_core::{
-    history::{Gap, HistoryFilter, RecordedHistory, audit::AuditRecord, bundle, on_call::AnyEvent},
+    history::{
+        Gap, GapCause, HistoryFilter, Mute, MuteSource, RecordedHistory, audit::AuditRecord,
+        bundle, on_call::AnyEvent,
+    },
     label::Regex,
     limits::REPLAY_TOLERANCE,
     on_call::parse_printed_time,
@@ -75,12 +79,36 @@ pub(crate) fn read_history(
     session: &Session,
     since: Timestamp,
 ) -> Result<RecordedHistory, Failure> {
-    let mut history = RecordedHistory::read(files(session, since)?);
+    Ok(checked(session, RecordedHistory::read(files(session, since)?)))
+}
+
+/// As [`read_history`], from the start of the selected alerts on. A mute is recorded when it
+/// begins, which may be in an earlier file than those of the period.
+fn read_firings(session: &Session, query: &HistoryFilter) -> Result<RecordedHistory, Failure> {
+    let mut history = RecordedHistory::read(files(session, query.since)?);
+    if query.is_about_some() {
+        let firings = history.problems(&HistoryFilter { receiver: None, ..query.clone() });
+        let first = firings.iter().map(|episode| Timestamp::from_micros(episode.starts_at)).min();
+        // An alert without a start of its own seems to begin with the file that restates it.
+        let first =
+            first.map(|at| if history.begins_at() == Some(at) { Timestamp::EPOCH } else { at });
+        let lacks_files = |first: &Timestamp| {
+            history.gaps(*first, query.since).iter().any(|gap| gap.cause == GapCause::Deleted)
+        };
+        if let Some(first) = first.filter(lacks_files) {
+            drop(history);
+            history = RecordedHistory::read(files(session, first)?);
+        }
+    }
+    Ok(checked(session, history))
+}
+
+fn checked(session: &Session, mut history: RecordedHistory) -> RecordedHistory {
     if session.optional("history").is_some() {
         history.end_at_last_record();
     }
     history.problems.iter().for_each(|problem| session.warn(problem));
-    Ok(history)
+    history
 }
 
 /// Builds the history query from the flags and arguments.
@@ -127,6 +155,14 @@ impl Entry<'_> {
     }
 }
 
+/// The mutes that the timeline shows beside its entries.
+#[derive(Default)]
+struct Mutes {
+    recorded: Vec<Mute>,
+    /// Each has the index of its alert.
+    current: Vec<(u32, MuteSource)>,
+}
+
 /// Returns the entries that the query and `--user` select, oldest first.
 fn entries<'a>(
     session: &Session,
@@ -163,10 +199,18 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         return export(session);
     }
     let query = query(session)?;
-    let history = read_history(session, query.since)?;
+    let history = read_firings(session, &query)?;
     let gaps = gaps(&history, query.since, query.until);
     let entries = entries(session, &history, &query)?;
-    print(&align(&timeline::write(&history, &query, &entries, &gaps, session.text("date.format"))))
+    let mutes = match session.optional("user") {
+        Some(_) => Mutes::default(),
+        None => Mutes {
+            recorded: history.select_mutes(&query),
+            current: current::mutes(session, &history, &query),
+        },
+    };
+    let layout = session.text("date.format");
+    print(&align(&timeline::write(&history, &query, &entries, &mutes, &gaps, layout)))
 }
 
 /// Writes the events as lines of JSON, and the gaps as warnings.
@@ -206,7 +250,8 @@ pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
             "cannot write {path}: it exists and is not a bundle; use another name"
         ));
     }
-    let history = read_history(session, since)?;
+    let mut history = read_history(session, since)?;
+    history.restate_mutes(since);
     let files = excerpt(&history, since)?;
     if files.is_empty() {
         return Err("history has no record of this period; use an earlier --since".to_owned());

@@ -228,7 +228,7 @@ receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
         "<dt>Alerts</dt><dd>7</dd>",
         "6 alerts, since ",
         "fired 3 times, typically for 20",
-        "older records were deleted or never written",
+        "History begins at ",
     ] {
         assert!(page.contains(part), "{part} is not in {page}");
     }

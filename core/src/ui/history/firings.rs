@@ -4,13 +4,13 @@ use alloc::{string::String, vec::Vec};
 
 use maud::html;
 
-use super::{filter_problems, lanes::Selection};
+use super::{filter_problems, lanes::Selection, periods};
 use crate::{
     history::{Episode, HistoryFilter, StoredHistory},
     template::{LinkStamp, ShortLink},
     time::Timestamp,
     ui::{
-        alert_parts::{episode_link, gap_list, period, problem_list},
+        alert_parts::{episode_link, period, problem_list},
         context::Context,
         filter::Filters,
         firing,
@@ -77,10 +77,10 @@ pub(super) fn page(
     let title = plural(all.len(), "firing");
     let main = html! {
         p.soft { a href=(cx.link("/history", &[])) { "History" } }
-        div.lead { h1 { (title) } p.soft { (cx.time(query.since)) " to " (cx.time(until)) } }
+        div.lead { h1 { (title) } p.soft { (periods::period(cx, query.since, until)) } }
         (filter_problems(cx, filters, &history))
         (problem_list(&history))
-        (gap_list(cx, &history.gaps(query.since, until)))
+        (periods::gaps(cx, &history, &history.gaps(query.since, until)))
         @if all.is_empty() { p.empty { "History has no record of these alerts in this period." } } @else {
             section.card aria-label="Firings" { ul.hitlist {
                 @for (it, subject) in shown.iter().zip(subjects) { li {

@@ -1,11 +1,11 @@
-//! The text form of `history show`: one line for each event or gap.
+//! The text form of `history show`: one line for each event, mute or gap.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
     history::{
-        Event, EventKind, Gap, HistoryFilter, Lifecycle, NotificationRecord, RecordedHistory,
-        Resolution,
+        Event, EventKind, Gap, GapCause, HistoryFilter, Lifecycle, MuteCause, MuteSource,
+        NotificationRecord, RecordedHistory, Resolution,
         audit::{AuditRecord, Outcome},
         on_call::{AcknowledgementEvent, AnyEvent},
     },
@@ -17,14 +17,15 @@ use campana_core::{
     wire::text::export::for_terminal,
 };
 
-use super::Entry;
-use crate::model::ApiTime;
+use super::{Entry, Mutes};
+use crate::{model::ApiTime, session::now, tabs::row};
 
 /// Returns the lines, whose columns end with tabs. `layout` is the format of times.
 pub(super) fn write(
     history: &RecordedHistory,
     query: &HistoryFilter,
     entries: &[Entry<'_>],
+    mutes: &Mutes,
     gaps: &[Gap],
     layout: &str,
 ) -> String {
@@ -33,11 +34,18 @@ pub(super) fn write(
         first_versions.entry(&*silence.id.0).or_insert(index);
     }
     let timeline = Timeline { history, query, layout, first_versions };
-    let mut gaps = gaps.iter().peekable();
+    let mut notes = Vec::from_iter(mutes.recorded.iter().map(|mute| {
+        let (verb, cause) = timeline.mute(&mute.source);
+        let text = format!("{} {cause}", timeline.alert(mute.alert));
+        (mute.at, timeline.line(mute.at, verb, &text))
+    }));
+    notes.extend(gaps.iter().map(|gap| (gap.from, timeline.gap(gap))));
+    notes.sort_by_key(|(at, _)| *at);
+    let mut notes = notes.into_iter().peekable();
     let mut out = String::new();
     for entry in entries {
-        while let Some(gap) = gaps.next_if(|gap| gap.from < entry.time()) {
-            out += &timeline.gap(gap);
+        while let Some((_, line)) = notes.next_if(|(at, _)| *at < entry.time()) {
+            out += &line;
         }
         let (kind, text) = match entry {
             Entry::Event(event) => timeline.describe_any(event),
@@ -45,8 +53,13 @@ pub(super) fn write(
         };
         out += &timeline.line(entry.time(), kind, &text);
     }
-    gaps.for_each(|gap| out += &timeline.gap(gap));
-    if entries.is_empty() {
+    out.extend(notes.map(|(_, line)| line));
+    for (alert, source) in &mutes.current {
+        let (verb, cause) = timeline.mute(source);
+        let text = format!("{} is {verb} {cause}", timeline.alert(*alert));
+        out += &timeline.line(now(), "now", &text);
+    }
+    if entries.is_empty() && mutes.recorded.is_empty() && mutes.current.is_empty() {
         out += "no matching event is recorded\n";
         if history.is_live() && query.until.is_none() {
             out += &format!("new events appear within {}s\n", HISTORY_WAIT.as_secs());
@@ -99,12 +112,32 @@ impl Timeline<'_> {
     }
 
     fn line(&self, at: Timestamp, kind: &str, text: &str) -> String {
-        format!("{}\t{kind}\t{}\n", self.time(at), for_terminal(text))
+        row(&[&self.time(at), kind, text])
     }
 
     fn gap(&self, gap: &Gap) -> String {
-        let text = format!("no history until {}: {}", self.time(gap.until), gap.cause.describe());
-        self.line(gap.from, "GAP", &text)
+        let (until, cause) = match (gap.cause, self.history.begins_at()) {
+            (GapCause::BeforeFirst, Some(at)) => (at, "history begins then"),
+            _ => (gap.until, gap.cause.describe()),
+        };
+        self.line(gap.from, "GAP", &format!("no history until {}: {cause}", self.time(until)))
+    }
+
+    /// Returns the verb for a mute, and the words that name its cause.
+    fn mute(&self, source: &MuteSource) -> (&'static str, String) {
+        match source {
+            MuteSource::Silence(index) => {
+                let silence = &self.history.silences[*index as usize];
+                let byline = byline(&silence.created_by, &silence.comment);
+                let until = self.time(silence.ends_at);
+                ("silenced", format!("until {until} {byline} (silence {})", silence.id))
+            }
+            MuteSource::Other(cause @ MuteCause::Inhibition(..)) => ("inhibited", cause.describe()),
+            MuteSource::Other(cause) => {
+                let receiver = cause.receiver().map(|name| format!(", for the receiver {name}"));
+                ("muted", cause.describe() + &receiver.unwrap_or_default())
+            }
+        }
     }
 
     /// Returns the name of an alert and its other labels.
