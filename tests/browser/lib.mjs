@@ -157,8 +157,8 @@ export async function inspect(page) {
   await audits.get(seen);
 }
 
-export async function screenshot(page, name) {
-  if (SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true });
+export async function screenshot(page, name, fullPage = true) {
+  if (SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage });
 }
 
 // Waits until a function evaluated in the page returns true.

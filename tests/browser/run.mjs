@@ -1,10 +1,10 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
-// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "clustered",
-// "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The others may be
-// shared: one under a path prefix, one with very many alerts, one with a peer, and one that runs
-// kubernetes.yml. Without `flows`, only the appearance of the pages is checked. The argument is a
-// regular expression that selects tests by `BINARY VARIANT: TITLE`.
+// The variable holds JSON: [{"name", "look", "flows", "url", "prefixed", "big", "storm",
+// "clustered", "kubernetes"}]. `url` is a dedicated server for each binary and variant (`look`). The
+// others may be shared: one under a path prefix, one with very many alerts, one with a failed cluster,
+// one with a peer, and one that runs kubernetes.yml. Without `flows`, only the appearance of the pages
+// is checked. The argument is a regular expression that selects tests by `BINARY VARIANT: TITLE`.
 
 import { coverage, formCoverage } from "./coverage.mjs";
 import { faults } from "./faults.mjs";
@@ -19,6 +19,7 @@ import { responder, scriptedResponder } from "./responder.mjs";
 import { schedules } from "./schedules.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
+import { scriptedStorms, seedStorm, storms } from "./storms.mjs";
 
 const scripted = {
   ...flows,
@@ -32,8 +33,10 @@ const scripted = {
   ...scriptedResponder,
   ...forms,
   ...scriptedForms,
+  ...storms,
+  ...scriptedStorms,
 };
-const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder, ...forms };
+const unscripted = { ...noscript, ...formCoverage, ...schedules, ...responder, ...forms, ...storms };
 // The number of servers tested concurrently; tests mostly wait.
 const CONCURRENCY = 6;
 const TEST_TIMEOUT = 300000;
@@ -60,7 +63,7 @@ async function withTimeout(work) {
   }
 }
 
-async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered, kubernetes }) {
+async function play({ name, look, flows: hasFlows, url, prefixed, big, storm, clustered, kubernetes }) {
   const tests = LOOKS[look].javaScriptEnabled === false ? unscripted : hasFlows ? scripted : looks;
   const where = (title) => `${name} ${look}: ${title}`;
   const chosen = Object.entries(tests).filter(([title]) => wanted.test(where(title)));
@@ -69,6 +72,7 @@ async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered
   const prefixedSilences = await shared(prefixed, () => seed(prefixed));
   await shared(big, () => bulk(big));
   if (hasFlows) await shared(kubernetes, () => seedKubernetes(kubernetes));
+  if (hasFlows) await shared(storm, () => seedStorm(storm));
   const [{ fingerprint }] = await (
     await fetch(`${url}/api/v2/alerts?filter=alertname="DiskWillFill"&filter=severity="critical"`)
   ).json();
@@ -78,6 +82,7 @@ async function play({ name, look, flows: hasFlows, url, prefixed, big, clustered
     url,
     prefixed,
     big,
+    storm,
     clustered,
     kubernetes,
     browser: { browser, look: LOOKS[look] },

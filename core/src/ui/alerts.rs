@@ -17,12 +17,14 @@ use super::{
     filter::{Filters, of_parameters, unknown_receiver},
     formatting::{
         ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, all_equal, external_link, is_link,
-        part_prefix, plural, short,
+        part_prefix, plural, severity_of, short,
     },
+    label_links::LabelLinks,
     layout::{self, Head, Tab, errors, icon, keep, labelled_icon, severity_icon},
     maintenance,
     notified::{self, Ack, ReceiverStatus},
     on_call::{Acknowledged, escalate_link, next_page},
+    overview,
     paging::{PAGE_ALERTS_MAX, Part},
     people,
     problems::{
@@ -50,7 +52,7 @@ pub const PAGE_GROUPS_MAX: usize = 30;
 pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
 
 /// The part of [`PAGE_LIST_BYTES_MAX`] that stays free, as the layout and assets exceed 90 kB.
-const RESERVED_BYTES: usize = 3_000;
+const RESERVED_BYTES: usize = 5_500;
 
 /// Maximum alerts of a collapsed group on a page with several groups.
 pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
@@ -234,9 +236,21 @@ impl ListData<'_> {
         self.cx.link("/", &self.pairs(own, without, more))
     }
 
+    /// Returns the links that narrow this page, with `more` parameters.
+    fn label_links(&self, more: &[(&str, &str)]) -> LabelLinks<'_> {
+        LabelLinks { list: self.link(more), filters: &self.filters, mode: self.cx.about.mode }
+    }
+
+    /// Renders the overview of some alerts if their list has several pages.
+    fn overview(&self, part: Part, alerts: &[AlertId], more: &[(&str, &str)]) -> Markup {
+        html! { @if part.pages > 1 {
+            (overview::show(&self.cx.entries(alerts), &self.label_links(more)))
+        } }
+    }
+
     fn acknowledged(&self, problem: &Problem<'_>) -> Acknowledged<'_> {
-        let worst = self.cx.view.alerts.get(problem.worst.0);
-        let mark = worst.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
+        let lead = self.cx.view.alerts.get(problem.lead.0);
+        let mark = lead.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
         Acknowledged::of(self.cx, &problem.alerts, mark)
     }
 
@@ -289,7 +303,8 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     let filter =
         AlertFilter { matchers: filters.matchers.clone(), receiver, ..AlertFilter::default() };
     let states = choice.tab(&filters);
-    let query = ListQuery { filter: &filter, filters: &filters, states, rows: &choice.rows };
+    let (rows, order) = (&choice.rows, choice.order);
+    let query = ListQuery { filter: &filter, filters: &filters, states, rows, order };
     let mut gathered = gather(cx, &query);
     if let Some(query) = &choice.acknowledge {
         // Without one of its filters, the row could have alerts that the user has not seen.
@@ -449,7 +464,7 @@ fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
             }
             span.end.soft.wideonly {
                 (plural(total, what))
-                @if what != "alert" { ", " (plural(gathered.alerts, "alert")) }
+                @if what != "alert" { ", " (plural(gathered.alerts.len(), "alert")) }
             }
         }
     }
@@ -500,9 +515,11 @@ fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
     if problems.is_empty() {
         return empty_state(data, gathered.tabs);
     }
-    let rows = rows_of(data, problems, is_single || choice.all_open);
+    let overview = data.overview(part, &gathered.alerts, &[]);
+    let rows = rows_of(data, problems, is_single || choice.all_open, overview.0.len());
     let by_rank = choice.order == Order::Worst;
     html! {
+        (overview)
         form.pickable #chosen method="get" action=(cx.link("/silences/new", &[])) {
             (layout::no_default_button())
             div.list #list tabindex="-1" {
@@ -551,6 +568,7 @@ fn rows_of(
     data: &ListData<'_>,
     problems: &mut [Problem<'_>],
     is_open: bool,
+    overview_bytes: usize,
 ) -> Vec<(usize, Markup)> {
     let alerts: Vec<&[AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
     let to = notified::receiver_statuses(data.cx, &alerts);
@@ -568,7 +586,9 @@ fn rows_of(
     let taken: usize = (heads.iter().zip(&controls))
         .map(|(head, it)| head.0.len() + it.checkbox.0.len() + it.buttons.0.len() + frame_bytes)
         .sum();
-    let mut bytes_left = PAGE_LIST_BYTES_MAX.saturating_sub(RESERVED_BYTES + taken);
+    let mut bytes_left =
+        PAGE_LIST_BYTES_MAX.saturating_sub(RESERVED_BYTES + overview_bytes + taken);
+    let links = data.label_links(&[]);
     let mut alerts_left = 2 * PAGE_ALERTS_MAX;
     let mut rows = Vec::new();
     for (((problem, head), shared), controls) in
@@ -576,20 +596,24 @@ fn rows_of(
     {
         let most = if is_open { PAGE_ALERTS_MAX } else { PAGE_GROUP_ALERTS_MAX };
         let room = problem.alerts.len().min(most).min(alerts_left);
-        problem.sort(data.cx.view, room);
+        problem.sort_excerpt(data.cx.view, room);
+        let labels = links.of_row(&data.cx.entries(&problem.alerts[..room]));
         let mut shown = Vec::new();
         for line in lines(data, problem, &problem.alerts[..room], shared) {
-            if line.0.len() > bytes_left {
+            // The labels are shown, or loaded later, together with the first alert.
+            let bytes = line.0.len() + if shown.is_empty() { labels.0.len() } else { 0 };
+            if bytes > bytes_left {
                 // The remaining alerts are behind a link, so that the list has no gaps.
                 alerts_left = shown.len();
                 break;
             }
-            bytes_left -= line.0.len();
+            bytes_left -= bytes;
             shown.push(line);
         }
         alerts_left -= shown.len();
         let rest = problem.alerts.len() - shown.len();
         let more = html! {
+            @if !shown.is_empty() { (labels) }
             @if rest > 0 {
                 li.do { a data-more href=(data.link(&[("open", &problem.id(data.cx.view))])) {
                     "Show all " (plural(problem.alerts.len(), "alert"))
@@ -620,12 +644,16 @@ fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
     let subjects =
         row_subjects(data.cx, core::slice::from_ref(problem), core::slice::from_ref(&shared));
     let head = summary(data, problem, &to[0], &shared, &subjects[0]);
-    let lines =
-        html! { @for it in lines(data, problem, part.of(&problem.alerts), &shared) { (it) } };
+    let listed = part.of(&problem.alerts);
+    let lines = html! {
+        @for line in lines(data, problem, listed, &shared) { (line) }
+        (data.label_links(&[]).of_row(&data.cx.entries(listed)))
+    };
     let id = problem.id(data.cx.view);
     let silences = data.silences(core::slice::from_ref(problem));
     let controls = controls(data, problem, &shared, &silences[0]);
     html! {
+        (data.overview(part, &problem.alerts, &[("open", &id)]))
         form.pickable #chosen method="get" action=(data.cx.link("/silences/new", &[])) {
             (layout::no_default_button())
             div.list #list tabindex="-1" {
@@ -668,9 +696,9 @@ fn controls(
     let cx = data.cx;
     let id = problem.id(cx.view);
     let condition = all_equal(&problem.labels);
-    let worst = cx.view.alerts.get(problem.worst.0);
+    let lead = cx.view.alerts.get(problem.lead.0);
     let runbook =
-        worst.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
+        lead.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
     let acknowledge = data.link_to(acknowledge::PATH, &[("open", &id)]);
     let prefill = silence.prefill.as_ref().map(|(name, text)| (*name, &**text));
     let alerts = cx.entries(&problem.alerts);
@@ -712,8 +740,8 @@ fn name(data: &ListData<'_>, problem: &Problem<'_>, shared: &Labels) -> String {
 /// Returns the subject of each row. `shared` has the labels that the alerts of each row share.
 fn row_subjects(cx: Context<'_>, problems: &[Problem<'_>], shared: &[Labels]) -> Vec<String> {
     let common = problems.iter().zip(shared).map(|(problem, shared)| {
-        let worst = cx.view.alerts.get(problem.worst.0).map_or(shared, |it| &it.alert.labels);
-        subjects::common(shared, worst, &problem.labels)
+        let lead = cx.view.alerts.get(problem.lead.0).map_or(shared, |it| &it.alert.labels);
+        subjects::common(shared, lead, &problem.labels)
     });
     subjects::of_rows(&Vec::from_iter(&Vec::from_iter(common)))
 }
@@ -727,10 +755,10 @@ fn summary(
 ) -> Markup {
     let cx = data.cx;
     let text_of = |id: &AlertId| Some(headline(&cx.view.alerts.get(id.0)?.alert.annotations)?.1);
-    let text = text_of(&problem.worst);
+    let text = text_of(&problem.lead);
     let count = problem.alerts.len();
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
-    let holder = people::holder(cx, [problem.worst].iter().chain(&problem.alerts).copied(), to);
+    let holder = people::holder(cx, [problem.lead].iter().chain(&problem.alerts).copied(), to);
     let next = next_page(cx, &problem.alerts);
     html! {
         summary {
@@ -812,20 +840,27 @@ fn lines(
     let labels = Vec::from_iter(entries.iter().map(|it| &it.alert.labels));
     let omitted = |name: &str| shared.get(name).is_some() && (!is_alone || name == "alertname");
     let subjects = subjects_of(&labels, &omitted);
-    entries.iter().zip(subjects).map(|(entry, subject)| line(data.cx, entry, subject)).collect()
+    let is_mixed = severity_of(shared) != SEVERITIES[problem.rank];
+    let lines = entries.iter().zip(subjects);
+    lines.map(|(entry, subject)| line(data.cx, entry, subject, is_mixed)).collect()
 }
 
-fn line(cx: Context<'_>, entry: &Entry, subject: String) -> Markup {
+/// Shows one alert, with its severity if its row `is_mixed`.
+fn line(cx: Context<'_>, entry: &Entry, subject: String, is_mixed: bool) -> Markup {
     let alert = &entry.alert;
     let subject = if subject.is_empty() { subjects::name_of(&alert.labels) } else { subject };
     let print = entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
+    let severity = Some(severity_of(&alert.labels)).filter(|class| is_mixed && *class != "other");
     html! {
         li data-alert=(print) {
             a href=(cx.link(&format!("/alerts/{print}"), &[])) {
                 bdi { (subject) }
             }
-            span { @if let Some((_, text)) = text { bdi { (short(text, ANNOTATION_TEXT_MAX)) } } }
+            span {
+                @if let Some(class) = severity { b class=(class) { (class) } " " }
+                @if let Some((_, text)) = text { bdi { (short(text, ANNOTATION_TEXT_MAX)) } }
+            }
             @if cx.may_act_on(Permission::Silence, &[entry]) {
                 button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
             } @else { span.only-script {} }

@@ -23,6 +23,7 @@ use crate::{
     label::{
         Labels, Matcher, Mode, Op, contains_ignore_case, lookalike,
         parse::{self, ParseError},
+        quote::quote,
     },
     time::{
         Timestamp,
@@ -196,7 +197,7 @@ impl Filters {
                 self.at_filters.extend(is_new(text.into()).then(|| (text.into(), it)));
             }),
             None => read_matchers(mode, text).map(|all| {
-                self.matchers.extend(all.into_iter().filter(|it| is_new(it.to_string())));
+                self.matchers.extend(all.into_iter().filter(|it| is_new(filter_text(it))));
             }),
         };
         self.errors.extend(result.err().map(|why| (text.into(), why.to_string())));
@@ -334,6 +335,16 @@ impl AtFilter {
     const fn is_about_recipient(&self) -> bool {
         matches!(self, Self::Person { .. } | Self::Receiver(_))
     }
+}
+
+/// Formats a matcher as a filter. Text that would be taken for an `@` filter or for a typing
+/// mistake is quoted and escaped.
+pub(super) fn filter_text(matcher: &Matcher) -> String {
+    let text = matcher.to_string();
+    if !text.starts_with('@') && lookalike(&text).is_none() {
+        return text;
+    }
+    format!("{}{}{}", quote(matcher.name()), matcher.op().as_str(), quote(matcher.value()))
 }
 
 /// Converts query parameters such as `person=eli` to `@` filters.

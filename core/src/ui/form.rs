@@ -313,13 +313,14 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                 (texts(&fields, cx.user()))
             }
             div.stick {
-                div #hits { (affected(cx, &sets)) }
                 p #problem.error role="alert" hidden {}
                 div.line.only-script {
                     button.main #send type="button" { "Silence" }
                     a.btn href=(cx.link("/", &[])) { "Cancel" }
                 }
                 div.no-script { (cli_fallback(&sets)) }
+                // The style sheet moves the errors, the count and the warnings above the button.
+                div #hits { (affected(cx, &sets)) }
             }
         }
     };
@@ -509,13 +510,33 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
                     h2 { "No matchers yet" }
                     p.soft { "Add a matcher to select the alerts to silence." }
                 }
-            } @else { (hits(cx, &affected, true)) }
+            } @else {
+                section.card aria-live="polite" aria-labelledby="hit" {
+                    (impact(cx, &affected, true))
+                }
+                p.soft #before hidden {}
+                @if !affected.is_empty() {
+                    section.card aria-label="Matching alerts" {
+                        (subjects::list(cx, &affected, |_| html! {}))
+                    }
+                }
+            }
         }
     }
 }
 
 /// Shows the alerts that a silence mutes.
 pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
+    html! {
+        section.card aria-labelledby="hit" {
+            (impact(cx, affected, is_now))
+            (subjects::list(cx, affected, |_| html! {}))
+        }
+    }
+}
+
+/// Shows the number of alerts that a silence mutes, and the warnings about them.
+fn impact(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
     let acks = notified::acks(cx.view, cx.now);
     let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"
@@ -525,28 +546,24 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
     let unacked = unacked.count();
     let count = affected.len();
     html! {
-        section.card aria-live="polite" aria-labelledby="hit" {
-            h2 #hit {
-                @if !is_now { "Would silence " } @else { "Silences " }
-                @if count == 0 { "no alerts now" } @else { (plural(count, "alert")) " now" }
+        h2 #hit {
+            @if !is_now { "Would silence " } @else { "Silences " }
+            @if count == 0 { "no alerts now" } @else { (plural(count, "alert")) " now" }
+        }
+        @if count == 0 && is_now {
+            p.soft { "It also applies to matching alerts that fire later." }
+        }
+        @if is_now && count > MANY_ALERTS {
+            p.warnline {
+                (severity_icon("warning"))
+                span { "This silence matches many alerts. Check that this is intended." }
             }
-            @if count == 0 && is_now {
-                p.soft { "It also applies to matching alerts that fire later." }
-            }
-            (subjects::list(cx, affected, |_| html! {}))
-            p.soft #before hidden {}
-            @if is_now && count > MANY_ALERTS {
-                p.warnline {
-                    (severity_icon("warning"))
-                    span { "This silence matches many alerts. Check that this is intended." }
-                }
-            }
-            @if is_now && unacked > 0 {
-                p.warnline { (severity_icon("warning")) span {
-                    @if unacked == 1 { "1 alert is critical and not acknowledged." }
-                    @else { (unacked) " alerts are critical and not acknowledged." }
-                } }
-            }
+        }
+        @if is_now && unacked > 0 {
+            p.warnline { (severity_icon("warning")) span {
+                @if unacked == 1 { "1 alert is critical and not acknowledged." }
+                @else { (unacked) " alerts are critical and not acknowledged." }
+            } }
         }
     }
 }

@@ -103,10 +103,11 @@ pub(super) struct Problem<'a> {
     pub(super) group: Option<&'a Group>,
     /// The highest severity of its alerts, as an index into [`SEVERITIES`].
     pub(super) rank: usize,
-    /// The oldest of the most severe alerts.
-    pub(super) worst: AlertId,
-    worst_since: Timestamp,
-    /// The earliest start time of its alerts.
+    /// The alert that represents the row: the newest of the most severe ones or, in
+    /// [`Order::Newest`], the newest of all.
+    pub(super) lead: AlertId,
+    lead_rank: usize,
+    /// The start time of the lead alert.
     pub(super) since: Timestamp,
     /// Its alerts that are shown.
     pub(super) alerts: Vec<AlertId>,
@@ -125,8 +126,8 @@ pub(super) struct Gathered<'a> {
     pub(super) tabs: [usize; 5],
     /// The number of shown problems for each of [`SEVERITIES`].
     pub(super) ranks: [usize; 4],
-    /// The number of distinct alerts shown.
-    pub(super) alerts: usize,
+    /// The alerts that are shown, each once.
+    pub(super) alerts: Vec<AlertId>,
 }
 
 /// The filters and the grouping of the alert list.
@@ -135,6 +136,7 @@ pub(super) struct ListQuery<'a> {
     pub(super) filters: &'a Filters,
     pub(super) states: States,
     pub(super) rows: &'a Rows,
+    pub(super) order: Order,
 }
 
 /// Selects the labels that group alerts into a problem.
@@ -212,11 +214,15 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
                 return false;
             }
             let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
-            if problem.alerts.is_empty() || (rank, since) < (problem.rank, problem.worst_since) {
-                (problem.rank, problem.worst, problem.worst_since) = (rank, id, since);
+            let (by_rank, by_age) = (problem.lead_rank.cmp(&rank), since.cmp(&problem.since));
+            let precedence = match query.order {
+                Order::Newest => by_age.then(by_rank),
+                Order::Worst | Order::Largest => by_rank.then(by_age),
+            };
+            if problem.alerts.is_empty() || precedence.is_gt() {
+                (problem.lead, problem.lead_rank, problem.since) = (id, rank, since);
             }
-            problem.since =
-                if problem.alerts.is_empty() { since } else { problem.since.min(since) };
+            problem.rank = problem.rank.min(rank);
             problem.alerts.push(id);
             problem.suppressed.0 += usize::from(seen.is_silenced);
             problem.suppressed.1 += usize::from(seen.is_inhibited && !seen.is_silenced);
@@ -227,7 +233,6 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
     };
     if *query.rows == Rows::Groups {
         let routes = cx.view.chosen_routes(query.filter);
-        let mut counted = Vec::new();
         for (_, group) in cx.view.groups.iter() {
             let is_chosen = routes.get(group.route.0 as usize).copied().unwrap_or(false);
             let at = all.len();
@@ -243,13 +248,12 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
                     all.push(Problem::new(group.labels.clone(), Some(group)));
                 }
                 if add(&mut all, at, id, entry, seen) {
-                    counted.push(id);
+                    out.alerts.push(id);
                 }
             }
         }
-        counted.sort_unstable();
-        counted.dedup();
-        out.alerts = counted.len();
+        out.alerts.sort_unstable();
+        out.alerts.dedup();
     } else {
         let mut indexes: Map<u64, u32> = Map::new();
         let mut grouping = GroupingLabels::default();
@@ -281,7 +285,9 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
                 all.push(Problem::new(Labels::from_packed(&packed), None));
                 all.len() as u32 - 1
             });
-            out.alerts += usize::from(add(&mut all, at as usize, id, entry, seen));
+            if add(&mut all, at as usize, id, entry, seen) {
+                out.alerts.push(id);
+            }
         }
     }
     for problem in &all {
@@ -317,8 +323,8 @@ impl<'a> Problem<'a> {
             labels,
             group,
             rank: SEVERITIES.len() - 1,
-            worst: AlertId(0),
-            worst_since: Timestamp::ZERO,
+            lead: AlertId(0),
+            lead_rank: SEVERITIES.len() - 1,
             since: Timestamp::ZERO,
             alerts: Vec::new(),
             suppressed: (0, 0),
@@ -337,18 +343,28 @@ impl<'a> Problem<'a> {
         format!("{:016x}", fnv1a(name.as_bytes()))
     }
 
-    /// Sorts the first `count` alerts into place: the most severe first, then the oldest.
+    /// Sorts the first `count` alerts into place: the newest first, then the most severe.
     pub(super) fn sort(&mut self, view: &View, count: usize) {
         let mut ranks = Ranks::default();
         let entries = self.alerts.iter().filter_map(|&id| Some((id, view.alerts.get(id.0)?)));
         let keyed = entries.map(|(id, entry)| {
-            ((ranks.of(&entry.alert.labels), entry.alert.starts_at.at), entry, id)
+            ((Reverse(entry.alert.starts_at.at), ranks.of(&entry.alert.labels)), entry, id)
         });
         let mut keyed: Vec<_> = keyed.collect();
         put_first(&mut keyed, count, |(a, one, _), (b, other, _)| {
             a.cmp(b).then_with(|| one.alert.labels.cmp_by_set(&other.alert.labels))
         });
         self.alerts = keyed.into_iter().map(|(.., id)| id).collect();
+    }
+
+    /// Like [`sort`](Self::sort), but the first `count` alerts include the lead alert, which newer
+    /// and less severe ones would otherwise hide.
+    pub(super) fn sort_excerpt(&mut self, view: &View, count: usize) {
+        self.sort(view, count);
+        let lead = self.alerts.iter().position(|id| *id == self.lead);
+        if let Some(lead) = lead.filter(|lead| count > 1 && *lead >= count) {
+            self.alerts.swap(count - 1, lead);
+        }
     }
 
     /// Returns the labels that all its alerts share.

@@ -257,6 +257,23 @@ fn alerts_notified_together_form_one_problem() {
 }
 
 #[test]
+fn the_overview_counts_each_alert_of_the_tab_once() {
+    let hosts: Vec<String> = (0..50).map(|n| alloc::format!("h{n}")).collect();
+    let zones = ["a", "b"].into_iter().cycle();
+    let labels = |(host, zone)| [("host", host), ("team", "web"), ("zone", zone)];
+    let all: Vec<_> = hosts.iter().map(String::as_str).zip(zones).map(labels).collect();
+    let alerts: Vec<_> = all.iter().map(|pairs| (&pairs[..], "")).collect();
+    let view = view(&alerts, vec![silence("a", &[("host", Op::Equal, "h0")])]);
+    // Each alert is in two groups.
+    for (query, count) in [("rows=group", 24), ("rows=alert&state=all", 25)] {
+        let page = render(&view, "/", query);
+        assert!(page.contains(&alloc::format!("zone=a</bdi> <b>{count}</b>")), "{page}");
+        assert!(!page.contains("team=web</bdi> <b>"), "{page}");
+    }
+    assert!(!render(&view, "/", "rows=alert&filter=zone=a").contains("id=\"overview\""));
+}
+
+#[test]
 fn an_acknowledgement_mutes_nothing_and_skips_later_alerts() {
     let is = |name, value| (name, Op::Equal, value);
     let on = silence("a", &[is("alertname", "Down"), is("campana_on_it", "anna")]);

@@ -110,6 +110,7 @@ fn both_servers_pass_the_browser_tests() {
         };
         let prefixed = start("prefixed", &["--web.route-prefix=/am".to_owned()]) + "/am";
         let big = start("big", &[]);
+        let storm = start("storm", &[]);
         let kubernetes = serve_kubernetes(name, &data.path().join(format!("{name}-kubernetes")));
         for (variant, _, has_flows) in VARIANTS.into_iter().filter(|it| plays_all || it.1 == name) {
             let url = if PROXIED_VARIANTS.contains(&variant) {
@@ -127,6 +128,7 @@ fn both_servers_pass_the_browser_tests() {
                 "url": url,
                 "prefixed": prefixed,
                 "big": big,
+                "storm": storm,
                 "clustered": member.url(),
                 "kubernetes": kubernetes.url(),
             }));

@@ -6,14 +6,17 @@
 //! cargo test --workspace --test processes first_page -- --ignored --nocapture
 //! ```
 //!
-//! It prints the figures, and fails if the page is too slow or too large.
+//! It prints the figures, and fails if the page is too slow or too large. To compare its CPU time
+//! with that of another build, set `CAMPANA_BASELINE_BIN` to that build's directory.
 #![allow(clippy::print_stdout, reason = "the tables are what it is for")]
 
 use std::{
     collections::BTreeSet,
+    env,
     fmt::Write as _,
     fs,
     net::SocketAddr,
+    path::Path,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
@@ -35,6 +38,12 @@ const MANY: usize = 50_000;
 
 /// The maximum uncompressed size of the first page and its assets.
 const BYTES_MAX: usize = 150_000;
+
+/// The number of alerts with which two builds are compared.
+const STORM: usize = 20_000;
+
+/// The maximum CPU time of a list, relative to the baseline build.
+const CPU_RATIO_MAX: f64 = 1.5;
 
 /// A configuration that sends nothing during the measurement. Groups average 20 alerts.
 const CONFIG: &str = "
@@ -244,4 +253,40 @@ fn measurement_of_first_page() {
     }
     println!("Median, slowest and processor time of {TIMES} requests:\n\n{sizes}\n{kinds}");
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+/// The lists have several pages and therefore an overview. Release 0.5.2 is a baseline without one.
+#[test]
+#[ignore = "measures for half a minute; use release builds"]
+fn measurement_of_cpu_time_in_a_storm() {
+    const ROUNDS: u32 = 4;
+    let baseline = env::var_os("CAMPANA_BASELINE_BIN").map(|bin| Path::new(&bin).join("campana"));
+    let data = tempfile::tempdir().expect("a data directory");
+    let binaries = [("this build", Some(built_program("campana"))), ("baseline", baseline)];
+    let mut programs = Vec::new();
+    for (name, binary) in binaries {
+        let Some(binary) = binary else { continue };
+        let launcher = Launcher::new(&binary, &data).config(CONFIG);
+        let program = launcher.path("--storage.path", name.as_ref()).start();
+        fill(program.address(), STORM);
+        // The first round includes the work that follows the posts.
+        time(&program, "/");
+        programs.push(program);
+    }
+    println!("CPU time per request with {STORM} alerts, of this build and of the baseline:");
+    let mut expensive = Vec::new();
+    for path in ["/", "/?state=all", "/?rows=name", "/?rows=group"] {
+        let mut means = vec![Duration::ZERO; programs.len()];
+        // The servers take turns, so that other load affects them alike.
+        for _ in 0..ROUNDS {
+            for (mean, program) in means.iter_mut().zip(&programs) {
+                *mean += time(program, path).cpu / ROUNDS;
+            }
+        }
+        println!("{path:<14} {means:.1?}");
+        if matches!(means[..], [own, baseline] if own > baseline.mul_f64(CPU_RATIO_MAX)) {
+            expensive.push(path);
+        }
+    }
+    assert!(expensive.is_empty(), "over {CPU_RATIO_MAX} times the baseline: {expensive:?}");
 }

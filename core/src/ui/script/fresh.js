@@ -54,10 +54,11 @@ const alertsOf = (row) => one("[data-acknowledge]", row)?.dataset.acknowledge ??
 
 // Updates existing rows in place. A row that is selected, expanded or focused keeps its alerts.
 function renew(news) {
-  for (const selector of ["#tabs", ".trouble"]) {
+  for (const selector of ["#tabs", ".trouble", "#overview"]) {
     const [old, other] = [one(selector), one(selector, news)];
     if (old && other && !old.contains(document.activeElement)) old.replaceChildren(...other.childNodes);
   }
+  if (!one("#overview", news)) one("#overview")?.remove();
   const there = new Map(every("li.row[data-key]", news).map((row) => [row.dataset.key, row]));
   let changed = 0;
   for (const row of every("#main li.row[data-key]")) {

@@ -53,7 +53,7 @@ function dressSilenceForm(form) {
     const count = Number(one("[data-count]")?.dataset.count ?? 0);
     const word = chosen();
     const length = word === "morning" ? "until 09:00" : `for ${saySpan(span.to.getTime() - span.from.getTime())}`;
-    const what = count === 1 ? "1 alert" : `${count} alerts`;
+    const what = count === 1 ? "1 alert" : `${count.toLocaleString("en")} alerts`;
     send.textContent = form.dataset.id ? "Save changes" : count ? `Silence ${what} ${length}` : `Silence ${length}`;
   }
   form.addEventListener("change", (event) => {
