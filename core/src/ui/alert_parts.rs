@@ -46,11 +46,10 @@ pub(super) fn episode_link(
 pub(super) fn period(cx: Context<'_>, episode: &Episode, until: Timestamp) -> Markup {
     let start = Timestamp::from_micros(episode.starts_at);
     html! {
-        (cx.time(start))
         @match episode.ended_at.map(Timestamp::from_micros) {
-            Some(end) => { " to " (cx.time(end)) ", " (brief(end.since(start))) },
-            None if until < cx.now => { ", still firing at " (cx.time(until)) },
-            None => ", still firing",
+            Some(end) => { (cx.period(start, end)) ", " (brief(end.since(start))) },
+            None if until < cx.now => { (cx.time(start)) ", still firing at " (cx.time(until)) },
+            None => { (cx.time(start)) ", still firing" },
         }
     }
 }
@@ -203,8 +202,7 @@ pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Markup {
     html! {
         @for gap in &gaps[earlier..] {
             p.soft {
-                "No history from " (cx.time(gap.from)) " to " (cx.time(gap.until)) ": "
-                (gap.cause.describe()) "."
+                "No history from " (cx.period(gap.from, gap.until)) ": " (gap.cause.describe()) "."
             }
         }
         (layout::and_more(earlier, "gap"))

@@ -72,6 +72,33 @@ impl Context<'_> {
         html! { time datetime=(utc_millis(at)) title=(exact(at)) { (self.clock(at)) } }
     }
 
+    /// Renders a period, with both days if they differ.
+    pub(super) fn period(self, from: Timestamp, until: Timestamp) -> Markup {
+        html! {
+            (self.today_beside(from, until)) (self.time(from)) " to "
+            (self.today_beside(until, from)) (self.time(until))
+        }
+    }
+
+    /// As [`period`](Self::period), as plain text.
+    pub(super) fn period_text(self, from: Timestamp, until: Timestamp) -> String {
+        let end = |at, other| self.today_beside(at, other) + &self.clock(at);
+        format!("{} to {}", end(from, until), end(until, from))
+    }
+
+    /// Returns the day to put before a time of today, which has none of its own, if the `other` end
+    /// of its period is on another day.
+    pub(super) fn today_beside(self, at: Timestamp, other: Timestamp) -> String {
+        let [day, other_day, today] = [at, other, self.now].map(|time| {
+            let civil = Civil::at(time, self.offset);
+            day_number(civil.year, civil.month, civil.day)
+        });
+        if day != today || day == other_day {
+            return String::new();
+        }
+        format!("{} ", DAYS[usize::from(weekday(day))])
+    }
+
     /// A compact form of [`time`](Self::time) that shows only the date beyond six days.
     pub(super) fn brief_time(self, at: Timestamp) -> Markup {
         html! {

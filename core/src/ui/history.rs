@@ -2,9 +2,9 @@
 
 mod chart;
 mod firings;
+mod gaps;
 pub(crate) mod lanes;
 mod noise;
-pub(super) mod periods;
 
 use alloc::{format, string::String, vec::Vec};
 use core::{cell::LazyCell, time::Duration};
@@ -208,7 +208,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
     };
     let main = html! {
         div.line {
-            div { h1 { (title) } p.soft { (periods::period(cx, since, until)) } }
+            div { h1 { (title) } p.soft { (cx.period(since, until)) } }
             (ranges(cx, choice, &filters, &words, (since, until)))
         }
         (filter_problems(cx, &filters, &history))
@@ -225,7 +225,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, stored: &StoredHistory) -> 
         }
         (search(cx, choice, &filters, &words))
         (problem_list(&history))
-        (periods::gaps(cx, &history, &gaps))
+        (gaps::describe(cx, &history, &gaps))
         @if lanes.shown.is_empty() {
             @if history.loaded_since().is_none_or(|at| at <= since) {
                 div.empty { p {

@@ -241,7 +241,10 @@ fn overrides(cx: Context<'_>, schedule: Option<&str>) -> Markup {
 }
 
 fn period(cx: Context<'_>, start: Timestamp, end: Timestamp) -> Markup {
-    html! { @if start <= cx.now { "Now" } @else { (cx.time(start)) } " until " (cx.time(end)) }
+    html! {
+        @if start <= cx.now { "Now" } @else { (cx.today_beside(start, end)) (cx.time(start)) }
+        " until " (cx.time(end))
+    }
 }
 
 /// Formats a time without rounding, which would leave a sliver of a shift to its old holder.

@@ -47,7 +47,8 @@ pub(super) fn new_mutes(
         let labels = &entry.alert.labels;
         if let Some(by) = query.inhibited_by(labels) {
             by_source.entry(by.source).or_default().push(entry.nflog_hash);
-        } else if let Some(window) = cx.config.muting_windows(labels, now).next() {
+        }
+        if let Some(window) = cx.config.muting_windows(labels, now).next() {
             all.entry(MuteCause::Window(window.name.clone())).or_default().push(entry.nflog_hash);
         }
     }

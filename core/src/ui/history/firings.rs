@@ -4,7 +4,7 @@ use alloc::{string::String, vec::Vec};
 
 use maud::html;
 
-use super::{filter_problems, lanes::Selection, periods};
+use super::{filter_problems, gaps, lanes::Selection};
 use crate::{
     history::{Episode, HistoryFilter, StoredHistory},
     template::{LinkStamp, ShortLink},
@@ -77,10 +77,10 @@ pub(super) fn page(
     let title = plural(all.len(), "firing");
     let main = html! {
         p.soft { a href=(cx.link("/history", &[])) { "History" } }
-        div.lead { h1 { (title) } p.soft { (periods::period(cx, query.since, until)) } }
+        div.lead { h1 { (title) } p.soft { (cx.period(query.since, until)) } }
         (filter_problems(cx, filters, &history))
         (problem_list(&history))
-        (periods::gaps(cx, &history, &history.gaps(query.since, until)))
+        (gaps::describe(cx, &history, &history.gaps(query.since, until)))
         @if all.is_empty() { p.empty { "History has no record of these alerts in this period." } } @else {
             section.card aria-label="Firings" { ul.hitlist {
                 @for (it, subject) in shown.iter().zip(subjects) { li {

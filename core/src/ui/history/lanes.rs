@@ -396,7 +396,8 @@ impl Lane<'_> {
         }
         if times == alerts {
             let end = self.fired.iter().map(|(_, to)| *to).max().unwrap_or_default();
-            return format!("{count}{} to {}", at(self.starts_at), at(end));
+            let [from, until] = [self.starts_at, end].map(Timestamp::from_micros);
+            return count + &cx.period_text(from, until);
         }
         let mut lengths: Vec<u64> =
             self.fired.iter().map(|(from, to)| to.abs_diff(*from)).collect();

@@ -48,8 +48,13 @@ function dressWhatIf(form) {
     problem.textContent = text;
     problem.hidden = !text;
   };
-  file.addEventListener("change", async () => {
-    if (file.files[0]) config.value = await file.files[0].text();
+  file.addEventListener("change", () => {
+    // Unlike Blob.text(), this honours the byte-order mark of a file in UTF-16.
+    const reader = new FileReader();
+    reader.addEventListener("load", () => {
+      config.value = String(reader.result);
+    });
+    if (file.files[0]) reader.readAsText(file.files[0]);
   });
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
