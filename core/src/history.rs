@@ -46,11 +46,6 @@ pub(crate) use self::{
     replay_input::local_zone,
     stored::{StoredHistory, WHAT_IF_MEMORY_BYTES},
 };
-#[doc(hidden)]
-pub use self::{
-    detail::MuteCause,
-    mutes::{Mute, MuteSource},
-};
 pub use self::{
     coverage::{Gap, GapCause},
     format::{Change, HEADER, Lifecycle, Resolution, VERSION, header},
@@ -61,6 +56,11 @@ pub use self::{
     script::replay_input,
     search::{Episode, KINDS},
     write::{NotificationFields, Writer},
+};
+#[doc(hidden)]
+pub use self::{
+    detail::MuteCause,
+    mutes::{Mute, MuteSource},
 };
 
 const NAME: &str = "campana.history.";
