@@ -4,15 +4,17 @@
 //! The event loop only collects notes. Periodically it passes them, with the writer, to a worker,
 //! which returns the writer and the encoded bytes. At most one job and one write are in flight.
 
+mod duty;
+mod mutes;
 mod packing;
 mod peer;
-mod reasons;
 pub(crate) mod record;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use self::{
+    mutes::RecordedMutes,
     packing::{InitialState, Note, NoteKind},
     record::HISTORY_STATE_MAX,
 };
@@ -111,6 +113,7 @@ pub(super) struct History {
     noted_at: Instant,
     /// The duration of the last finished delivery attempt.
     last_attempt: Duration,
+    mutes: RecordedMutes,
     /// The state that the node was restored from, kept until the first file is started.
     restored: Option<Box<Saved>>,
 }
@@ -166,6 +169,7 @@ impl History {
             has_gap: false,
             noted_at: now,
             last_attempt: Duration::ZERO,
+            mutes: RecordedMutes::default(),
             restored,
         })
     }
@@ -416,6 +420,7 @@ impl History {
     fn open_file(&mut self, cx: &ObserverContext<'_>) -> InitialState {
         let has_begun = core::mem::replace(&mut self.has_begun, true);
         self.is_due = false;
+        self.mutes = RecordedMutes::default();
         self.clock_offset = clock_offset(cx.now);
         InitialState {
             life: if has_begun { Lifecycle::GoesOn } else { Lifecycle::Starts },

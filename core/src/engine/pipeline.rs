@@ -38,8 +38,6 @@ pub(super) struct Flush<'a> {
     pub(super) muted: Vec<(Suppressed, usize)>,
     /// The alerts that the intervals mute.
     pub(super) outside_hours: Vec<AlertId>,
-    /// The alerts that got the mark of a mute when the result was stored.
-    pub(super) newly_muted: Vec<AlertId>,
 }
 
 impl<'a> Flush<'a> {
@@ -60,7 +58,6 @@ impl<'a> Flush<'a> {
             muted_by: None,
             muted: Vec::new(),
             outside_hours: Vec::new(),
-            newly_muted: Vec::new(),
         }
     }
 }

@@ -272,7 +272,7 @@ impl StateRef<'_> {
 
     /// Stores which alerts are muted, for readers and for the extra flush after a mute has ended.
     #[inline]
-    pub(super) fn store_marks(&mut self, flush: &mut Flush<'_>) {
+    pub(super) fn store_marks(&mut self, flush: &Flush<'_>) {
         for &(id, mark) in &flush.marks {
             // An alert that was muted for as long as it is known to have fired keeps that mark.
             let stays = |it: &Entry| {
@@ -282,7 +282,6 @@ impl StateRef<'_> {
             };
             // Writing only what changed keeps readers' snapshots shared.
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark && !stays(entry)) {
-                flush.newly_muted.extend((mark == Mark::Suppressed).then_some(id));
                 let entry = self.alerts.get_mut(id).expect("just seen");
                 entry.mark = mark;
                 if entry.restored.is_unconfirmed

@@ -413,7 +413,7 @@ impl Writer {
         detail.write(&mut self.records);
     }
 
-    /// Remembers a notification or a mute by a hash. Returns whether it is new to this file.
+    /// Remembers a notification by a hash. Returns whether it is new to this file.
     pub(crate) fn is_new_notification(&mut self, identity: u64) -> bool {
         self.notifications.insert(identity, ()).is_none()
     }

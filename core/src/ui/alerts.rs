@@ -249,8 +249,8 @@ impl ListData<'_> {
     }
 
     fn acknowledged(&self, problem: &Problem<'_>) -> Acknowledged<'_> {
-        let lead = self.cx.view.alerts.get(problem.lead.0);
-        let mark = lead.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
+        let worst = self.cx.view.alerts.get(problem.worst.0);
+        let mark = worst.and_then(|entry| notified::find_ack(&self.acks, &entry.alert));
         Acknowledged::of(self.cx, &problem.alerts, mark)
     }
 
@@ -696,9 +696,9 @@ fn controls(
     let cx = data.cx;
     let id = problem.id(cx.view);
     let condition = all_equal(&problem.labels);
-    let lead = cx.view.alerts.get(problem.lead.0);
+    let worst = cx.view.alerts.get(problem.worst.0);
     let runbook =
-        lead.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
+        worst.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
     let acknowledge = data.link_to(acknowledge::PATH, &[("open", &id)]);
     let prefill = silence.prefill.as_ref().map(|(name, text)| (*name, &**text));
     let alerts = cx.entries(&problem.alerts);
@@ -758,7 +758,7 @@ fn summary(
     let text = text_of(&problem.lead);
     let count = problem.alerts.len();
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
-    let holder = people::holder(cx, [problem.lead].iter().chain(&problem.alerts).copied(), to);
+    let holder = people::holder(cx, [problem.worst].iter().chain(&problem.alerts).copied(), to);
     let next = next_page(cx, &problem.alerts);
     html! {
         summary {

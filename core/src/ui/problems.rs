@@ -103,10 +103,12 @@ pub(super) struct Problem<'a> {
     pub(super) group: Option<&'a Group>,
     /// The highest severity of its alerts, as an index into [`SEVERITIES`].
     pub(super) rank: usize,
-    /// The alert that represents the row: the newest of the most severe ones or, in
-    /// [`Order::Newest`], the newest of all.
+    /// The newest of the most severe alerts. The row has its runbook and acknowledgement.
+    pub(super) worst: AlertId,
+    worst_since: Timestamp,
+    /// The alert whose summary and age the row shows: the worst or, in [`Order::Newest`], the
+    /// newest of all.
     pub(super) lead: AlertId,
-    lead_rank: usize,
     /// The start time of the lead alert.
     pub(super) since: Timestamp,
     /// Its alerts that are shown.
@@ -214,15 +216,19 @@ pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a>
                 return false;
             }
             let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
-            let (by_rank, by_age) = (problem.lead_rank.cmp(&rank), since.cmp(&problem.since));
-            let precedence = match query.order {
-                Order::Newest => by_age.then(by_rank),
-                Order::Worst | Order::Largest => by_rank.then(by_age),
-            };
-            if problem.alerts.is_empty() || precedence.is_gt() {
-                (problem.lead, problem.lead_rank, problem.since) = (id, rank, since);
+            let is_worst = problem.alerts.is_empty()
+                || (rank, Reverse(since)) < (problem.rank, Reverse(problem.worst_since));
+            if is_worst {
+                (problem.rank, problem.worst, problem.worst_since) = (rank, id, since);
             }
-            problem.rank = problem.rank.min(rank);
+            let is_lead = match query.order {
+                Order::Newest if problem.alerts.is_empty() => true,
+                Order::Newest => since > problem.since || (since == problem.since && is_worst),
+                Order::Worst | Order::Largest => is_worst,
+            };
+            if is_lead {
+                (problem.lead, problem.since) = (id, since);
+            }
             problem.alerts.push(id);
             problem.suppressed.0 += usize::from(seen.is_silenced);
             problem.suppressed.1 += usize::from(seen.is_inhibited && !seen.is_silenced);
@@ -324,7 +330,8 @@ impl<'a> Problem<'a> {
             group,
             rank: SEVERITIES.len() - 1,
             lead: AlertId(0),
-            lead_rank: SEVERITIES.len() - 1,
+            worst: AlertId(0),
+            worst_since: Timestamp::ZERO,
             since: Timestamp::ZERO,
             alerts: Vec::new(),
             suppressed: (0, 0),

@@ -21,7 +21,7 @@ use crate::{
     group::Group,
     history::{
         Change, Lifecycle, NotificationFields, Writer,
-        detail::{self, AlertState, Detail, MuteCause, Outcome, Process, Running, Timer},
+        detail::{self, AlertState, Detail, Outcome, Process, Running, Timer},
         header,
     },
     id::{AlertId, GroupId},
@@ -62,8 +62,6 @@ pub(super) enum NoteKind {
     Fires { alert: Alert, hash: u64 },
     /// A cluster member joined or left.
     Member { name: Arc<str>, has_joined: bool },
-    /// Time intervals mute some alerts, each with a hash by which a file records that only once.
-    OutsideHours(Box<(MuteCause, Vec<(u64, u64)>)>),
     /// Another member sent a notification.
     Peer(Box<PeerEntry>),
     /// A known alert was posted as resolved.
@@ -185,7 +183,6 @@ impl NoteKind {
         match self {
             Self::Notification(report) => report.alerts.len().max(1),
             Self::Peer(it) => (it.entry.firing.len() + it.entry.resolved.len()).max(1),
-            Self::OutsideHours(it) => it.1.len().max(1),
             Self::Extended(alerts, _) | Self::Stops(alerts) => alerts.len().max(1),
             _ => 1,
         }
@@ -210,14 +207,6 @@ fn write(writer: &mut Writer, note: Note) {
         }
         NoteKind::Fires { alert, hash } => writer.fires(at, &alert, hash, false),
         NoteKind::Member { name, has_joined } => writer.member(at, &name, has_joined),
-        NoteKind::OutsideHours(it) => {
-            let (cause, alerts) = *it;
-            let new = alerts.into_iter().filter(|it| writer.is_new_notification(it.1));
-            let new = Vec::from_iter(new.map(|it| it.0));
-            if !new.is_empty() {
-                writer.detail(at, &Detail::Muted(cause, new));
-            }
-        }
         NoteKind::Peer(entry) => entry.write(writer, at),
         NoteKind::Resolves { alert, hash } => writer.resolves(at, &alert, hash),
         NoteKind::Silence(silence) => writer.silence(at, &silence, Change::Set),

@@ -10,9 +10,9 @@ use core::time::Duration;
 
 use super::{
     History,
+    duty::duty,
     packing::{Note, NoteKind, Report},
     peer::{self, PeerEntry},
-    reasons,
 };
 use crate::{
     alert::{
@@ -95,7 +95,7 @@ impl History {
             Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
             Observation::Finished(finished) => self.record_notification(cx, finished),
             Observation::FlushEnded(_, flush_result) => self.record_retained(cx, flush_result),
-            Observation::Muted { flush } if !flush.muted.is_empty() => self.record_mutes(cx, flush),
+            Observation::Muted { flush } => self.record_mutes(cx, flush),
             Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
             Observation::Extended(has_changed) => self.record_extension(cx, *has_changed),
             Observation::Rejoined(id) => self.record_repeated_resolution(cx, *id),
@@ -264,13 +264,12 @@ impl History {
 
     /// Records why a flush has left alerts out.
     fn record_mutes(&mut self, cx: &ObserverContext<'_>, flush: &Flush<'_>) {
-        if !flush.outside_hours.is_empty() {
-            self.note(cx.now, NoteKind::OutsideHours(reasons::muting_intervals(cx, flush).into()));
+        // Only a new file empties the table, and none is started during a pause.
+        if self.paused_until.is_some() {
+            return;
         }
-        if !flush.newly_muted.is_empty() {
-            for (cause, alerts) in reasons::new_mutes(cx, flush) {
-                self.note_detail(cx.now, Detail::Muted(cause, alerts));
-            }
+        for (cause, alerts) in self.mutes.update(cx, flush) {
+            self.note_detail(cx.now, Detail::Muted(cause, alerts));
         }
     }
 
@@ -320,7 +319,7 @@ impl History {
         let entry = has_peers.then(|| cx.log.get(&plan.log_key)).flatten();
         let first_start = || plan.notification.alerts.iter().map(|it| it.alert.starts_at.at).min();
         let report = Report {
-            duty: reasons::duty(cx, &plan.log_key, first_start, reason == ESCALATION_REASON),
+            duty: duty(cx, &plan.log_key, first_start, reason == ESCALATION_REASON),
             receiver: plan.notification.receiver.clone(),
             integration: integration.to_string(),
             group_key: plan.notification.group_key.clone(),
@@ -348,7 +347,7 @@ impl History {
         took: Duration,
     ) {
         let report = Report {
-            duty: reasons::duty(cx, key, || None, false),
+            duty: duty(cx, key, || None, false),
             receiver: key.receiver.clone(),
             integration: integration_id_of(key).to_string(),
             group_key: key.group_key.clone(),
@@ -383,7 +382,7 @@ impl History {
             cx.log.get(key).and_then(|it| PeerEntry::new(cx.config, key, it, known_until))
         {
             let counts = entry.entry.firing.iter().flat_map(|it| cx.records.counts(*it));
-            entry.duty = reasons::duty(cx, key, || counts.filter_map(|it| it.1.since).min(), false);
+            entry.duty = duty(cx, key, || counts.filter_map(|it| it.1.since).min(), false);
             self.note(cx.now, NoteKind::Peer(entry.into()));
         }
     }

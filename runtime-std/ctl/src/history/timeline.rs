@@ -35,7 +35,7 @@ pub(super) fn write(
     }
     let timeline = Timeline { history, query, layout, first_versions };
     let mut notes = Vec::from_iter(mutes.recorded.iter().map(|mute| {
-        let (verb, cause) = timeline.mute(&mute.source);
+        let (verb, cause) = timeline.mute(&mute.source, mute.at);
         let text = format!("{} {cause}", timeline.alert(mute.alert));
         (mute.at, timeline.line(mute.at, verb, &text))
     }));
@@ -55,7 +55,7 @@ pub(super) fn write(
     }
     out.extend(notes.map(|(_, line)| line));
     for (alert, source) in &mutes.current {
-        let (verb, cause) = timeline.mute(source);
+        let (verb, cause) = timeline.mute(source, Timestamp::MAX);
         let text = format!("{} is {verb} {cause}", timeline.alert(*alert));
         out += &timeline.line(now(), "now", &text);
     }
@@ -123,12 +123,18 @@ impl Timeline<'_> {
         self.line(gap.from, "GAP", &format!("no history until {}: {cause}", self.time(until)))
     }
 
-    /// Returns the verb for a mute, and the words that name its cause.
-    fn mute(&self, source: &MuteSource) -> (&'static str, String) {
+    /// Returns the verb for a mute, and the words that name its cause at a time.
+    fn mute(&self, source: &MuteSource, at: Timestamp) -> (&'static str, String) {
         match source {
             MuteSource::Silence(index) => {
                 let silence = &self.history.silences[*index as usize];
-                let byline = byline(&silence.created_by, &silence.comment);
+                // Somebody else may have edited the silence since.
+                let first = self.first_versions[&*silence.id.0] as usize;
+                let version = self.history.silences[first..=*index as usize]
+                    .iter()
+                    .rfind(|version| version.id == silence.id && version.updated_at <= at)
+                    .unwrap_or(&self.history.silences[first]);
+                let byline = byline(&version.created_by, &version.comment);
                 let until = self.time(silence.ends_at);
                 ("silenced", format!("until {until} {byline} (silence {})", silence.id))
             }

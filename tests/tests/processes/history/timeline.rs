@@ -167,6 +167,29 @@ fn mutes_are_named_even_if_they_began_before_the_period_or_the_bundle() {
 }
 
 #[test]
+fn a_mute_is_named_again_if_its_cause_or_the_firing_changes() {
+    let [disk, fan] = ["Disk", "Fan"].map(|name| [("alertname", name), ("rack", "r1")]);
+    let [old, new] = ["old", "new"].map(|unit| [("alertname", "Rack"), ("unit", unit)]);
+    let mut recording = Recording::begin(MUTING, 3600);
+    recording.silence("alertname=Disk", "ann", "upgrade").fire(&disk).at(100);
+    recording.fire(&old).fire(&fan).at(300).resolve(&fan).at(301).fire(&fan).at(500);
+    recording.fire(&new).resolve(&old).at(900).resolve(&disk).resolve(&fan).at(1200);
+    let directory = recording.stop();
+    assert_eq!(
+        mutes(directory.path(), &["Disk"]),
+        [
+            "silenced Disk rack=r1 until T by ann: upgrade",
+            "inhibited Disk rack=r1 by Rack old",
+            "inhibited Disk rack=r1 by Rack new",
+        ]
+    );
+    assert_eq!(
+        mutes(directory.path(), &["Fan"]),
+        ["old", "old", "new"].map(|unit| format!("inhibited Fan rack=r1 by Rack {unit}"))
+    );
+}
+
+#[test]
 fn a_mute_from_an_earlier_file_is_named() {
     let mut recording = Recording::begin(MUTING, 30 * 3600);
     recording.fire(&[("alertname", "Rack")]).fire(&[("alertname", "Disk"), ("rack", "r1")]);
