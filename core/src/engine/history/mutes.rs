@@ -30,8 +30,8 @@ enum Kind {
 /// makes the next flush record a lasting mute in the new file.
 #[derive(Debug, Default)]
 pub(super) struct RecordedMutes {
-    /// A hash of the firing and the cause, by the alert's hash and the kind.
-    digests: Map<(u64, Kind), u64>,
+    /// A hash of the cause, by the alert's hash and the kind.
+    causes: Map<(u64, Kind), u64>,
 }
 
 impl RecordedMutes {
@@ -42,7 +42,7 @@ impl RecordedMutes {
         flush: &Flush<'_>,
     ) -> BTreeMap<MuteCause, Vec<u64>> {
         let mut new = BTreeMap::new();
-        if flush.muted.is_empty() && self.digests.is_empty() {
+        if flush.muted.is_empty() && self.causes.is_empty() {
             return new;
         }
         let entry_of = |id: &AlertId| cx.alerts.get(*id);
@@ -67,6 +67,19 @@ impl RecordedMutes {
         self.add_windows(cx, &outside_hours, &mut new);
         self.add_intervals(flush, &outside_hours, &mut new);
         new
+    }
+
+    /// Forgets the mutes of an alert that begins to fire. Its start time would not tell firings
+    /// apart, because it moves with each post of a sender that gives only an end.
+    pub(super) fn begin_firing(&mut self, entry: &Entry) {
+        if self.causes.is_empty() {
+            return;
+        }
+        self.lift(entry, Kind::Inhibition);
+        self.lift(entry, Kind::Windows);
+        for route in entry.routes.iter() {
+            self.lift(entry, Kind::Intervals(*route));
+        }
     }
 
     fn add_inhibitions(
@@ -138,15 +151,14 @@ impl RecordedMutes {
         }
     }
 
-    /// Remembers the hash of a cause. Returns whether the cause or the firing has changed.
+    /// Remembers the hash of a cause. Returns whether the cause has changed.
     fn is_new(&mut self, entry: &Entry, kind: Kind, cause: u64) -> bool {
-        let digest = xxh64_seeded(&entry.alert.starts_at.at.as_nanos().to_le_bytes(), cause);
-        self.digests.insert((entry.nflog_hash, kind), digest) != Some(digest)
+        self.causes.insert((entry.nflog_hash, kind), cause) != Some(cause)
     }
 
     /// Forgets a mute, so that it is recorded if it returns.
     fn lift(&mut self, entry: &Entry, kind: Kind) {
-        self.digests.remove(&(entry.nflog_hash, kind));
+        self.causes.remove(&(entry.nflog_hash, kind));
     }
 }
 

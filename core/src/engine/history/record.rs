@@ -177,6 +177,9 @@ impl History {
             }
             _ => {}
         }
+        if matches!(transition, Transition::New | Transition::Refired(_)) {
+            self.mutes.begin_firing(entry);
+        }
         if change == Change::Life {
             self.record_alert(cx, id);
         }
@@ -193,6 +196,7 @@ impl History {
     /// Records that an alert began a new firing after a time in which no member ran.
     fn record_new_start(&mut self, cx: &ObserverContext<'_>, id: AlertId, end: firing::End) {
         let Some(entry) = cx.alerts.get(id) else { return };
+        self.mutes.begin_firing(entry);
         self.note_detail(cx.now, Detail::NewStart);
         self.note(
             cx.now,

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::team::{Team, between};
+use super::team::{Team, between, text_of};
 
 #[test]
 fn a_page_has_only_the_actions_that_the_user_may_take() {
@@ -32,7 +32,11 @@ fn a_row_of_jobs_is_not_named_after_their_exporter() {
         }})
     };
     team.post("alerts", &json!(["backup", "mail"].map(job)));
-    assert!(!team.text("/").contains(exporter));
+    let page = team.html("ann", "/");
+    // Only the list of a row's labels names the exporter.
+    let labels = between(&page, "<li class=\"labels\">", "</li>");
+    let rest = text_of(&labels.iter().fold(page.clone(), |rest, list| rest.replace(list, "")));
+    assert!(rest.contains("backup") && !rest.contains(exporter), "{rest}");
 }
 
 #[test]
