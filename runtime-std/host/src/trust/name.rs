@@ -2,7 +2,7 @@
 //!
 //! Go takes any string as a server name. One that is neither a host name nor an IP address, such as
 //! `hook:443` or `*.example.org`, must equal a DNS name of the certificate, apart from case. rustls
-//! cannot carry such a name, so it gets a stand-in, which is never compared with a certificate.
+//! cannot carry such a name, so it gets a placeholder that is never compared with a certificate.
 
 use std::{
     fmt,
@@ -19,17 +19,17 @@ use rustls::{
 
 use super::leaf::{self, Leaf};
 
-/// The stand-in for a name that resembles no host name. An address is not sent in SNI, and no
+/// The placeholder for a name that resembles no host name. An address is not sent in SNI, and no
 /// server has this one, which is in the discard prefix of RFC 6666.
 const NO_NAME: Ipv6Addr = Ipv6Addr::new(0x100, 0, 0, 0, 0, 0, 0, 0);
 
-/// Replaces `*.` in a stand-in, so that a server selects its wildcard certificate.
+/// Replaces `*.` in a placeholder, so that a server selects its wildcard certificate.
 const WILDCARD_PREFIX: &str = "campana-wildcard.";
 
 /// Returns the name to open a TLS connection with, for a `server_name` or else the host. The
 /// connection must use the [`client`](super::client) settings that have this `server_name`.
 pub fn server_name(name: &str) -> ServerName<'static> {
-    parse(name).unwrap_or_else(|| stand_in(name))
+    parse(name).unwrap_or_else(|| placeholder(name))
 }
 
 /// Why a certificate is refused for a name, if rustls has no error that says so.
@@ -81,7 +81,8 @@ pub(super) fn verify(
     let lists = |name: &str| {
         leaf::dns_names(certificate).any(|listed| listed.eq_ignore_ascii_case(name.as_bytes()))
     };
-    let literal = configured.filter(|name| parse(name).is_none() && stand_in(name) == *connected);
+    let literal =
+        configured.filter(|name| parse(name).is_none() && placeholder(name) == *connected);
     if let Some(name) = literal {
         return if lists(name) { Ok(()) } else { Err(NameError::NotListed(name.into()).into()) };
     }
@@ -120,7 +121,7 @@ fn parse(name: &str) -> Option<ServerName<'static>> {
 
 /// Returns the host name that an invalid name resembles, because a server with several sites needs
 /// one in SNI.
-fn stand_in(name: &str) -> ServerName<'static> {
+fn placeholder(name: &str) -> ServerName<'static> {
     let name = name.trim();
     let host = match name.rsplit_once(':') {
         Some((host, port)) if port.parse::<u16>().is_ok() => host,

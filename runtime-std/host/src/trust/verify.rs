@@ -22,7 +22,7 @@ use super::{
 pub(super) struct ServerVerifier {
     /// `None` accepts every certificate.
     pub(super) roots: Option<Arc<Roots>>,
-    /// The configured name, of which rustls may know only a stand-in.
+    /// The configured name, of which rustls may know only a placeholder.
     pub(super) server_name: Option<Arc<str>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
