@@ -230,6 +230,11 @@ impl Head {
         *room = Quota { lines: room.lines - 1, bytes: room.bytes - bytes };
         let is_forbidden = |byte: &u8| byte.is_ascii_control() && *byte != b'\t';
         self.is_irregular |= value.iter().any(is_forbidden);
+        // A control character becomes a space, and a value neither begins nor ends with one.
+        let is_visible = |byte: &u8| !byte.is_ascii_control() && *byte != b' ';
+        let start = value.iter().position(is_visible).unwrap_or(0);
+        let end = value.iter().rposition(is_visible).map_or(0, |last| last + 1);
+        let value = &value[start..end];
         self.lines.reserve(bytes);
         self.lines.extend_from_slice(name);
         self.lines.extend_from_slice(b": ");

@@ -140,6 +140,13 @@ fn an_irregular_response_is_read_and_ends_its_connection() {
 }
 
 #[test]
+fn a_control_character_in_a_value_counts_as_a_space() {
+    let outcome = whole(&format!("{OK}A: \x07 1\x072 \x07\r\nB: \x07\r\n{LENGTH}"));
+    let response = complete(200, &["A: 1 2", "B: "], "ok");
+    assert_eq!(outcome, Outcome { response, is_reusable: false });
+}
+
+#[test]
 fn a_status_is_passed_on_whatever_follows_it() {
     for (input, body) in [
         (String::from("HTTP/1.1 200"), ""),
